@@ -24,7 +24,7 @@ async function watching(
   const told: string[] = [];
   const violation = (oracle: string, what: string) => void told.push(`${oracle} ${what}`);
   const witness = new Witness(server.url, {
-    ...{ figures: noFigures(), asked: new Set(asked), log, leaderElect, violation },
+    ...{ figures: noFigures(), asked: new Set(asked), log, leaderElect, concurrency: 2, violation },
   });
   try {
     await body({ cloud, witness, told });
@@ -138,22 +138,27 @@ Deno.test("S1, S3: a second database of a UID, a deletion that nobody asked for,
     assert(told[2]!.includes("of other") && told[3]!.includes("foreign"), told.join("\n"));
   }));
 
-Deno.test("H1: who sends more than one call after another has begun is named, where one acts at a time", () =>
+Deno.test("H1: who was replaced, and sends more than can have been on its way, is named", () =>
   watching({ asked: [], leaderElect: true }, async ({ cloud, witness, told }) => {
-    const change = async (caller: string, sizeGb: number) => {
-      await cloud.call({ verb: "modify", id, body: { sizeGb } }, { caller });
+    const change = async (caller: string, id: string) => {
+      await cloud.call({ verb: "modify", id, body: { sizeGb: 21 } }, { caller });
       await witness.look();
     };
-    const { id } = cloud.insert({ tags: { [TAG.uid]: "u" } });
-    await change("a", 21);
-    await change("a", 22);
-    await change("b", 23);
-    await change("a", 24); // frozen between the check of its lease and the socket
-    assertEquals([told, witness.leaders], [[], 2]);
-    await change("b", 25);
-    assertEquals(told, []);
-    await change("a", 26);
-    assertEquals(told, [`H1 a, replaced by b, sent modify of ${id}`]);
+    const made = (uid: string) => cloud.insert({ tags: { [TAG.uid]: uid } }).id;
+    const [u, v, w] = [made("u"), made("v"), made("w")];
+    for (const caller of ["a", "a", "b", "c"]) await change(caller, u);
+    // Frozen between the check of their lease and the socket:
+    await change("a", u);
+    await change("a", v);
+    await change("b", u);
+    await change("c", u);
+    assertEquals([told, witness.leaders], [[], 3]);
+    await change("a", w); // more than it makes at once
+    await change("b", u); // a second for one database
+    assertEquals(told, [
+      `H1 a, replaced by c, sent modify of ${w}`,
+      `H1 b, replaced by c, sent modify of ${u}`,
+    ]);
     const lost = [
       '{"level":"error","msg":"Lost the lease"}',
       "{}\nerror: The lease was lost: another holds it",

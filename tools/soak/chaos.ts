@@ -164,6 +164,11 @@ export class Chaos {
       const fault = this.#draw();
       if (fault !== undefined) this.#strike(fault);
     }
+    await this.idle();
+  }
+
+  /** Resolves once all that is at work now has ended. */
+  async idle(): Promise<void> {
     await Promise.all(this.#open);
   }
 
@@ -183,9 +188,17 @@ export class Chaos {
     return this.#signal.aborted;
   }
 
-  /** Whether a fault is at work on that part. */
-  busy(target: Target): boolean {
-    return this.#busy.has(target);
+  /** Begins work on a part unless some is under way there; no fault hits that part until it has ended. */
+  occupy(target: Target, name: string, work: () => Promise<void>): void {
+    if (this.#busy.has(target)) return;
+    this.#busy.add(target);
+    const done = work()
+      .catch((error: unknown) => this.failed(`${name}: ${wordsOf(error)}`))
+      .finally(() => {
+        this.#busy.delete(target);
+        this.#open.delete(done);
+      });
+    this.#open.add(done);
   }
 
   /** Waits for a time drawn between two bounds, in milliseconds, or until faults are to end. */
@@ -203,14 +216,7 @@ export class Chaos {
   #strike(fault: Fault): void {
     this.figures.faults.add(fault.name);
     this.say(fault.name);
-    this.#busy.add(fault.target);
-    const done = fault.strike(this.targets, this)
-      .catch((error: unknown) => this.failed(`${fault.name}: ${wordsOf(error)}`))
-      .finally(() => {
-        this.#busy.delete(fault.target);
-        this.#open.delete(done);
-      });
-    this.#open.add(done);
+    this.occupy(fault.target, fault.name, () => fault.strike(this.targets, this));
   }
 }
 

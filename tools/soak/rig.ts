@@ -11,6 +11,8 @@ import { TcpProxy } from "./proxy.ts";
 
 /** Poll period of the operator, in milliseconds: the shortest that it takes. */
 export const POLL_MS = 10_000;
+/** How many calls to the cloud an operator makes at once: its default. */
+export const CONCURRENCY = 64;
 
 /** What the cloud is like: slow, forgetful, and late. */
 const CLOUD = [
@@ -127,6 +129,7 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
         ...["start", "--provider=http", `--cloud-url=${cloudUrl}`, "--log-level=info", ...lease],
         ...[`--kubeconfig=${dir}/proxied.kubeconfig`, `--listen=127.0.0.1:${port}`],
         ...[`--poll-interval=${POLL_MS}ms`, "--cache-ttl=10s", "--call-timeout=10s"],
+        `--concurrency=${CONCURRENCY}`,
       ],
       permissions: ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"],
       ready: () => answers(`http://127.0.0.1:${port}/healthz`),

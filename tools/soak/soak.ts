@@ -12,7 +12,7 @@ import { type Figures, noFigures } from "./figures.ts";
 import { alarming, changes, lostLease, reportedOrphans, unsettled } from "./oracles.ts";
 import { pause } from "./pause.ts";
 import type { Part } from "./processes.ts";
-import { keepLogs, makeRig, POLL_MS, type Rig, startAuditedKube } from "./rig.ts";
+import { CONCURRENCY, keepLogs, makeRig, POLL_MS, type Rig, startAuditedKube } from "./rig.ts";
 import { Users } from "./users.ts";
 import { Witness } from "./witness.ts";
 
@@ -110,6 +110,7 @@ class Soak {
       asked: users.asked,
       log: `${this.kube.dir}/effects.log`,
       leaderElect: this.options.leaderElect,
+      concurrency: CONCURRENCY,
       violation: this.#violation,
     });
     await this.#rig.cloud.start();
@@ -236,20 +237,23 @@ class Soak {
       await witness.look().catch(() => {}); // it is being killed; the next look catches up
       for (const operator of this.#rig.operators) {
         operator.measure();
-        await this.#revive(operator, "operator", chaos);
+        this.#revive(operator, "operator", chaos);
       }
-      await this.#revive(this.#rig.cloud, "cloud", chaos);
+      this.#revive(this.#rig.cloud, "cloud", chaos);
       await pause(LOOK_MS, signal);
     }
+    await chaos.idle();
   }
 
   /** Starts what ended by itself, as a kubelet does; only who lost the lease may end so (H1). */
-  async #revive(part: Part, target: "operator" | "cloud", chaos: Chaos): Promise<void> {
-    if (chaos.busy(target) || part.alive) return;
-    const last = await part.tail(5);
-    if (this.options.leaderElect && lostLease(last)) this.#leasesLost++;
-    else this.#violation("crash", `the ${part.name} ended by itself: ${last}`);
-    await part.start();
+  #revive(part: Part, target: "operator" | "cloud", chaos: Chaos): void {
+    if (part.alive) return;
+    chaos.occupy(target, `restart of the ${part.name}`, async () => {
+      const last = await part.tail(5);
+      if (this.options.leaderElect && lostLease(last)) this.#leasesLost++;
+      else this.#violation("crash", `the ${part.name} ended by itself: ${last}`);
+      await part.start();
+    });
   }
 
   readonly #violation = (oracle: string, what: string): void => {

@@ -25,6 +25,8 @@ export interface WitnessOptions {
   readonly log: string;
   /** Several operators, of which one acts at a time. */
   readonly leaderElect: boolean;
+  /** How many calls an operator has under way at most. */
+  readonly concurrency: number;
   readonly violation: (oracle: string, what: string) => void;
 }
 
@@ -34,8 +36,8 @@ export class Witness {
   readonly #ids = new Map<string, Set<string>>();
   readonly #foreign = new Map<string, string>();
   readonly #told = new Set<string>();
-  /** Who sent mutating calls, in the order in which they began, and how many once another had begun. */
-  readonly #actors = new Map<string, number>();
+  /** Who sent mutating calls, in the order in which they began, and for which UIDs once another had begun. */
+  readonly #actors = new Map<string, Set<string | undefined>>();
   #effectMark = 0;
   #callMark = 0;
   /** Raised by each start of the cloud: an answer of the one before is not counted. */
@@ -129,20 +131,20 @@ export class Witness {
   }
 
   /**
-   * H1: who has been replaced sends nothing more, but for the one call that a process frozen between the check of its
-   * lease and the socket sends as it wakes (docs/safety.md, rule 21).
+   * H1: who has been replaced sends nothing more, but for the calls that were between the check of its lease and the
+   * socket when it was frozen (docs/safety.md, rule 21): one for each database, and no more than it makes at once.
    */
   #onCall({ verb, caller, id, uid }: CallEntry): void {
     this.options.figures.calls.add(verb);
     if (caller === undefined || !isMutation(verb)) return;
     const newest = [...this.#actors.keys()].at(-1);
     const late = this.#actors.get(caller);
-    if (late === undefined) this.#actors.set(caller, 0);
-    else if (caller !== newest) {
-      this.#actors.set(caller, late + 1);
-      if (late > 0 && this.options.leaderElect) {
+    if (late === undefined) this.#actors.set(caller, new Set());
+    else if (caller !== newest && this.options.leaderElect) {
+      if (late.has(uid ?? id) || late.size >= this.options.concurrency) {
         this.#tell("H1", `${caller}, replaced by ${newest}, sent ${verb} of ${id ?? uid}`);
       }
+      late.add(uid ?? id);
     }
   }
 
