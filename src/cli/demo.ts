@@ -42,7 +42,7 @@ const READY_LIMIT_MS = 120_000;
 /** Runs until the signal aborts; leaves nothing behind. Rejects when an address is taken or `.demo` is in use. */
 export async function runDemo(options: DemoOptions, environment: DemoEnvironment): Promise<void> {
   const { clock, random, log, signal, say } = environment;
-  const directory = await openDemoDirectory(environment.directory ?? ".demo");
+  const directory = await openDemoDirectory(environment.directory ?? ".demo", clock);
   const ends: (() => Promise<unknown>)[] = [() => directory.remove()];
   try {
     const { hostname, port } = options.apiListen;

@@ -5,6 +5,7 @@
  */
 import type { Clock } from "../core/clock.ts";
 import type { Random } from "../core/random.ts";
+import { takeLock } from "../providers/local/lock.ts";
 
 /** An open demo directory. */
 export interface DemoDirectory {
@@ -23,7 +24,7 @@ export interface DemoDirectory {
  * Opens the directory at `path` and holds it until it is removed. Throws when another demo holds it, or when it is
  * no directory. What a demo left behind that was killed is taken over.
  */
-export async function openDemoDirectory(path: string): Promise<DemoDirectory> {
+export async function openDemoDirectory(path: string, clock: Clock): Promise<DemoDirectory> {
   try {
     await Deno.mkdir(path, { mode: 0o700 });
   } catch (error) {
@@ -38,9 +39,8 @@ export async function openDemoDirectory(path: string): Promise<DemoDirectory> {
     }
   }
   const lockPath = `${path}/lock`;
-  const lock = await Deno.open(lockPath, { create: true, write: true, mode: 0o600 });
-  if (!await lock.tryLock(true)) {
-    lock.close();
+  const lock = await takeLock(lockPath, clock);
+  if (lock === undefined) {
     throw new Error(
       `Another demo is running here and holds "${path}"; end it, or run this one in another directory`,
     );

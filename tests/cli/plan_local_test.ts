@@ -1,5 +1,6 @@
 /** `plan` over a folder of local databases, beside the operator that works with it. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { systemClock } from "../../src/core/clock.ts";
 import { LocalFolder } from "../../src/providers/local/folder.ts";
 import { parseRecord } from "../../src/providers/local/record.ts";
 import { idOf } from "../../src/providers/local/requests.ts";
@@ -27,7 +28,7 @@ async function tree(path: string): Promise<string[]> {
 Deno.test("a plan looks at the folder of the local provider, which another process holds, and changes nothing in it", () =>
   onStage(async (stage) => {
     await Deno.chmod(stage.directory, 0o711);
-    const folder = await LocalFolder.open(`${stage.directory}/local`, "acct");
+    const folder = await LocalFolder.open(`${stage.directory}/local`, "acct", systemClock);
     try {
       for (const name of ["same", "grows", "gone"]) {
         await stage.put(name, { spec: { sizeGb: name === "grows" ? 40 : 20 } });

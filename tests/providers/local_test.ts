@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { systemClock } from "../../src/core/clock.ts";
 import { type Build, buildOf, buildsFor } from "../../src/providers/local/binaries.ts";
 import { closedOnTheWay, LocalFolder } from "../../src/providers/local/folder.ts";
 import {
@@ -10,6 +11,8 @@ import {
 import { changed, checked, deleted, idOf } from "../../src/providers/local/requests.ts";
 import { Turns } from "../../src/providers/local/turns.ts";
 import { type CreateRequest, type Database, ProviderError } from "../../src/providers/port.ts";
+import { eventually } from "../support/eventually.ts";
+import { ManualClock } from "../support/manual_clock.ts";
 
 const BUILDS: readonly Build[] = [
   { specifier: "npm:x@15", version: { major: 15, minor: 18 } },
@@ -154,13 +157,13 @@ Deno.test("the database's name is the resource's, cut and cleaned, and never one
 
 Deno.test("a folder keeps its identity and its records, is one process's at a time, and is removed without a trace", async () => {
   await withFolder(async (path) => {
-    const first = await LocalFolder.open(`${path}/f`, "account-1");
+    const first = await LocalFolder.open(`${path}/f`, "account-1", systemClock);
     await first.save(RECORD);
     await first.save({ ...RECORD, sizeGb: 30 });
     await Deno.writeTextFile(`${path}/f/records/torn.json.new`, "{"); // of a process that was killed while it wrote
-    await assertRejects(() => LocalFolder.open(`${path}/f`, "other"), Error, "Another process");
+    await assertRejects(() => LocalFolder.open(`${path}/f`, "other", systemClock), Error, "Another process");
     first.release();
-    const second = await LocalFolder.open(`${path}/f`, "account-2");
+    const second = await LocalFolder.open(`${path}/f`, "account-2", systemClock);
     assertEquals(second.account, "account-1");
     assertEquals(await second.records(), [{ ...RECORD, sizeGb: 30 }]);
     for (const { name } of Deno.readDirSync(`${path}/f/records`)) {
@@ -173,9 +176,23 @@ Deno.test("a folder keeps its identity and its records, is one process's at a ti
   });
 });
 
+Deno.test("C1: a folder whose lock outlives its killed holder for a moment is waited for", async () => {
+  await withFolder(async (path) => {
+    const clock = new ManualClock();
+    const killed = await LocalFolder.open(path, "account-1", clock);
+    const opening = LocalFolder.open(path, "account-2", clock);
+    await eventually("the next process waits", () => clock.pending > 0);
+    killed.release();
+    await clock.step();
+    const next = await opening;
+    next.release();
+    assertEquals(next.account, "account-1");
+  });
+});
+
 Deno.test("S6: a record that cannot be read stops the provider: its database would look as if it were gone", async () => {
   await withFolder(async (path) => {
-    const folder = await LocalFolder.open(path, "a");
+    const folder = await LocalFolder.open(path, "a", systemClock);
     await Deno.writeTextFile(`${path}/records/${RECORD.id}.json`, '{"format":1,"superuserPassword":"geheim"');
     const error = await assertRejects(() => folder.records(), Error, "it is not JSON");
     assert(!error.message.includes("geheim"));
@@ -184,7 +201,7 @@ Deno.test("S6: a record that cannot be read stops the provider: its database wou
   });
   await withFolder(async (path) => {
     await Deno.writeTextFile(`${path}/letters.txt`, "mine");
-    await assertRejects(() => LocalFolder.open(path, "a"), Error, '"letters.txt"');
+    await assertRejects(() => LocalFolder.open(path, "a", systemClock), Error, '"letters.txt"');
   });
 });
 

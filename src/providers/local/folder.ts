@@ -14,6 +14,8 @@
  *
  * @module
  */
+import type { Clock } from "../../core/clock.ts";
+import { takeLock } from "./lock.ts";
 import { type LocalRecord, parseRecord } from "./record.ts";
 import { serverUser } from "./processes.ts";
 
@@ -27,7 +29,7 @@ export class LocalFolder {
    * Opens a folder, and makes it where there is none. `account` is its identity if it is new. Rejects when another process
    * has it, when it holds something else, or when the servers' user cannot get there.
    */
-  static async open(path: string, account: string): Promise<LocalFolder> {
+  static async open(path: string, account: string, clock: Clock): Promise<LocalFolder> {
     await Deno.mkdir(path, { recursive: true, mode: 0o711 });
     const real = await Deno.realPath(path);
     for await (const { name } of Deno.readDir(real)) {
@@ -38,11 +40,8 @@ export class LocalFolder {
       }
     }
     await checkReachable(real);
-    const lock = await Deno.open(`${real}/lock`, { create: true, write: true, mode: 0o600 });
-    if (!await lock.tryLock(true)) {
-      lock.close();
-      throw new Error(`Another process works with the folder "${real}"`);
-    }
+    const lock = await takeLock(`${real}/lock`, clock);
+    if (lock === undefined) throw new Error(`Another process works with the folder "${real}"`);
     try {
       for (
         const [name, mode] of [["records", 0o700], ["servers", 0o711], ["gone", 0o700], [

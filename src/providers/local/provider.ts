@@ -75,7 +75,7 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
       `npm has no PostgreSQL for ${Deno.build.os} on ${Deno.build.arch}`,
     );
   }
-  const folder = await LocalFolder.open(options.folder, crypto.randomUUID());
+  const folder = await LocalFolder.open(options.folder, crypto.randomUUID(), clock);
   const closing = new AbortController();
   const heavy = new Turns(HEAVY);
   const installations = new Installations({ folder, builds, log, signal: closing.signal });
@@ -289,7 +289,7 @@ export async function removeLocalFolder(
 ): Promise<void> {
   const there = await Deno.stat(path).then(({ isDirectory }) => isDirectory, () => false);
   if (!there) return;
-  await removeAll(await LocalFolder.open(path, "gone"), { clock, random });
+  await removeAll(await LocalFolder.open(path, "gone", clock), { clock, random });
 }
 
 /** Ends whatever runs in a folder, also what no record names, and removes it. */
