@@ -1,6 +1,7 @@
 /** The manifests in deploy/, on a real API server: accepted, admitted, and the operator's rights neither more nor less. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { parse } from "yaml";
+import { whileCrdsGo } from "../support/crd.ts";
 import { OVERLAYS } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { startKube } from "../support/kube.ts";
@@ -125,7 +126,10 @@ Deno.test("kubectl apply -k deploy/ installs the operator with the least rights"
       );
     }
     await t.step("it can be removed again", async () => {
-      const removed = await kube.kubectl("delete", "-k", `${ROOT}deploy`, "--timeout=180s");
+      const removed = await whileCrdsGo(
+        kube,
+        kube.kubectl("delete", "-k", `${ROOT}deploy`, "--timeout=180s"),
+      );
       assertEquals(removed.code, 0, removed.stderr);
     });
   } finally {

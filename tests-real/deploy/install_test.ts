@@ -1,5 +1,6 @@
 /** Installing, upgrading and removing on a real API server, by Helm and by each overlay. No pod runs there. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { whileCrdsGo } from "../support/crd.ts";
 import { asList, CHART, helm, helmBinary, kustomized, OVERLAYS } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { type Kube, startKube } from "../support/kube.ts";
@@ -203,9 +204,9 @@ Deno.test("the commands of docs/install.md and docs/upgrade.md for Helm do what 
     await Deno.mkdir(bin);
     await Deno.symlink(await helmBinary(), `${bin}/helm`);
     await Deno.symlink(kube.kubectlBin, `${bin}/kubectl`);
-    const shell = async (text: string, timeoutMs = 120_000) => {
+    const shell = async (text: string) => {
       const env = { PATH: `${bin}:${Deno.env.get("PATH")}`, KUBECONFIG: kube.kubeconfig, HOME: home };
-      const output = await runCommand("bash", ["-euc", text], { cwd: ROOT, env, timeoutMs });
+      const output = await runCommand("bash", ["-euc", text], { cwd: ROOT, env, timeoutMs: 180_000 });
       assertEquals(output.code, 0, `${text}: ${output.stderr}`);
     };
     const deployment = async () =>
@@ -221,8 +222,7 @@ Deno.test("the commands of docs/install.md and docs/upgrade.md for Helm do what 
     await shell(upgrade!.split("\n").filter((line) => line.startsWith("helm ")).join("\n"));
     assertEquals((await deployment()).containers[0].image, container.image, "values are kept");
     const [crds] = await blocks("upgrade.md", "kubectl delete crd");
-    // Once in many times the API server misses that a CRD is to go, and looks again after its five minutes.
-    await shell(`helm uninstall ${NAME} -n ${SYSTEM}\n${crds}`, 400_000);
+    await whileCrdsGo(kube, shell(`helm uninstall ${NAME} -n ${SYSTEM}\n${crds}`));
     assertEquals(await kubectl(kube, "get", "crd", "-o=name"), "");
   } finally {
     await kube.stop();

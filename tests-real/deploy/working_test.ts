@@ -3,6 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { serveCloud } from "../../src/providers/simulated/server.ts";
 import type { Child } from "../../tests/cli/support.ts";
 import { eventually } from "../../tests/support/eventually.ts";
+import { whileCrdsGo } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { asList, kustomized, type Manifest } from "../support/helm.ts";
 import { becomesReady, NAME, SYSTEM, whileInstalled, withKube } from "../support/installed.ts";
@@ -118,7 +119,10 @@ Deno.test("a CRD that was deleted while no operator ran goes once one is install
     assert(held.code !== 0, "the finalizer holds it");
     const second = await start();
     try {
-      const gone = await kube.kubectl("wait", "--for=delete", `crd/${crd}`, "--timeout=60s");
+      const gone = await whileCrdsGo(
+        kube,
+        kube.kubectl("wait", "--for=delete", `crd/${crd}`, "--timeout=60s"),
+      );
       assertEquals(gone.code, 0, gone.stderr + second.out);
       const [kept] = cloud.databases();
       assertEquals(cloud.databases().length, 1);

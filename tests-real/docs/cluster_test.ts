@@ -10,6 +10,7 @@ import { serveCloud } from "../../src/providers/simulated/server.ts";
 import { checkOut, runDocument, shellEnv } from "../../tests/docs/run.ts";
 import { read as readDocument } from "../../tests/docs/support.ts";
 import { eventually } from "../../tests/support/eventually.ts";
+import { whileCrdsGo } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { type Kube, startKube } from "../support/kube.ts";
@@ -120,7 +121,7 @@ Deno.test("move-account, the last way out of debug, and uninstall work as they a
         "docs/how-to/uninstall.md: all databases are kept, and nothing of the operator is left",
         async () => {
           const before = [states(old), states(other)];
-          assertEquals(await document("uninstall"), 3);
+          assertEquals(await whileCrdsGo(kube, document("uninstall")), 3);
           assertEquals([states(old), states(other)], before);
           assertEquals(await kubectl(kube, "get", "crd", "-o=name"), "");
           const kinds = "clusterroles,clusterrolebindings,deployments,services,namespaces";

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { CRD_NAME } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { eventually } from "../../tests/support/eventually.ts";
-import { applyResource, installCrd } from "../support/crd.ts";
+import { applyResource, installCrd, whileCrdsGo } from "../support/crd.ts";
 import { startKube } from "../support/kube.ts";
 import { backgroundPid } from "../support/process.ts";
 import { DeafProxy, never, watchAll, withCluster } from "./support.ts";
@@ -81,7 +81,7 @@ Deno.test("W2, W6, W9: the reflector gets over an API server that is killed, one
         const ids = r.reflector.size;
         assertEquals(ids, 4);
         assertEquals(await cluster.crdState({ signal: never }), "established");
-        await kube.kubectl("delete", "crd", CRD_NAME);
+        await whileCrdsGo(kube, kube.kubectl("delete", "crd", CRD_NAME));
         await eventually(
           "not installed",
           () => r.reflector.reason === `the CRD ${CRD_NAME} is not installed`,

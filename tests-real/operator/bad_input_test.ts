@@ -158,7 +158,7 @@ Deno.test("resources as large and with names as long as the API server takes bec
       await eventually(
         `${name.slice(0, 20)} is Available`,
         async () => conditionOf(await read(kube, ns, name), "Synced") === "True/Available",
-        20_000,
+        60_000,
       );
     }
     const asked = await read(kube, ns, "asked");

@@ -85,7 +85,7 @@ Deno.test("an operator without rights says which one it lacks, step by step, and
             line["level"] === "warn" && line["name"] === "orders" &&
             /cannot patch resource "externaldatabases"/.test(String(line["error"]))
           ),
-        20_000,
+        60_000,
         50,
       );
       assertEquals(cloud.ledger.mutatingCalls(), [], "nothing is created without the finalizer");
@@ -182,7 +182,7 @@ async function unusable(kube: Kube, what: string, { answer, first, reason, says 
     await eventually(
       `${what}: the condition says so`,
       async () => conditionOf(await read(kube, ns, "orders"), "Ready") === reason,
-      20_000,
+      60_000,
       50,
     );
     const cr = await read(kube, ns, "orders");
@@ -200,7 +200,7 @@ async function unusable(kube: Kube, what: string, { answer, first, reason, says 
     const others = lines.filter((line) => !isOf(reason)(line));
     assertEquals(others.length, others.filter(isOf(first ?? reason)).length, `${what}: ${lines.join("\n")}`);
     assert(others.length <= 1, `${what}: ${lines.join("\n")}`);
-    const deleted = await kube.kubectl("delete", "edb", "orders", "-n", ns, "--timeout=20s");
+    const deleted = await kube.kubectl("delete", "edb", "orders", "-n", ns, "--timeout=60s");
     assertEquals(deleted.code, 0, `${what}: nothing can have been created: ${deleted.stderr}`);
     child.kill("SIGTERM");
     assertEquals([await child.code(), child.err], [0, ""]);

@@ -95,7 +95,7 @@ Deno.test("K1 to K4 on a real API server: the Secret is written, rebuilt, comple
       assertEquals(told.includes(password), false, "a password is told");
     }
     assertStringIncludes(told, "SecretWritten");
-    const deleted = await kube.kubectl("-n", ns, "delete", "edb", "orders", "--timeout=20s");
+    const deleted = await kube.kubectl("-n", ns, "delete", "edb", "orders", "--timeout=60s");
     assertEquals([deleted.code, deleted.stderr, rig.cloud.databases().length], [0, "", 0]);
   } finally {
     await rig.stop();

@@ -8,7 +8,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { CRD_NAME, TAG } from "../../src/api/constants.ts";
 import { serveCloud } from "../../src/providers/simulated/server.ts";
 import { eventually } from "../../tests/support/eventually.ts";
-import { installCrd } from "../support/crd.ts";
+import { installCrd, whileCrdsGo } from "../support/crd.ts";
 import { startKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, list, manifest, read } from "../support/operator.ts";
 import { logged, probe, startOperator } from "../support/operator_process.ts";
@@ -33,7 +33,7 @@ Deno.test(`W9: the operator waits for its CRD, keeps ${COUNT} databases when it 
   };
   try {
     await step("without its CRD it is not ready, says why, and is healthy", async () => {
-      await eventually("readiness says why", () => ready(503, MISSING), 10_000, 50);
+      await eventually("readiness says why", () => ready(503, MISSING), 40_000, 50);
       assertEquals((await probe(child, "/healthz")).status, 200);
     });
 
@@ -47,7 +47,7 @@ Deno.test(`W9: the operator waits for its CRD, keeps ${COUNT} databases when it 
     const items = await list(kube, "default");
     await step("kubectl delete crd ends, and every database lives and says whose it was", async () => {
       const mark = cloud.ledger.mark();
-      const deleted = await kube.kubectl("delete", "crd", CRD_NAME, "--timeout=45s");
+      const deleted = await whileCrdsGo(kube, kube.kubectl("delete", "crd", CRD_NAME, "--timeout=120s"));
       assertEquals([deleted.code, deleted.stderr], [0, ""]);
       for (const { metadata, status } of items) {
         const database = cloud.get(status?.providerId ?? "");

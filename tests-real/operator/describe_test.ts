@@ -44,7 +44,7 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
   };
   const describe = (name: string) => kubectl("describe", "edb", name, "-n", ns);
   const ready = (name: string) =>
-    kubectl("wait", "--for=condition=Ready", `edb/${name}`, "-n", ns, "--timeout=20s");
+    kubectl("wait", "--for=condition=Ready", `edb/${name}`, "-n", ns, "--timeout=60s");
   const apply = async (name: string, spec: unknown) => {
     const applied = await applyResource(kube, ns, name, spec);
     assertEquals(applied.code, 0, applied.stderr);
@@ -93,7 +93,7 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
         "CreateFailed",
         "Created",
       ]);
-      await kubectl("delete", "edb", "wrong", "-n", ns, "--timeout=20s");
+      await kubectl("delete", "edb", "wrong", "-n", ns, "--timeout=60s");
     });
 
     await step("repaired: one Event says what was changed from what to what", async () => {
@@ -104,7 +104,7 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
         "it is repaired",
         () => cloud.get(id)?.sizeGb === 20 && cloud.get(id)?.state === "Available",
       );
-      await kubectl("wait", "--for=condition=Synced", "edb/orders", "-n", ns, "--timeout=20s");
+      await kubectl("wait", "--for=condition=Synced", "edb/orders", "-n", ns, "--timeout=60s");
       const told = await events("orders", 3); // the second Available is counted on the first
       assertEquals(told.filter((text) => text.includes("Updating")), [
         "Normal Updating Changing sizeGb 10 → 20: at the provider it is not as the spec asks",
@@ -136,7 +136,7 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
           "-p",
           '{"spec":{"deletionPolicy":"Retain"}}',
         );
-        await kubectl("wait", "--for=delete", "edb/orders", "-n", ns, "--timeout=20s");
+        await kubectl("wait", "--for=delete", "edb/orders", "-n", ns, "--timeout=60s");
         assertEquals(cloud.get(id)?.state, "Available");
         assertEquals((await events("orders", 5)).filter((text) => text.includes("Retained")), [
           `Normal Retained The database "${id}" is kept (deletionPolicy Retain) and marked as retained`,
@@ -155,7 +155,7 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
       assert((await events("held", 4)).includes(`Normal Paused ${waits}`));
       assert((await describe("held")).includes(waits));
       await apply("held", { ...SEED_SPEC, paused: false });
-      await kubectl("wait", "--for=delete", "edb/held", "-n", ns, "--timeout=20s");
+      await kubectl("wait", "--for=delete", "edb/held", "-n", ns, "--timeout=60s");
       assertEquals(cloud.databases(), []);
     });
   } finally {

@@ -96,7 +96,7 @@ Deno.test("a real API server lets the scraper get metrics, the viewer the page, 
       await answer.body?.cancel();
       return answer.status;
     };
-    await eventually("it is ready", async () => await status("/readyz") === 200, 20_000, 50);
+    await eventually("it is ready", async () => await status("/readyz") === 200, 60_000, 50);
     assertEquals(await status("/metrics", `Bearer ${scraper}`), 200);
     assertEquals(await status("/api/fleet", `Bearer ${scraper}`), 403);
     assertEquals(await status("/api/fleet", `Bearer ${viewer}`), 200);

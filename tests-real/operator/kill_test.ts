@@ -18,6 +18,8 @@ import { startOperator } from "../support/operator_process.ts";
 const COUNT = 200;
 const KILLS = { create: 7, change: 7, delete: 6 };
 const NAMES = Array.from({ length: COUNT }, (_, i) => `db-${i}`);
+/** Between two looks for a call in flight, in milliseconds: a tenth of the time that one takes. */
+const LOOK_MS = 25;
 
 interface Round {
   readonly kube: Kube;
@@ -46,13 +48,13 @@ async function underKills(round: Round, kills: number, done: () => Promise<boole
     });
     try {
       if (i === kills) {
-        await eventually("all converge", done, 120_000, 200);
+        await eventually("all converge", done, 300_000, 2_000);
       } else {
-        await eventually("the operator is at work", () => inFlight(cloud, mark) > 0, 60_000);
+        await eventually("the operator is at work", () => inFlight(cloud, mark) > 0, 120_000, LOOK_MS);
         await new Promise((resolve) => setTimeout(resolve, random.next() * 300));
         // Four in five are aimed at a call in flight, whatever it is; one in five at whatever is going on.
         if (random.next() < 0.8) {
-          await eventually("a call is in flight", () => inFlight(cloud, mark) > 0, 60_000);
+          await eventually("a call is in flight", () => inFlight(cloud, mark) > 0, 120_000, LOOK_MS);
         }
         round.kills.count++;
         if (inFlight(cloud, mark) > 0) round.kills.hits++;

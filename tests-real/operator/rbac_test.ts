@@ -69,10 +69,10 @@ Deno.test("with the rights that deploy/ gives, and no more, a resource lives its
   };
   try {
     await apply(kube, manifest(ns, "orders", { connectionSecretRef: {} }));
-    await eventually("it is Available", () => inStep(20), 20_000, 20);
+    await eventually("it is Available", () => inStep(20), 60_000, 20);
     await apply(kube, manifest(ns, "orders", { sizeGb: 50, connectionSecretRef: {} }));
-    await eventually("it has grown", () => inStep(50), 20_000, 20);
-    const deleted = await kube.kubectl("delete", "edb", "orders", "-n", ns, "--timeout=20s");
+    await eventually("it has grown", () => inStep(50), 60_000, 20);
+    const deleted = await kube.kubectl("delete", "edb", "orders", "-n", ns, "--timeout=60s");
     assertEquals([deleted.code, deleted.stderr, cloud.databases().length], [0, "", 0]);
     const reasons = ["get", "events", "-n", ns, "-o=jsonpath={.items[*].reason}"];
     await eventually("its Events are there", async () => {

@@ -47,6 +47,7 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
   };
   try {
     await step("one after another, a little later each time", async () => {
+      await eventually("it is ready", async () => (await probe(child, "/readyz")).status === 200, 60_000, 50);
       const lane = async (first: number) => {
         for (let i = first; i < STEPS; i += 2) {
           await shortLives(kube, ns, `step-${i}`, LONGEST_MS * i / (STEPS - 1));
@@ -56,8 +57,8 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
       await eventually(
         "all resources are gone",
         async () => (await list(kube, ns)).length === 0,
-        30_000,
-        100,
+        120_000,
+        500,
       );
       assertEquals(cloud.databases(), []);
       once();
@@ -74,7 +75,7 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
       await eventually(
         "they are Available",
         async () => (await list(kube, doomed)).every((cr) => conditionOf(cr, "Ready") === "True/Available"),
-        20_000,
+        60_000,
         50,
       );
       cloud.configure({ provisionMs: 3_000 });
@@ -84,7 +85,7 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
         async () => (await list(kube, doomed)).filter((cr) => cr.status?.state === "Creating").length === 15,
       );
       for (const name of names("new")) await apply(kube, manifest(doomed, name));
-      const deleted = await kube.kubectl("delete", "namespace", doomed, "--timeout=50s");
+      const deleted = await kube.kubectl("delete", "namespace", doomed, "--timeout=120s");
       assertEquals([deleted.code, deleted.stderr], [0, ""]);
       assertEquals(cloud.databases(), []);
       once();

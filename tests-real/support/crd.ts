@@ -12,6 +12,7 @@ import {
   PLURAL,
   VERSION,
 } from "../../src/api/constants.ts";
+import { pause } from "../../tools/soak/pause.ts";
 import type { Kube } from "./kube.ts";
 import type { Output } from "./process.ts";
 
@@ -57,6 +58,30 @@ export async function installLooseCrd(kube: Kube): Promise<void> {
   );
   if (applied.code !== 0) throw new Error(`Installing the loose CRD failed: ${applied.stderr.trim()}`);
   await kube.kubectl("wait", "--for=condition=Established", `crd/${CRD_NAME}`, "--timeout=30s");
+}
+
+/** Between two reminders, in milliseconds: longer than the 5 s after which the API server looks for resources again. */
+const REMIND_MS = 12_000;
+
+/**
+ * Awaits work that deletes CRDs, and meanwhile reminds the API server of those that are to go. Its finalizer drops a CRD
+ * whose status write met a conflict, and looks again only at another change or after five minutes
+ * (apiextensions-apiserver, crd_finalizer.go).
+ */
+export async function whileCrdsGo<T>(kube: Kube, work: Promise<T>): Promise<T> {
+  const over = new AbortController();
+  const remind = async () => {
+    for (let round = 1;; round++) {
+      await pause(REMIND_MS, over.signal);
+      if (over.signal.aborted) return;
+      const going = "-o=jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}";
+      for (const name of (await kube.kubectl("get", "crd", going)).stdout.match(/\S+/g) ?? []) {
+        await kube.kubectl("annotate", "crd", name, `reminded=${round}`, "--overwrite"); // it may be gone by now
+      }
+    }
+  };
+  const [result] = await Promise.all([work.finally(() => over.abort()), remind()]);
+  return result;
 }
 
 /** The original design's example, whose three fields are a whole spec. */

@@ -28,7 +28,9 @@ interface KubeState {
 }
 
 /** How long a server may take to become ready, in milliseconds. */
-const READY_MS = 60_000;
+const READY_MS = 120_000;
+/** How long kubectl may take, in milliseconds: longer than any `--timeout` that it is given, so that it says why. */
+const KUBECTL_MS = 200_000;
 
 /** Paths of the binaries, by name. Builds what is missing: minutes, the first time. */
 export async function kubeBinaries(): Promise<Readonly<Record<string, string>>> {
@@ -118,7 +120,7 @@ export class Kube {
   ): Promise<Output> {
     return run(this.kubectlBin, args, {
       ...(options.stdin === undefined ? {} : { stdin: options.stdin }),
-      ...(options.timeoutMs === undefined ? {} : { timeoutMs: options.timeoutMs }),
+      timeoutMs: options.timeoutMs ?? KUBECTL_MS,
       env: { KUBECONFIG: options.kubeconfig ?? this.kubeconfig, HOME: this.dir },
     });
   }

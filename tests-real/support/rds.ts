@@ -123,7 +123,15 @@ async function pythonWithMoto(): Promise<string> {
   const made = await Deno.makeTempDir({ dir: parent, prefix: "moto-" });
   try {
     await must("python3", ["-m", "venv", made], { timeoutMs: INSTALL_MS });
-    const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", `moto[server]==${MOTO}`];
+    const pip = [
+      "-m",
+      "pip",
+      "install",
+      "--quiet",
+      "--no-compile",
+      "--disable-pip-version-check",
+      `moto[server]==${MOTO}`,
+    ];
     await must(`${made}/bin/python`, pip, { timeoutMs: INSTALL_MS });
     await Deno.rename(made, target).catch(async (error: unknown) => {
       if (!await works(target)) throw error; // else another was quicker

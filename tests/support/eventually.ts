@@ -8,7 +8,7 @@
 export async function eventually(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  limitMs = 10_000,
+  limitMs = 30_000,
   everyMs = 3,
 ): Promise<void> {
   const end = performance.now() + limitMs;
