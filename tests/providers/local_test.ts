@@ -190,6 +190,23 @@ Deno.test("C1: a folder whose lock outlives its killed holder for a moment is wa
   });
 });
 
+Deno.test("a folder that its holder removes while another waits for it is not taken, and stays gone", async () => {
+  await withFolder(async (path) => {
+    const clock = new ManualClock();
+    const holder = await LocalFolder.open(`${path}/f`, "account-1", clock);
+    const refused = assertRejects(
+      () => LocalFolder.open(`${path}/f`, "other", clock),
+      Error,
+      "Another process",
+    );
+    await eventually("the next process waits", () => clock.pending > 0);
+    await holder.remove();
+    await clock.step();
+    await refused;
+    assertEquals([...Deno.readDirSync(path)], []);
+  });
+});
+
 Deno.test("S6: a record that cannot be read stops the provider: its database would look as if it were gone", async () => {
   await withFolder(async (path) => {
     const folder = await LocalFolder.open(path, "a", systemClock);

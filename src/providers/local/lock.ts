@@ -14,15 +14,17 @@ const GRACE_MS = 3_000;
 /** Time between two tries, in milliseconds. */
 const LOOK_MS = 50;
 
-/** Takes the lock at `path`, until the file is closed; resolves with nothing when another process keeps it. */
+/** Takes the lock at `path`, until the file is closed; resolves with nothing when another process keeps or removes it. */
 export async function takeLock(path: string, clock: Clock): Promise<Deno.FsFile | undefined> {
   const end = clock.monotonic() + GRACE_MS;
-  while (true) {
-    // Opened anew each time: a holder that ends may remove the file.
-    const file = await Deno.open(path, { create: true, write: true, mode: 0o600 });
-    if (await file.tryLock(true)) return file;
-    file.close();
-    if (clock.monotonic() >= end) return undefined;
+  const file = await Deno.open(path, { create: true, write: true, mode: 0o600 });
+  let taken = await file.tryLock(true);
+  while (!taken && clock.monotonic() < end) {
     await sleep(clock, LOOK_MS);
+    taken = await file.tryLock(true);
   }
+  // A file that its holder removed as it ended keeps nobody out.
+  if (taken && (await file.stat()).nlink !== 0) return file;
+  file.close();
+  return undefined;
 }
