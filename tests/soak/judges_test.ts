@@ -102,7 +102,9 @@ Deno.test("A database that outlives its resource is told unless it is foreign, r
     providerId: id,
   });
   assertEquals([...reportedOrphans(`${line}\n{"msg":"else"}\n`)], ["gone"]);
-  assertEquals([alarming(line, () => true).length, alarming(line, NEVER).length], [0, 1]);
+  const msg = "A resource is gone while its database may live; see the orphans";
+  const log = `${JSON.stringify({ level: "error", msg, uid: "gone" })}\n${line}`;
+  assertEquals([alarming(log, () => true).length, alarming(log, NEVER).length], [0, 2]);
   assertEquals(alarming('{"level":"warn"}\n{"level":"error","msg":"x"}\nerror: Uncaught y', NEVER).length, 2);
 });
 
@@ -146,18 +148,24 @@ Deno.test("H1: who was replaced, and sends more than can have been on its way, i
     };
     const made = (uid: string) => cloud.insert({ tags: { [TAG.uid]: uid } }).id;
     const [u, v, w] = [made("u"), made("v"), made("w")];
-    for (const caller of ["a", "a", "b", "c"]) await change(caller, u);
+    await change("never frozen", u);
+    for (const caller of ["a", "a", "b", "c"]) {
+      await change(caller, u);
+      witness.frozen();
+    }
     // Frozen between the check of their lease and the socket:
     await change("a", u);
     await change("a", v);
     await change("b", u);
     await change("c", u);
-    assertEquals([told, witness.leaders], [[], 3]);
+    assertEquals([told, witness.leaders], [[], 4]);
     await change("a", w); // more than it makes at once
     await change("b", u); // a second for one database
+    await change("never frozen", u);
     assertEquals(told, [
       `H1 a, replaced by c, sent modify of ${w}`,
       `H1 b, replaced by c, sent modify of ${u}`,
+      `H1 never frozen, replaced by c, sent modify of ${u}`,
     ]);
     const lost = [
       '{"level":"error","msg":"Lost the lease"}',

@@ -40,6 +40,7 @@ const FAULTS: readonly Fault[] = [
     strike: async (targets, chaos) =>
       freeze(
         await chaos.someOperator(targets),
+        targets.witness,
         chaos,
         targets.operators.length > 1 ? FREEZE_PAST_LEASE_MS : FREEZE_MS,
       ),
@@ -69,7 +70,7 @@ const FAULTS: readonly Fault[] = [
     name: "cloud freeze",
     target: "cloud",
     weight: 6,
-    strike: ({ cloud }, chaos) => freeze(cloud, chaos, FREEZE_MS),
+    strike: ({ cloud, witness }, chaos) => freeze(cloud, witness, chaos, FREEZE_MS),
   },
   {
     name: "watch reset",
@@ -132,8 +133,9 @@ async function killCloud({ cloud, witness }: Targets, chaos: Chaos): Promise<voi
   await cloud.start();
 }
 
-async function freeze(part: Part, chaos: Chaos, maxMs: number): Promise<void> {
+async function freeze(part: Part, witness: Witness, chaos: Chaos, maxMs: number): Promise<void> {
   part.signal("SIGSTOP");
+  witness.frozen();
   try {
     await chaos.wait(1_000, maxMs);
   } finally {

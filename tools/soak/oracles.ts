@@ -15,6 +15,8 @@ export function reportedOrphans(log: string): Set<string> {
 
 /** What the operator says of a database without resource (rule 22). */
 const ORPHAN = '"A database has no resource any more; it is reported and not deleted"';
+/** What it says of the same database as its resource goes. */
+const GONE = '"A resource is gone while its database may live; see the orphans"';
 
 /** Whether lines of a log tell that their process ended because it lost the lease, which is right (H1). */
 export function lostLease(lines: string): boolean {
@@ -25,7 +27,8 @@ export function lostLease(lines: string): boolean {
 export function alarming(log: string, isExcused: (uid: string) => boolean): string[] {
   return log.split("\n").filter((line) =>
     /ActorFailed|"level":"error"|Uncaught|unhandled/i.test(line) && !lostLease(line) &&
-    !(line.includes(ORPHAN) && isExcused((JSON.parse(line) as { readonly uid: string }).uid))
+    !([ORPHAN, GONE].some((words) => line.includes(words)) &&
+      isExcused((JSON.parse(line) as { readonly uid: string }).uid))
   );
 }
 

@@ -38,6 +38,8 @@ export class Witness {
   readonly #told = new Set<string>();
   /** Who sent mutating calls, in the order in which they began, and for which UIDs once another had begun. */
   readonly #actors = new Map<string, Set<string | undefined>>();
+  /** Those of them that acted when something was frozen. */
+  readonly #heldUp = new Set<string | undefined>();
   #effectMark = 0;
   #callMark = 0;
   /** Raised by each start of the cloud: an answer of the one before is not counted. */
@@ -63,6 +65,11 @@ export class Witness {
     this.#life++;
     this.#effectMark = 0;
     this.#callMark = 0;
+  }
+
+  /** An operator or the cloud is frozen: the calls of who acts now may arrive late. */
+  frozen(): void {
+    this.#heldUp.add([...this.#actors.keys()].at(-1));
   }
 
   /** Looks at what happened since the last time. Rejects while the cloud cannot be asked. */
@@ -141,7 +148,8 @@ export class Witness {
     const late = this.#actors.get(caller);
     if (late === undefined) this.#actors.set(caller, new Set());
     else if (caller !== newest && this.options.leaderElect) {
-      if (late.has(uid ?? id) || late.size >= this.options.concurrency) {
+      const allowed = this.#heldUp.has(caller) ? this.options.concurrency : 0;
+      if (late.has(uid ?? id) || late.size >= allowed) {
         this.#tell("H1", `${caller}, replaced by ${newest}, sent ${verb} of ${id ?? uid}`);
       }
       late.add(uid ?? id);
