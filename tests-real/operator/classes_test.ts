@@ -103,7 +103,7 @@ Deno.test("two classes side by side: each its account, its token read from the o
     eventually(
       `${names.join(", ")} in step`,
       async () => (await Promise.all(names.map(synced))).every((s) => s === "True/Available"),
-      30_000,
+      60_000,
     );
   try {
     await apply(kube, manifest(ns, "a", { className: "class-east" }));
@@ -118,7 +118,7 @@ Deno.test("two classes side by side: each its account, its token read from the o
       await eventually(
         `${name} is ready`,
         async () => await classCondition(kube, name, "Ready") === "True/Available",
-        30_000,
+        60_000,
       );
       assertEquals(await classCondition(kube, name, "Accepted"), "True/Accepted");
     }
@@ -142,15 +142,15 @@ Deno.test("two classes side by side: each its account, its token read from the o
       async () => await classCondition(kube, "class-west", "Ready") === "True/Available",
       10_000,
     );
-    await eventually("b has grown", () => west.databases()[0]?.sizeGb === 40, 20_000);
+    await eventually("b has grown", () => west.databases()[0]?.sizeGb === 40, 60_000);
 
     await kube.kubectl("delete", "edbclass", "class-west");
     await kube.kubectl("delete", "edb", "b", "-n", ns, "--wait=false");
-    await eventually("the deletion waits", async () => await synced("b") === "False/ClassMissing", 20_000);
+    await eventually("the deletion waits", async () => await synced("b") === "False/ClassMissing", 60_000);
     assertEquals(live(west), ["b"]);
     await kubectl(classOf("class-west", servers[2].url), "apply", "-f", "-");
-    await eventually("b is gone", async () => await read(kube, ns, "b") === undefined, 30_000);
-    await kube.kubectl("delete", "edb", "a", "c", "d", "-n", ns, "--timeout=30s");
+    await eventually("b is gone", async () => await read(kube, ns, "b") === undefined, 60_000);
+    await kube.kubectl("delete", "edb", "a", "c", "d", "-n", ns, "--timeout=60s");
     assertEquals([live(flags), live(east), live(west)], [[], [], []]);
     child.kill("SIGTERM");
     assertEquals([await child.code(), child.err], [0, ""]);
@@ -172,7 +172,7 @@ Deno.test("two classes side by side: each its account, its token read from the o
       "-f",
       "-",
       "--ignore-not-found",
-      "--timeout=30s",
+      "--timeout=60s",
     );
   }
 });

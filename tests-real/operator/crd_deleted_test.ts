@@ -58,7 +58,9 @@ Deno.test(`W9: the operator waits for its CRD, keeps ${COUNT} databases when it 
     });
 
     await step("each is named in the log and counted in the metrics", async () => {
-      const lines = logged(child).filter((line) => line["cause"] === "crdDeleted");
+      const named = () => logged(child).filter((line) => line["cause"] === "crdDeleted");
+      await eventually("all are named", () => named().length >= COUNT, 30_000, 50);
+      const lines = named();
       assertEquals(
         lines.map((line) => [line["name"], line["providerId"]]).toSorted(),
         items.map(({ metadata, status }) => [metadata.name, status?.providerId]).toSorted(),

@@ -69,11 +69,14 @@ Deno.test("kubectl alone tells what becomes of a resource: created, refused, men
         new RegExp(`Message: +The database accepts connections at ${id}\\.db\\.example:5432\\n`),
       );
       assertMatch(text, /Message: +The database is as the spec asks\n/);
-      assertMatch(text, /Normal +Created +.* my\.domain\/externaldatabase-operator +Created the database/);
       assertEquals((await events("orders", 2)).toSorted(), [
         `Normal Available The database accepts connections at ${id}.db.example:5432; the database is as the spec asks`,
         `Normal Created Created the database "${id}" (postgres 14.2, 20 GiB)`,
       ]);
+      assertMatch(
+        await describe("orders"),
+        /Normal +Created +.* my\.domain\/externaldatabase-operator +Created the database/,
+      );
     });
 
     await step("refused: the provider's own words, once; mended by an edit, without waiting", async () => {

@@ -56,6 +56,7 @@ Deno.test("a drift goes Available → Drifted → Available in stream, history, 
         streaming = watch(answer, states);
         await eventually("the stream tells", () => states.length > 0);
         const id = (await read(kube, ns, "orders"))?.status?.providerId ?? "";
+        rig.cloud.configure({ modifyMs: 2_000 }); // Drifted lasts for several ticks of the stream
         rig.cloud.edit(id, { sizeGb: 10 });
         await kubectl("annotate", "edb", "orders", "-n", ns, "db.my.domain/reconcile=looked-at");
         await eventually("repaired", async () => rig.cloud.get(id)?.sizeGb === 20 && await inStep());

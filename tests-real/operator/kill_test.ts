@@ -53,7 +53,7 @@ async function underKills(round: Round, kills: number, done: () => Promise<boole
         await eventually("the operator is at work", () => inFlight(cloud, mark) > 0, 120_000, LOOK_MS);
         await new Promise((resolve) => setTimeout(resolve, random.next() * 300));
         // Four in five are aimed at a call in flight, whatever it is; one in five at whatever is going on.
-        if (random.next() < 0.8) {
+        if (round.kills.count % 5 !== 4) {
           await eventually("a call is in flight", () => inFlight(cloud, mark) > 0, 120_000, LOOK_MS);
         }
         round.kills.count++;

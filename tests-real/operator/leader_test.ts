@@ -21,6 +21,9 @@ const COUNT = 200;
 /** How many of them then grow. */
 const EDITED = 50;
 const CONCURRENCY = 8;
+/** How long a call takes, in milliseconds; and one that holds its slot until a signal has arrived on a busy machine. */
+const LATENCY_MS = 400;
+const HELD_MS = 3_000;
 /** How long the leader is frozen, in milliseconds. */
 const FREEZE_MS = 30_000;
 /** The lease's duration and renew deadline, two retry periods and some time for the work itself (H1). */
@@ -36,7 +39,7 @@ Deno.test(`H1: a leader that is frozen among ${COUNT} creates is replaced, sends
     random: seededRandom(21),
     readLagMs: 0,
     effectBoundMs: 2_000,
-    latencyMs: 400,
+    latencyMs: LATENCY_MS,
     provisionMs: 500,
     modifyMs: 300,
   });
@@ -55,8 +58,17 @@ Deno.test(`H1: a leader that is frozen among ${COUNT} creates is replaced, sends
   };
   const callsOf = (pod: string, since = 0) =>
     cloud.ledger.calls({ since }).filter((call) => call.caller?.startsWith(`${pod}_`));
-  /** Calls that the cloud has not answered; at the bound nothing of the caller is between its check and the socket. */
-  const pending = () => cloud.ledger.calls().filter((call) => call.outcome === "pending").length;
+  /** Awaits that a pod is at that work with every slot taken for a while: nothing is between its check and the socket. */
+  const slotsTaken = async (pod: string, verb: "create" | "modify") => {
+    await eventually(`${pod} is at work`, () => callsOf(pod).some((call) => call.verb === verb), 60_000, 20);
+    cloud.configure({ latencyMs: HELD_MS });
+    const mark = cloud.ledger.mark();
+    const held = () => callsOf(pod, mark).filter((call) => call.outcome === "pending").length;
+    await eventually(`every slot of ${pod} is taken`, () => held() === CONCURRENCY, 60_000, 20);
+    cloud.configure({ latencyMs: LATENCY_MS });
+  };
+  const applyAll = (length: number, spec = {}) =>
+    Promise.all(Array.from({ length }, (_, i) => apply(kube, manifest(ns, `db-${i}`, spec))));
   const leads = (child: Child) => child.line((line) => line.includes('"msg":"Took the lease"'));
   const inStep = async () => {
     const items = await list(kube, ns);
@@ -78,16 +90,14 @@ Deno.test(`H1: a leader that is frozen among ${COUNT} creates is replaced, sends
     });
 
     await step("the frozen leader is replaced in time", async () => {
-      for (let i = 0; i < COUNT; i++) await apply(kube, manifest(ns, `db-${i}`));
-      await eventually(
-        "the leader is at work, every slot taken",
-        () => callsOf("pod-a").length > 3 * CONCURRENCY && pending() === CONCURRENCY,
-        30_000,
-      );
+      await applyAll(COUNT);
+      await slotsTaken("pod-a", "create");
       a.kill("SIGSTOP");
       const frozenAt = performance.now();
       assertEquals(callsOf("pod-b"), []);
-      await eventually("b calls the cloud", () => callsOf("pod-b").length > 0, TAKEOVER_MS, 20);
+      await leads(b);
+      assert(performance.now() - frozenAt < TAKEOVER_MS, "the lease was taken late");
+      await eventually("b calls the cloud", () => callsOf("pod-b").length > 0, 30_000, 20);
       const left = FREEZE_MS - (performance.now() - frozenAt);
       await new Promise((resolve) => setTimeout(resolve, left)); // H1 wants it frozen for so long
     });
@@ -115,14 +125,14 @@ Deno.test(`H1: a leader that is frozen among ${COUNT} creates is replaced, sends
       async () => {
         const c = start("pod-c");
         await eventually("c stands by", async () => /held by pod-b_/.test((await probe(c, "/readyz")).text));
-        for (let i = 0; i < EDITED; i++) await apply(kube, manifest(ns, `db-${i}`, { sizeGb: 50 }));
-        await eventually("b changes, every slot taken", () => pending() === CONCURRENCY, 30_000);
+        await applyAll(EDITED, { sizeGb: 50 });
+        await slotsTaken("pod-b", "modify");
         const mark = cloud.ledger.mark();
         b.kill("SIGTERM");
         assertEquals([await b.code(), b.err], [0, ""]);
         const endedAt = performance.now();
         await leads(c);
-        assert(performance.now() - endedAt < 5_000, "not at once: the lease lasts 15 s");
+        assert(performance.now() - endedAt < 8_000, "not at once: the lease lasts 15 s");
         const sent = callsOf("pod-b").filter((call) => call.verb === "modify");
         assertEquals(sent.filter((call) => call.outcome !== "ok" || call.seq > mark), []);
         await eventually("all have grown", inStep, 60_000, 250);

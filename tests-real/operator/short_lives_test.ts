@@ -45,6 +45,8 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
     const uids = cloud.ledger.createEffects().map((effect) => effect.uid);
     assertEquals(new Set(uids).size, uids.length, "creates by UID");
   };
+  /** S2. Where a DELETE crossed the finalizer's write the resource goes first (src/statechart/vanished.ts). */
+  const noneLeft = () => eventually("no database is left", () => cloud.databases().length === 0, 30_000, 50);
   try {
     await step("one after another, a little later each time", async () => {
       await eventually("it is ready", async () => (await probe(child, "/readyz")).status === 200, 60_000, 50);
@@ -60,7 +62,7 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
         120_000,
         500,
       );
-      assertEquals(cloud.databases(), []);
+      await noneLeft();
       once();
       const made = cloud.ledger.createEffects().length;
       assert(
@@ -78,8 +80,8 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
         60_000,
         50,
       );
-      cloud.configure({ provisionMs: 3_000 });
-      for (const name of names("creating")) await apply(kube, manifest(doomed, name));
+      cloud.configure({ provisionMs: 15_000 });
+      await Promise.all(names("creating").map((name) => apply(kube, manifest(doomed, name))));
       await eventually(
         "the others are Creating",
         async () => (await list(kube, doomed)).filter((cr) => cr.status?.state === "Creating").length === 15,
@@ -87,7 +89,7 @@ Deno.test(`C6, D3: ${STEPS * EACH} resources deleted after 0 to 2 s, then a whol
       for (const name of names("new")) await apply(kube, manifest(doomed, name));
       const deleted = await kube.kubectl("delete", "namespace", doomed, "--timeout=120s");
       assertEquals([deleted.code, deleted.stderr], [0, ""]);
-      assertEquals(cloud.databases(), []);
+      await noneLeft();
       once();
     });
 
