@@ -17,22 +17,15 @@ export interface Excuse {
 /** In writing. */
 export const EXCUSES: readonly Excuse[] = [
   {
-    faults: [
-      "cloud throttled",
-      "cloud busy",
-      "cloud exists",
-      "cloud unauthorised",
-      "cloud rejected",
-      "hidden by read lag",
-    ],
+    faults: ["cloud exists", "cloud rejected", "hidden by read lag"],
     states: ["Finalized"],
     why:
       "An actor that is Finalized has ended and makes no call; a read that it gave up at its end is retryable, and a mutating call is not left before its answer (rule 14).",
   },
   {
-    faults: ["kube conflict", "kube invalid"],
-    states: ["Finalized"],
-    why: "Nothing is written for a resource whose actor has ended; only the watch for orphans reads it.",
+    faults: ["cloud rejected"],
+    states: ["Pending"],
+    why: "Pending reads, and tags what it adopts; the simulated cloud finds neither request wrong in itself.",
   },
   {
     faults: ["cloud exists"],
@@ -64,9 +57,14 @@ export interface Rare {
 }
 
 /** Campaigns of at least this many seeds must reach the rare cells too. */
-export const RARE_SEEDS = 30_000;
+export const RARE_SEEDS = 100_000;
 
-/** Reached by fewer than one world in three hundred: neither demanded of a smaller campaign nor forbidden. */
+/**
+ * Reached by fewer than one world in three hundred: neither demanded of a smaller campaign nor forbidden.
+ *
+ * A call counts for the UID that its database carries, or that its name had last (strikes.ts), whoever sent it: so one
+ * that adopts what a resource has left strikes that resource in Finalized.
+ */
 export const RARE: readonly Rare[] = [
   { fault: "dies before", states: ["Finalized"] },
   { fault: "dies sent", states: ["Finalized"] },
@@ -74,9 +72,11 @@ export const RARE: readonly Rare[] = [
   { fault: "stopped", states: ["Finalized"] },
   { fault: "lost its lease", states: ["Creating", "Drifted", "Deleting", "Finalized"] },
   { fault: "cloud absent", states: ["Pending", "Finalized"] }, // an actor ends while its call is under way
-  { fault: "cloud busy", states: ["Pending", "Creating", "Drifted"] },
+  { fault: "cloud busy", states: ["Pending", "Creating", "Drifted", "Finalized"] },
+  { fault: "cloud throttled", states: ["Finalized"] },
+  { fault: "cloud unauthorised", states: ["Finalized"] },
   { fault: "cloud unknown", states: ["Pending", "Finalized"] },
-  { fault: "cloud rejected", states: ["Pending", "Creating", "Drifted"] },
+  { fault: "cloud rejected", states: ["Creating", "Drifted"] },
   { fault: "cloud stall", states: ["Finalized"] },
   { fault: "late effect", states: ["Available"] },
   { fault: "hidden by read lag", states: ["Creating", "Drifted"] },
@@ -91,6 +91,8 @@ export const RARE: readonly Rare[] = [
   { fault: "duplicate", states: ["Pending", "Drifted"] },
   { fault: "retag", states: ["Pending", "Drifted"] },
   { fault: "kube notFound", states: ["Creating", "Available", "Drifted"] },
+  { fault: "kube conflict", states: ["Finalized"] },
+  { fault: "kube invalid", states: ["Finalized"] },
   { fault: "kube throttled", states: ["Finalized"] },
   { fault: "kube unauthorised", states: ["Pending", "Finalized"] },
   { fault: "kube forbidden", states: ["Pending", "Drifted", "Finalized"] },
