@@ -81,7 +81,7 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[A-Za-z][A-Za-z0-9-]*$
-                  description: Database engine, such as postgres or mysql. Cannot change once the database exists.
+                  description: Database engine, such as postgres or mysql. A change after the database exists is reported and not applied.
                 version:
                   type: string
                   minLength: 1
@@ -92,9 +92,9 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 65536
-                  description: Size of the storage in GiB. Can grow, never shrink.
+                  description: Minimum storage size in GiB. A larger database is left at its size.
                 deletionPolicy:
-                  description: "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Delete for a created database, Retain for an adopted one."
+                  description: "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
                   enum:
                     - Delete
@@ -121,6 +121,13 @@ spec:
                   enum:
                     - Recreate
                     - Report
+                ifExists:
+                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report."
+                  type: string
+                  enum:
+                    - Report
+                    - Adopt
+                    - Create
                 pollInterval:
                   x-kubernetes-validations:
                     - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
@@ -129,12 +136,12 @@ spec:
                   type: string
                   maxLength: 32
                 className:
-                  description: "Name of the ExternalDatabaseClass, which says in which account the database is made. Cannot change once the database exists. Default: the default class; where there is none, or for \"\", the account of the operator's own flags."
+                  description: "Name of the ExternalDatabaseClass that selects the provider account. A change after provisioning starts is reported and not applied. If unset or empty: the default class, else the account configured by the operator's flags."
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
                 providerId:
-                  description: Identifier of an existing database to adopt instead of creating one.
+                  description: ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.
                   type: string
                   minLength: 1
                   maxLength: 253
@@ -183,6 +190,37 @@ spec:
                   maxLength: 1024
                 providerId:
                   description: Identifier of the database at the provider.
+                  type: string
+                  maxLength: 253
+                resourceUid:
+                  description: UID of the resource that recorded providerId. It differs from metadata.uid after a restore from a backup.
+                  type: string
+                  maxLength: 253
+                identifier:
+                  description: Name of the database at the provider, such as the RDS DB instance identifier. The resource follows this name in a switchover.
+                  type: string
+                  maxLength: 253
+                previousIdentifier:
+                  description: The identifier before the database was last renamed.
+                  type: string
+                  maxLength: 253
+                supersededProviderId:
+                  description: The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.
+                  type: string
+                  maxLength: 253
+                repointingTo:
+                  description: ID of the database that the resource is being repointed to.
+                  type: string
+                  maxLength: 253
+                copies:
+                  description: IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.
+                  maxItems: 10
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 253
+                lostProviderId:
+                  description: ID of the last database that went missing and was replaced by an empty one. See lastLossTime.
                   type: string
                   maxLength: 253
                 providerState:

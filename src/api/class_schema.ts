@@ -8,7 +8,33 @@ import { z } from "zod";
 import { CLASS_PROVIDERS } from "./constants.ts";
 import { conditionSchema, type ObjectMeta, specSchema } from "./schema.ts";
 
-const { deletionPolicy, driftPolicy, onMissing, pollInterval } = specSchema.shape;
+const { deletionPolicy, driftPolicy, ifExists, onMissing, pollInterval } = specSchema.shape;
+
+const labelSelectorSchema = z.object({
+  matchLabels: z.record(z.string(), z.string().max(63)).meta({ maxProperties: 64 }).optional().describe(
+    "Labels that the namespace must have.",
+  ),
+  matchExpressions: z.array(z.object({
+    key: z.string().min(1).max(317).describe("Label key."),
+    operator: z.enum(["In", "NotIn", "Exists", "DoesNotExist"]).describe("How the label relates to values."),
+    values: z.array(z.string().max(63)).max(256).optional().describe("Label values, for In and NotIn."),
+  })).max(64).optional().describe("Requirements that the namespace's labels must all meet."),
+});
+
+const adoptionGrantSchema = z.object({
+  namespace: z.string().min(1).max(63).describe("Namespace whose resources receive the grant."),
+  providerIds: z.array(z.string().min(1).max(253)).max(256).optional().describe(
+    "IDs of the databases that the namespace may adopt or observe.",
+  ),
+  fromCluster: z.string().min(1).max(256).optional().describe(
+    "Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.",
+  ),
+}).meta({
+  "x-kubernetes-validations": [{
+    rule: "has(self.providerIds) || has(self.fromCluster)",
+    message: "a grant needs providerIds, fromCluster or both",
+  }],
+});
 
 /** What the administrator writes. */
 export const classSpecSchema = z.object({
@@ -35,6 +61,12 @@ export const classSpecSchema = z.object({
       "The Secret with the credentials: token for http; servers, one URL a line, for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN for aws-rds. It is watched: a rotation is used at once.",
     ),
   allowed: z.object({
+    namespaceSelector: labelSelectorSchema.optional().describe(
+      "Selects the namespaces that may use this class. Default: all namespaces.",
+    ),
+    deletionPolicies: z.array(deletionPolicy.unwrap()).min(1).max(3).optional().describe(
+      "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies.",
+    ),
     engines: z.array(z.string().min(1).max(63)).max(32).optional()
       .describe("Engines that a database of this class may have. Default: all that the provider knows."),
     versions: z.array(z.string().min(1).max(63)).max(64).optional()
@@ -46,6 +78,9 @@ export const classSpecSchema = z.object({
   }).optional().describe(
     "What a resource may ask for. One that asks for more is told so (reason NotAllowed) and nothing is created; a database that is there already is left as it is.",
   ),
+  adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
+    "Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.",
+  ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(
       "The deletionPolicy of resources that name none and whose database was created rather than adopted.",
@@ -56,6 +91,7 @@ export const classSpecSchema = z.object({
     onMissing: onMissing.describe(
       "The onMissing of resources that name none and whose database was created rather than adopted.",
     ),
+    ifExists: ifExists.describe("The ifExists policy of resources that do not set one."),
     pollInterval: pollInterval.describe(
       "How often the databases of this class are looked at when nothing changes, from 10s to 24h. Default: the operator's --poll-interval.",
     ),
@@ -92,6 +128,10 @@ export const classStatusSchema = z.object({
 export type ClassSpec = z.infer<typeof classSpecSchema>;
 /** `status` of an ExternalDatabaseClass. */
 export type ClassStatus = z.infer<typeof classStatusSchema>;
+/** A Kubernetes label selector. */
+export type LabelSelector = z.infer<typeof labelSelectorSchema>;
+/** An administrator's permission for one namespace to adopt databases. */
+export type AdoptionGrant = z.infer<typeof adoptionGrantSchema>;
 /** Bounds on what a resource may ask for. */
 export type ClassBounds = NonNullable<ClassSpec["allowed"]>;
 /** What holds where a resource's spec says nothing. */

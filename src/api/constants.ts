@@ -60,7 +60,22 @@ export const TAG = {
   retained: "db.my.domain/retained",
   /** UID of the CR that adopted the database: it was there before, whatever spec and status say later (rule 19). */
   adopted: "db.my.domain/adopted",
+  /** UID of the resource's namespace. Namespace names get reused, so a name does not identify a tenant. */
+  namespaceUid: "db.my.domain/namespace-uid",
+  /**
+   * The database's own identifier, written when it is retained or adopted. A copy inherits the tag, so the value
+   * does not match the copy's identifier.
+   */
+  original: "db.my.domain/original",
 } as const;
+
+/** Label on a connection Secret that holds the UID of its resource. */
+export const SECRET_OWNER_LABEL = "db.my.domain/uid";
+
+/** Returns the client token of the create request that wrote these tags. */
+export function clientTokenOf(tags: Readonly<Record<string, string>>): string {
+  return `${tags[TAG.uid]}-${tags[TAG.incarnation] ?? 1}`;
+}
 
 /** Value of the `managed-by` tag, and the operator's name in Events and field managers. */
 export const OPERATOR_NAME = "externaldatabase-operator";

@@ -14,16 +14,18 @@ export const POLL_INTERVAL_MS = { min: 10_000, max: 86_400_000 } as const;
 /** What the user asks for. */
 export const specSchema = z.object({
   engine: z.string().min(1).max(63).regex(/^[A-Za-z][A-Za-z0-9-]*$/)
-    .describe("Database engine, such as postgres or mysql. Cannot change once the database exists."),
+    .describe(
+      "Database engine, such as postgres or mysql. A change after the database exists is reported and not applied.",
+    ),
   version: z.string().min(1).max(63).regex(/^[0-9A-Za-z][0-9A-Za-z._+-]*$/)
     .describe(
       "Engine version, such as 14.2. A prefix (14) accepts every version that starts with it. Never lowered.",
     ),
   sizeGb: z.int32().min(1).max(65536)
-    .describe("Size of the storage in GiB. Can grow, never shrink."),
+    .describe("Minimum storage size in GiB. A larger database is left at its size."),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
-      "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Delete for a created database, Retain for an adopted one.",
+      "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
     ),
   deletionProtection: z.boolean().optional()
     .describe(
@@ -41,6 +43,10 @@ export const specSchema = z.object({
     .describe(
       "What happens when the database is gone though this resource lives. Default: Recreate for a created database, Report for an adopted one.",
     ),
+  ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
+    .describe(
+      "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report.",
+    ),
   pollInterval: z.string().max(32).optional()
     .meta({
       "x-kubernetes-validations": [{
@@ -55,10 +61,12 @@ export const specSchema = z.object({
     ),
   className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
     .describe(
-      'Name of the ExternalDatabaseClass, which says in which account the database is made. Cannot change once the database exists. Default: the default class; where there is none, or for "", the account of the operator\'s own flags.',
+      "Name of the ExternalDatabaseClass that selects the provider account. A change after provisioning starts is reported and not applied. If unset or empty: the default class, else the account configured by the operator's flags.",
     ),
   providerId: z.string().min(1).max(253).optional()
-    .describe("Identifier of an existing database to adopt instead of creating one."),
+    .describe(
+      "ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.",
+    ),
   connectionSecretRef: z.object({
     name: z.string().min(1).max(253)
       .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/).optional()
@@ -101,6 +109,27 @@ export const statusSchema = z.object({
     .describe("Where the resource is in its life."),
   endpoint: z.string().max(1024).optional().describe("host:port to connect to."),
   providerId: z.string().max(253).optional().describe("Identifier of the database at the provider."),
+  resourceUid: z.string().max(253).optional().describe(
+    "UID of the resource that recorded providerId. It differs from metadata.uid after a restore from a backup.",
+  ),
+  identifier: z.string().max(253).optional().describe(
+    "Name of the database at the provider, such as the RDS DB instance identifier. The resource follows this name in a switchover.",
+  ),
+  previousIdentifier: z.string().max(253).optional().describe(
+    "The identifier before the database was last renamed.",
+  ),
+  supersededProviderId: z.string().max(253).optional().describe(
+    "The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.",
+  ),
+  repointingTo: z.string().max(253).optional().describe(
+    "ID of the database that the resource is being repointed to.",
+  ),
+  copies: z.array(z.string().max(253)).max(10).optional().describe(
+    "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",
+  ),
+  lostProviderId: z.string().max(253).optional().describe(
+    "ID of the last database that went missing and was replaced by an empty one. See lastLossTime.",
+  ),
   providerState: z.string().max(253).optional().describe("The provider's own word for the database's state."),
   account: z.string().max(1024).optional().describe(
     "Identity of the provider account that holds the database.",
@@ -204,7 +233,7 @@ export interface ExternalDatabase {
     | {
       readonly name: string;
       readonly defaults?:
-        | Pick<ExternalDatabaseSpec, "deletionPolicy" | "driftPolicy" | "onMissing">
+        | Pick<ExternalDatabaseSpec, "deletionPolicy" | "driftPolicy" | "onMissing" | "ifExists">
         | undefined;
     }
     | undefined;

@@ -20,6 +20,10 @@ import type { KeeperEnv, Transition } from "./keeper.ts";
 /** What the operator is made of and tuned by. Times are in milliseconds. */
 export interface OperatorDeps {
   readonly cluster: Cluster;
+  /** How long a database must be missing before it counts as gone. @default 300_000 */
+  readonly missingGraceMs?: number | undefined;
+  /** Lets every namespace adopt any ownerless database in the account of `provider`. @default false */
+  readonly allowAdoption?: boolean | undefined;
   readonly provider: DatabaseProvider;
   /** The way to Secrets; absent: a resource that asks for a connection Secret is told that there is none. */
   readonly secrets?: Secrets | undefined;

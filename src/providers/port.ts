@@ -15,6 +15,15 @@ export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Deleti
 export interface Database {
   /** Assigned by the cloud, opaque, never reused. */
   readonly id: string;
+  /** A unique name that, unlike `id`, can move to another database. On RDS, the DB instance identifier. */
+  readonly identifier?: string | undefined;
+  /**
+   * Whether the create request described by the tags made this database, as proved by a derived identifier or a client
+   * token. False for a copy that inherited the tags. Absent if the provider offers no proof.
+   */
+  readonly original?: boolean | undefined;
+  /** The database may hold data even if it has no endpoint: the provider does not show that its creation failed. */
+  readonly mayHoldData?: true | undefined;
   readonly name: string;
   readonly engine: string;
   readonly version: string;
@@ -65,6 +74,8 @@ export interface ProviderInfo {
   readonly passwords?: "always" | "asked" | undefined;
   /** Whether a delete can take a final snapshot first (D7). @default false */
   readonly snapshots?: boolean | undefined;
+  /** Deletion policy of a created database when neither the resource nor its class sets one. @default "Delete" */
+  readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set (D5). @default false */
   readonly deletionProtection?: boolean | undefined;
   /** What of this the account did not say, and is assumed of it. @default nothing: it said all */

@@ -15,6 +15,12 @@ import type { Effect, TopState } from "./vocabulary.ts";
 /** One external database as a provider shows it. Structurally the provider port's `Database`. */
 export interface ExternalState {
   readonly id: string;
+  /** A unique name that can move to another database. */
+  readonly identifier?: string | undefined;
+  /** Whether the create request described by the tags made this database. Absent if the provider offers no proof. */
+  readonly original?: boolean | undefined;
+  /** The database may hold data even if it has no endpoint. */
+  readonly mayHoldData?: true | undefined;
   readonly engine: string;
   readonly version: string;
   readonly sizeGb: number;

@@ -97,6 +97,58 @@ spec:
                   description: What a resource may ask for. One that asks for more is told so (reason NotAllowed) and nothing is created; a database that is there already is left as it is.
                   type: object
                   properties:
+                    namespaceSelector:
+                      description: "Selects the namespaces that may use this class. Default: all namespaces."
+                      type: object
+                      properties:
+                        matchLabels:
+                          description: Labels that the namespace must have.
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                          maxProperties: 64
+                        matchExpressions:
+                          description: Requirements that the namespace's labels must all meet.
+                          maxItems: 64
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              key:
+                                type: string
+                                minLength: 1
+                                maxLength: 317
+                                description: Label key.
+                              operator:
+                                type: string
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
+                                description: How the label relates to values.
+                              values:
+                                description: Label values, for In and NotIn.
+                                maxItems: 256
+                                type: array
+                                items:
+                                  type: string
+                                  maxLength: 63
+                            required:
+                              - key
+                              - operator
+                    deletionPolicies:
+                      description: "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies."
+                      minItems: 1
+                      maxItems: 3
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - Delete
+                          - Retain
+                          - Snapshot
                     engines:
                       description: "Engines that a database of this class may have. Default: all that the provider knows."
                       maxItems: 32
@@ -127,6 +179,36 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 65536
+                adoption:
+                  description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Namespace whose resources receive the grant.
+                      providerIds:
+                        description: IDs of the databases that the namespace may adopt or observe.
+                        maxItems: 256
+                        type: array
+                        items:
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                      fromCluster:
+                        description: Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.
+                        type: string
+                        minLength: 1
+                        maxLength: 256
+                    required:
+                      - namespace
+                    x-kubernetes-validations:
+                      - rule: has(self.providerIds) || has(self.fromCluster)
+                        message: a grant needs providerIds, fromCluster or both
                 defaults:
                   description: What holds where a resource's spec says nothing.
                   type: object
@@ -150,6 +232,13 @@ spec:
                       enum:
                         - Recreate
                         - Report
+                    ifExists:
+                      description: The ifExists policy of resources that do not set one.
+                      type: string
+                      enum:
+                        - Report
+                        - Adopt
+                        - Create
                     pollInterval:
                       x-kubernetes-validations:
                         - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
