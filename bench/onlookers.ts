@@ -9,7 +9,8 @@
  * @module
  */
 import { denoFlags } from "../tests/cli/support.ts";
-import { TextLineStream } from "../tools/mutants/lines.ts";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 
 const [count = 1_000, editsPerSecond = 400, seconds = 10] = Deno.args.map(Number);
 const CLIENTS = 50;
@@ -38,7 +39,7 @@ async function measure(
     stdin: "piped",
     stdout: "piped",
   }).spawn();
-  const lines = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()).values();
+  const lines = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
   const line = async (): Promise<Record<string, number>> => {
     const { value, done } = await lines.next();
     if (done) throw new Error("The operator under test ended");

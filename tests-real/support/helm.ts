@@ -1,10 +1,10 @@
 /**
- * Helm, built from its Go modules, and what it and kustomize make of `deploy/`.
+ * Runs Helm, and renders `deploy/` with Helm and kustomize.
  *
  * @module
  */
 import { parseAllDocuments } from "yaml";
-import { kubeBinaries } from "./kube.ts";
+import { findBinary, kubeBinaries } from "./kube.ts";
 import { must, type Output, run } from "./process.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
@@ -24,9 +24,9 @@ export function exampleValues(name: string): string {
 // deno-lint-ignore no-explicit-any
 export type Manifest = Record<string, any>;
 
-/** Path of helm. Builds it where it is missing: minutes, the first time. */
+/** Returns the path of Helm: `HELM` if set, otherwise the installed binary. */
 export async function helmBinary(): Promise<string> {
-  return (await must("bash", [`${ROOT}tools/helm/build`], { timeoutMs: 30 * 60_000 })).trim();
+  return Deno.env.get("HELM") || await findBinary("helm");
 }
 
 /**

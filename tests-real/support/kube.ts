@@ -2,14 +2,15 @@
  * A real Kubernetes API on loopback: etcd, kube-apiserver and the garbage-collector, namespace and service-account
  * controllers, for tests that must see what a real API server does.
  *
- * The binaries come from `tools/kube/build` (KUBEBUILDER_ASSETS, a cache, or Go modules). A missing tool throws; it never
+ * The binaries come from `KUBEBUILDER_ASSETS` or the PATH. A missing tool throws; it never
  * skips a test. Everything is ended by pid and removed at {@linkcode Kube.stop}, or when the test process is gone.
  *
  * @module
  */
+import { resolve } from "node:path";
 import { eventually } from "../../tests/support/eventually.ts";
 import { makeCertificates } from "./certificates.ts";
-import { endBackground, freePorts, guard, must, type Output, run, startBackground } from "./process.ts";
+import { endBackground, freePorts, guard, type Output, run, startBackground } from "./process.ts";
 
 /** How a cluster is started. */
 export interface KubeOptions {
@@ -32,11 +33,22 @@ const READY_MS = 120_000;
 /** How long kubectl may take, in milliseconds: longer than any `--timeout` that it is given, so that it says why. */
 const KUBECTL_MS = 200_000;
 
-/** Paths of the binaries, by name. Builds what is missing: minutes, the first time. */
+/** Returns the path of a program in `KUBEBUILDER_ASSETS` or on the PATH. Throws if it is not installed. */
+export async function findBinary(name: string): Promise<string> {
+  const dirs = ["KUBEBUILDER_ASSETS", "PATH"].flatMap((variable) => Deno.env.get(variable)?.split(":") ?? []);
+  for (const dir of dirs) {
+    const path = resolve(dir, name);
+    if (await Deno.stat(path).then((file) => file.isFile, () => false)) return path;
+  }
+  throw new Error(
+    `Cannot find ${name} in KUBEBUILDER_ASSETS or on the PATH. See CONTRIBUTING.md to install it.`,
+  );
+}
+
+/** Returns the paths of the Kubernetes binaries by name. */
 export async function kubeBinaries(): Promise<Readonly<Record<string, string>>> {
-  const build = new URL("../../tools/kube/build", import.meta.url).pathname;
-  const lines = (await must("bash", [build], { timeoutMs: 40 * 60_000 })).trim().split("\n");
-  return Object.fromEntries(lines.map((line) => line.split(" ", 2) as [string, string]));
+  const names = ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"];
+  return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await findBinary(name)])));
 }
 
 /** A running cluster. */
@@ -209,7 +221,7 @@ export class Kube {
   #bin(name: string): string {
     const path = this.#state.bin[name];
     if (path === undefined) {
-      throw new Error(`Finding the binary "${name}" failed: tools/kube/build does not name it`);
+      throw new Error(`Unknown Kubernetes binary "${name}"`);
     }
     return path;
   }
