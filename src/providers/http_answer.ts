@@ -4,6 +4,7 @@
  * @module
  */
 import { z } from "zod";
+import { clientTokenOf } from "../api/constants.ts";
 import { accessOf } from "./access.ts";
 import { printable } from "./classify.ts";
 import { INFO_FIELDS, UNKNOWN_ACCOUNT } from "./info.ts";
@@ -95,6 +96,7 @@ const databaseBody = z.object({
   state: z.string().min(1).max(253),
   endpoint: optionalText(1024),
   tags: z.record(z.string(), z.string()).nullish().transform((v) => v ?? {}),
+  clientToken: z.string().nullish().catch(undefined),
   createdAt: z.string().transform(toTime).catch(UNKNOWN_TIME),
   // Field by field: what is not pending may be null (R4).
   pending: z.object({
@@ -119,12 +121,13 @@ export function parseDatabase(value: unknown, expectedId?: string): Database {
 }
 
 function toDatabase(
-  { endpoint, pending, state, access, usedGb, ...rest }: z.output<typeof databaseBody>,
+  { endpoint, pending, state, access, usedGb, clientToken, ...rest }: z.output<typeof databaseBody>,
 ): Database {
   const { version, sizeGb } = pending ?? {};
   return {
     ...rest,
     ...(usedGb === undefined || usedGb === null ? {} : { usedGb }),
+    ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(rest.tags) }),
     ...toState(state),
     providerState: printable(state, 253),
     access: access ?? accessOf(rest.engine, rest.name),

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { clientTokenOf } from "../../api/constants.ts";
 import { checkCreate, checkModify } from "../simulated/bodies.ts";
 import { RefusalError } from "../simulated/types.ts";
 import type { CloudAnswer, CloudCall, PageView, Refusal } from "../simulated/types.ts";
@@ -73,8 +74,14 @@ async function answer(provider: DatabaseProvider, call: CloudCall): Promise<Clou
 const NEVER = new AbortController().signal;
 
 /** A database as the contract shows it. A word that nobody knows is shown as it is, so that it is waited out. */
-function shown({ providerState, unknownState, deletionProtection: _beyond, ...database }: Database): unknown {
-  return { ...database, ...(unknownState === true ? { state: providerState } : {}) };
+function shown(
+  { providerState, unknownState, original, deletionProtection: _beyond, ...database }: Database,
+): unknown {
+  return {
+    ...database,
+    ...(original === undefined ? {} : { clientToken: original ? clientTokenOf(database.tags) : null }),
+    ...(unknownState === true ? { state: providerState } : {}),
+  };
 }
 
 const STATUS: Readonly<Record<ProviderErrorClass, readonly [number, string]>> = {

@@ -9,7 +9,7 @@
  * | `GET /admin/snapshots` | final snapshots |
  * | `GET/PATCH /admin/settings` | the knobs ({@linkcode CloudSettings}) |
  * | `GET/POST/DELETE /admin/faults` | the rules in force ({@linkcode FaultRule}): show, add one, end all |
- * | `POST /admin/databases` | put a database in by hand |
+ * | `POST /admin/databases` | put a database in by hand; with `copyOf: id`, copy that database with its tags and password |
  * | `PATCH/DELETE /admin/databases/{id}` | edit or take away by hand |
  * | `DELETE /admin/ledger` | forget the ledger |
  *
@@ -59,6 +59,8 @@ const edit = z.strictObject({
   protected: z.boolean().optional(),
 });
 
+const insert = edit.extend({ clientToken: z.string().optional(), copyOf: z.string().optional() });
+
 /** Answers one admin request. */
 export async function handleAdmin(cloud: SimulatedCloud, request: Request, url: URL): Promise<Response> {
   try {
@@ -98,8 +100,10 @@ async function admin(cloud: SimulatedCloud, request: Request, url: URL): Promise
       return ledger.clear();
     case "GET databases":
       return { items: cloud.databases() };
-    case "POST databases":
-      return cloud.insert(defined(edit.parse(await body(request))));
+    case "POST databases": {
+      const { copyOf, ...fields } = defined(insert.parse(await body(request)));
+      return copyOf === undefined ? cloud.insert(fields) : cloud.copy(copyOf, fields);
+    }
     case "PATCH databases/id":
       return cloud.edit(id!, defined(edit.omit({ name: true }).parse(await body(request))) as ConsoleEdit);
     case "DELETE databases/id":

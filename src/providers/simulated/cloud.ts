@@ -310,6 +310,12 @@ export class SimulatedCloud {
     return view(made, this.settings);
   }
 
+  /** Copies a database with its tags and password, like a snapshot restore. The copy is available and listed at once. */
+  copy(id: string, fields: Partial<Omit<CloudRecord, "id" | "seq">> = {}): DatabaseView {
+    const { account, name, engine, version, sizeGb, tags, login } = this.#known(id);
+    return this.insert({ account, name, engine, version, sizeGb, tags, login, ...fields });
+  }
+
   #known(id: string): CloudRecord {
     this.advance();
     const record = this.#model.store.get(id);

@@ -157,6 +157,7 @@ export class CloudModel {
       sizeGb: body.sizeGb,
       state: "Provisioning",
       tags: body.tags,
+      ...(body.clientToken === undefined ? {} : { clientToken: body.clientToken }),
       createdAt: wall(at),
       updatedAt: wall(at),
       listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // always below what is promised

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { clientTokenOf } from "../../api/constants.ts";
 import type { Clock } from "../../core/clock.ts";
 import { DeadlineError, withDeadline } from "../../core/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
@@ -96,9 +97,10 @@ function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): u
 }
 
 function toDatabase(view: DatabaseView): Database {
-  const { updatedAt: _updatedAt, state, ...rest } = view;
+  const { updatedAt: _updatedAt, state, clientToken, ...rest } = view;
   return {
     ...rest,
+    ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(view.tags) }),
     ...toState(state),
     providerState: state,
     access: accessOf(view.engine, view.name),

@@ -67,6 +67,8 @@ export interface DatabaseView {
   readonly tags: Readonly<Record<string, string>>;
   readonly createdAt: string;
   readonly updatedAt: string;
+  /** Only with the setting `clientTokens`. Null if no create request with a token made the database. */
+  readonly clientToken?: string | null;
   /** Only with the setting `showPending`. */
   readonly pending?: { readonly version?: string; readonly sizeGb?: number };
   /** Only with the setting `protectable`. */
@@ -141,6 +143,8 @@ export interface CloudRecord {
   word?: string | undefined;
   endpoint?: string | undefined;
   tags: Record<string, string>;
+  /** Token of the create request that made the database. */
+  readonly clientToken?: string | undefined;
   readonly createdAt: number;
   updatedAt: number;
   /** Lists do not show it before this moment. */
