@@ -1,5 +1,5 @@
 /**
- * `deno task bench`: what the operator costs, as counts and ratios of one run.
+ * `deno task tool bench/main.ts`: what the operator costs, as counts and ratios of one run.
  *
  * Exits 1 when a count or ratio is beyond what docs/design.md promises.
  *

@@ -1,5 +1,5 @@
 /**
- * `deno task page`: builds the page of `src/page/` into `dist/page/`, unless it is there already.
+ * Builds the page of `src/page/` into `dist/page/`, unless it is there already.
  *
  * `deno bundle` makes the script (its esbuild comes from npm), the styles are joined; every file but `index.html` has a
  * digest of its content in its name, so that browsers may keep it for ever. With `--soft` a failure is told and no more:

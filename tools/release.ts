@@ -1,5 +1,5 @@
 /**
- * Checks and makes what a release is of: `deno task release --check`, `--sbom FILE`, `--image NAME`.
+ * Checks and makes what a release is of: `deno task tool tools/release.ts --check`, `--sbom FILE`, `--image NAME`.
  *
  * @module
  */

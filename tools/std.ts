@@ -1,8 +1,7 @@
 /**
  * Prints the flag that makes `@std/*` come from npm where JSR cannot be reached, and nothing where it can.
  *
- * Every task runs `deno … $(deno run tools/std.ts) …`, so the genuine `jsr:` packages are used wherever JSR
- * answers within 2.5 s, and a machine that reaches the npm registry alone works without a setting.
+ * Tasks call this script as `$(deno task -q import-map)`. They use the `jsr:` packages if JSR responds within 2.5 s.
  *
  * @module
  */

@@ -74,7 +74,7 @@ export interface HostEnvironment {
   readonly onListen?: (address: OperatorServer["address"], operator: Operator) => void;
 }
 
-/** Where `deno task page` puts the page. */
+/** Where `tools/page.ts` puts the page. */
 const PAGE_FOLDER = fromFileUrl("../../dist/page");
 /** How long Events may take at the end, in milliseconds. */
 const FLUSH_MS = 2_000;

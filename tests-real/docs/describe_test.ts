@@ -15,7 +15,7 @@ import { masked } from "./masked.ts";
 import { type Situation, SITUATIONS, type Stage } from "./situations.ts";
 
 const FILE = new URL("../../docs/describe.md", import.meta.url);
-/** Set by `deno task docs:describe`: the page is written instead of compared. */
+/** With `WRITE_DOCS=1`, the page is written instead of compared. */
 const WRITE = Deno.env.get("WRITE_DOCS") === "1";
 
 Deno.test("kubectl describe says why and what next, and docs/describe.md shows it", async (t) => {
@@ -74,7 +74,11 @@ Deno.test("kubectl describe says why and what next, and docs/describe.md shows i
   }
   const page = [INTRODUCTION, ...told].join("\n\n") + "\n";
   if (WRITE) await Deno.writeTextFile(FILE, page);
-  assertEquals(await Deno.readTextFile(FILE), page, 'it differs: run "deno task docs:describe"');
+  assertEquals(
+    await Deno.readTextFile(FILE),
+    page,
+    'it differs: run "WRITE_DOCS=1 deno task test:real --filter docs/describe.md"',
+  );
 });
 
 /** What kubectl describes once the situation is there, told and announced. */
@@ -109,7 +113,8 @@ async function bringAbout(situation: Situation, stage: Stage, ns: string): Promi
   return text;
 }
 
-const INTRODUCTION = `<!-- Made by \`deno task docs:describe\` from what kubectl printed; do not edit. -->
+const INTRODUCTION =
+  `<!-- Made by \`WRITE_DOCS=1 deno task test:real --filter docs/describe.md\` from what kubectl printed; do not edit. -->
 
 # What kubectl describe says
 

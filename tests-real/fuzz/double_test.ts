@@ -101,13 +101,20 @@ async function remove(both: Pair["both"], path: string): Promise<void> {
   await both("DELETE", path);
 }
 
+/** False for what Kubernetes versions validate differently: owner references, and numbers that are not 32-bit integers. */
+function portable(input: unknown): boolean {
+  if (typeof input === "number") return input === (input | 0);
+  if (typeof input !== "object" || input === null) return true;
+  return !("ownerReferences" in input) && Object.values(input).every(portable);
+}
+
 const POLICIES = ["Strict", "Warn", "Ignore"];
 let serial = 0;
 
 Deno.test("Whatever is created, the embedded API takes or refuses it as the real one does", async () => {
   const { both, path } = await pair();
   await fc.assert(
-    fc.asyncProperty(manifest, fc.constantFrom(...POLICIES), async (object, policy) => {
+    fc.asyncProperty(manifest.filter(portable), fc.constantFrom(...POLICIES), async (object, policy) => {
       const seen = await both("POST", `${path}?fieldValidation=${policy}`, object);
       const name = (object["metadata"] as { name: unknown }).name;
       if (seen.some((s) => s.status === 201)) {
@@ -127,21 +134,25 @@ Deno.test("Whatever is patched, the embedded API takes or refuses it as the real
     statusPatch.map((body) => ({ body, sub: "/status" })),
   );
   await fc.assert(
-    fc.asyncProperty(rightSpec, fc.array(patch, { minLength: 1, maxLength: 4 }), async (spec, patches) => {
-      const name = `p-${serial++}`;
-      const made = await both("POST", path, {
-        apiVersion: `${GROUP}/${VERSION}`,
-        kind: "ExternalDatabase",
-        metadata: { name },
-        spec,
-      });
-      assertAlike(made, "POST");
-      for (const { body, sub } of patches) {
-        const seen = await both("PATCH", `${path}/${name}${sub}`, body, "application/merge-patch+json");
-        assertAlike(seen, `PATCH ${sub} ${JSON.stringify(body).slice(0, 300)}`);
-      }
-      await remove(both, `${path}/${name}`);
-    }),
+    fc.asyncProperty(
+      rightSpec,
+      fc.array(patch.filter(portable), { minLength: 1, maxLength: 4 }),
+      async (spec, patches) => {
+        const name = `p-${serial++}`;
+        const made = await both("POST", path, {
+          apiVersion: `${GROUP}/${VERSION}`,
+          kind: "ExternalDatabase",
+          metadata: { name },
+          spec,
+        });
+        assertAlike(made, "POST");
+        for (const { body, sub } of patches) {
+          const seen = await both("PATCH", `${path}/${name}${sub}`, body, "application/merge-patch+json");
+          assertAlike(seen, `PATCH ${sub} ${JSON.stringify(body).slice(0, 300)}`);
+        }
+        await remove(both, `${path}/${name}`);
+      },
+    ),
     parameters(200, 15_000),
   );
 });

@@ -9,7 +9,7 @@ Deno.test("The image builds, and answers as a non-root user with nothing writabl
     const entrypoint: string[] = config.Entrypoint;
 
     await t.step(
-      "deno task release --image gave it the version and the commit that it is made from",
+      "deno task tool tools/release.ts --image gave it the version and the commit that it is made from",
       async () => {
         const { version } = JSON.parse(await Deno.readTextFile(new URL("../../deno.json", import.meta.url)));
         const { Labels } = config;

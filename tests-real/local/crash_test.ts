@@ -10,9 +10,10 @@ import { systemRandom } from "../../src/core/random.ts";
 import { type LocalProvider, removeLocalFolder } from "../../src/providers/local/provider.ts";
 import { denoFlags } from "../../tests/cli/support.ts";
 import { CALL, eventually, inState, logsIn, newFolder, providerIn, serversUnder } from "./support.ts";
+import { LONG } from "../../tests/support/long.ts";
 
 /** Moments after the start of the work at which the process is killed, in milliseconds. */
-const MOMENTS = [0, 5, 20, 60, 120, 250, 400, 600, 900, 1_300, 1_800, 2_500];
+const MOMENTS = LONG ? [0, 5, 20, 60, 120, 250, 400, 600, 900, 1_300, 1_800, 2_500] : [5, 120, 900];
 
 const WORKER = new URL("worker.ts", import.meta.url).pathname;
 

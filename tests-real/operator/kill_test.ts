@@ -1,5 +1,5 @@
 /**
- * C1, C3: the operator is killed with -9, twenty times, during two hundred creates, changes and deletes, on a real API
+ * C1, C3: the operator is killed with SIGKILL repeatedly during creates, changes and deletes, on a real API
  * server, with a cloud that loses one answer in twenty.
  *
  * @module
@@ -14,9 +14,11 @@ import { installCrd } from "../support/crd.ts";
 import { freshNamespace, type Kube, sharedKube } from "../support/kube.ts";
 import { apply, conditionOf, list, manifest } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
+import { LONG } from "../../tests/support/long.ts";
 
-const COUNT = 200;
-const KILLS = { create: 7, change: 7, delete: 6 };
+const COUNT = LONG ? 200 : 60;
+const KILLS = LONG ? { create: 7, change: 7, delete: 6 } : { create: 2, change: 1, delete: 1 };
+const TOTAL_KILLS = KILLS.create + KILLS.change + KILLS.delete;
 const NAMES = Array.from({ length: COUNT }, (_, i) => `db-${i}`);
 /** Between two looks for a call in flight, in milliseconds: a tenth of the time that one takes. */
 const LOOK_MS = 25;
@@ -74,7 +76,7 @@ function assertOne(cloud: SimulatedCloud, count: number): void {
   assertEquals(live.size, count, "live databases");
 }
 
-/** One cloud, one namespace: two hundred of each under twenty kills. */
+/** Creates, changes and deletes every resource in one namespace while killing the operator. */
 async function rounds(kube: Kube, clientTokens: boolean, readLagMs: number): Promise<string> {
   const ns = await freshNamespace(kube, "kill");
   const seed = readLagMs + Number(clientTokens);
@@ -113,20 +115,22 @@ async function rounds(kube: Kube, clientTokens: boolean, readLagMs: number): Pro
     assertEquals(cloud.liveByUid().size, 0, "orphans");
     const { count, hits } = round.kills;
     const words = `${clientTokens ? "with" : "without"} client tokens, list lag ${readLagMs / 1_000} s`;
-    assert(count === 20 && hits >= 15, `${words}: ${hits} of ${count} kills hit a mutating call in flight`);
+    assert(
+      count === TOTAL_KILLS && hits >= 0.75 * count,
+      `${words}: ${hits} of ${count} kills hit a mutating call in flight`,
+    );
     return `${words}: ${hits} of ${count} kills hit a mutating call in flight`;
   } finally {
     await server.close();
   }
 }
 
-Deno.test(`C1, C3: killed twenty times during ${COUNT} creates, changes and deletes, none is doubled or left behind`, async () => {
+Deno.test(`C1, C3: killed ${TOTAL_KILLS} times during ${COUNT} creates, changes and deletes, none is doubled or left behind`, async () => {
   const kube = await sharedKube();
   await installCrd(kube);
   const all = await Promise.all([
     rounds(kube, true, 0),
-    rounds(kube, true, 5_000),
-    rounds(kube, false, 0),
+    ...(LONG ? [rounds(kube, true, 5_000), rounds(kube, false, 0)] : []),
     rounds(kube, false, 5_000),
   ]);
   console.log(all.join("\n"));

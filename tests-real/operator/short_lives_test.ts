@@ -12,9 +12,10 @@ import { freshNamespace, type Kube, sharedKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, list, manifest } from "../support/operator.ts";
 import { logged, probe, startOperator } from "../support/operator_process.ts";
 import { inOrder } from "../support/steps.ts";
+import { LONG } from "../../tests/support/long.ts";
 
-const STEPS = 20;
-const EACH = 50;
+const STEPS = LONG ? 20 : 8;
+const EACH = LONG ? 50 : 25;
 /** The last step lives for so long, in milliseconds; the first not at all. */
 const LONGEST_MS = 2_000;
 

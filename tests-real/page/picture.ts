@@ -1,5 +1,5 @@
 /**
- * `deno task docs:picture`: takes docs/page.png, the page as README.md shows it, from ten thousand samples.
+ * `deno task tool --lock=tests-real/deno.lock tests-real/page/picture.ts`: takes docs/page.png, the page as README.md shows it, from ten thousand samples.
  *
  * @module
  */

@@ -5,6 +5,7 @@ import { sampleFleet } from "../../tests/page/samples.ts";
 import { buildPage } from "../../tools/page.ts";
 import { measurePage } from "../../bench/page.ts";
 import { openBrowser, openPage, waitForFocus, waitForText } from "./browser.ts";
+import { LONG } from "../../tests/support/long.ts";
 
 Deno.test("of ten thousand rows a few exist wherever one scrolls, and the last is reached by one key", async () => {
   await buildPage();
@@ -37,11 +38,15 @@ Deno.test("of ten thousand rows a few exist wherever one scrolls, and the last i
   assertEquals(faults, []);
 });
 
-Deno.test("a thousand transitions a second leave the browser half of its time, and its last word is the operator's", async () => {
-  await buildPage();
-  const measured = await measurePage({ rows: 10_000, changesPerSecond: 1_000, seconds: 5 });
-  assert(measured.lastSeen, "the last change was shown");
-  // A ratio of one run: how much of the time the page's thread was at work.
-  assert(measured.busyUnderStorm < 0.5, JSON.stringify(measured));
-  assertEquals(measured.faults, []);
-});
+Deno.test(
+  "a thousand transitions a second leave the browser half of its time, and its last word is the operator's",
+  { ignore: !LONG },
+  async () => {
+    await buildPage();
+    const measured = await measurePage({ rows: 10_000, changesPerSecond: 1_000, seconds: 5 });
+    assert(measured.lastSeen, "the last change was shown");
+    // A ratio of one run: how much of the time the page's thread was at work.
+    assert(measured.busyUnderStorm < 0.5, JSON.stringify(measured));
+    assertEquals(measured.faults, []);
+  },
+);

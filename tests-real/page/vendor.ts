@@ -2,7 +2,7 @@
  * The two libraries that the page's tests in a browser stand on: who drives Chromium, and who looks for faults of accessibility.
  *
  * They are named here and nowhere else: whatever deno.json or deno.lock names is installed with the operator and its image,
- * which need neither. `tests-real/deno.lock` pins them; `deno task check`, `test:real` and `test:some` use it.
+ * which need neither. `tests-real/deno.lock` pins them; `deno task ok` and `test:real` use it.
  *
  * @module
  */

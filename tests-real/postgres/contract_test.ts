@@ -3,6 +3,7 @@ import { type ContractStage, providerContract } from "../../tests/contract/provi
 import type { PostgresMajor } from "../support/postgres.ts";
 import { serveProxy } from "./proxy.ts";
 import { CALL, leftovers, listAll, OPERATOR, providerOn, serverOf, sql } from "./support.ts";
+import { LONG } from "../../tests/support/long.ts";
 
 const MUTATES = /^(CREATE|COMMENT|ALTER|REVOKE|DROP)/;
 const LOCKS = /^SELECT pg_(try_)?advisory/;
@@ -58,6 +59,6 @@ async function stage(major: PostgresMajor): Promise<ContractStage> {
   };
 }
 
-for (const major of [14, 16, 18] as const) {
+for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
   providerContract(`postgres ${major}`, () => stage(major));
 }

@@ -12,8 +12,9 @@ import { classOf, cutAt, type Fate } from "../support/cuts.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { type Proxy, serveProxy } from "./proxy.ts";
 import { CALL, leftovers, listAll, OPERATOR, providerOn, requestFor, serverOf, sql } from "./support.ts";
+import { LONG } from "../../tests/support/long.ts";
 
-const MAJORS = [14, 18] as const;
+const MAJORS = LONG ? [14, 18] as const : [18] as const;
 const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"];
 
 /** Whether the owner of a database gets in with a password. */

@@ -4,10 +4,11 @@ import { ACTIONS } from "../../src/providers/classify.ts";
 import { MAX_CONNECTIONS } from "../../src/providers/postgres/session.ts";
 import { seed } from "../../tests/fuzz/settings.ts";
 import { CALL, leftovers, listAll, OPERATOR, providerOn, requestFor, serverOf, sql } from "./support.ts";
+import { LONG } from "../../tests/support/long.ts";
 
-const COUNT = 200;
+const COUNT = LONG ? 200 : 40;
 
-Deno.test("200 databases on one server: made, seen by one query, deleted; connections bounded", async () => {
+Deno.test(`${COUNT} databases on one server: made, seen by one query, deleted; connections bounded`, async () => {
   const server = await serverOf(16);
   let statements = 0;
   const provider = providerOn(server.urlOf(OPERATOR), {
@@ -51,7 +52,7 @@ Deno.test("200 databases on one server: made, seen by one query, deleted; connec
     assertEquals(statements, 1); // as the operator's observer asks, once a period
 
     statements = 0;
-    assertEquals((await listAll(provider, cluster, 99)).items, items);
+    assertEquals((await listAll(provider, cluster, COUNT / 2 - 1)).items, items);
     assertEquals(statements, 3);
 
     statements = 0;

@@ -1,20 +1,27 @@
 /**
- * A short soak, as `deno task soak` runs it for as long as one likes.
+ * A short soak, as `deno task tool tools/soak/main.ts` runs it for as long as one likes.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import { mapFlags } from "../../tests/cli/support.ts";
+import { LONG } from "../../tests/support/long.ts";
 
 const MAIN = new URL("../../tools/soak/main.ts", import.meta.url).pathname;
 /** Deadline of the whole run, in milliseconds; it comes to rest within its own bounds long before. */
 const LIMIT_MS = 480_000;
 
-Deno.test("C1, C3, W2, W3, W6: for a minute the operator, API server, etcd, cloud and network fail at random under load; then all is as the specs ask", () =>
-  soak("--minutes=1", "--databases=200", "--seed=1"));
+Deno.test(
+  "C1, C3, W2, W3, W6: for a minute the operator, API server, etcd, cloud and network fail at random under load; then all is as the specs ask",
+  { ignore: !LONG },
+  () => soak("--minutes=1", "--databases=200", "--seed=1"),
+);
 
-Deno.test("H1: for a minute the same strikes two operators, of which one acts; who is replaced sends nothing more", () =>
-  soak("--minutes=1", "--databases=100", "--rate=10", "--seed=2", "--leader-elect"));
+Deno.test(
+  "H1: for a minute the same strikes two operators, of which one acts; who is replaced sends nothing more",
+  { ignore: !LONG },
+  () => soak("--minutes=1", "--databases=100", "--rate=10", "--seed=2", "--leader-elect"),
+);
 
 async function soak(...flags: string[]): Promise<void> {
   const child = new Deno.Command(Deno.execPath(), {

@@ -30,7 +30,7 @@ export class Image {
     this.#name = name;
   }
 
-  /** Builds the Dockerfile on stand-ins for its base images, by `deno task release --image`. */
+  /** Builds the Dockerfile on stand-ins for its base images, by `deno task tool tools/release.ts --image`. */
   static async build(): Promise<Image> {
     const store = await Deno.makeTempDir({ prefix: "externaldatabase-image-" });
     await guard(store);
@@ -130,7 +130,7 @@ exec ${buildah} ${this.#flags().join(" ")} "$@"
     await Deno.mkdir(bin);
     await Deno.writeTextFile(`${bin}/buildah`, script, { mode: 0o755 });
     const env = { ...Deno.env.toObject(), PATH: `${bin}:${Deno.env.get("PATH") ?? ""}` };
-    const args = ["task", "release", "--image", NAME];
+    const args = ["task", "tool", "tools/release.ts", "--image", NAME];
     await must(Deno.execPath(), args, { cwd: ROOT, env, timeoutMs: 10 * 60_000 });
   }
 

@@ -169,6 +169,8 @@ export class Kube {
         ...["--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=sa.pub"],
         ...["--service-account-signing-key-file=sa.key", "--authorization-mode=RBAC"],
         ...["--service-cluster-ip-range=10.0.0.0/24", "--endpoint-reconciler-type=none"],
+        // Streaming lists need etcd 3.4.31 or newer. The operator does not use them.
+        "--feature-gates=WatchList=false",
         ...this.#state.apiServerArgs,
       ],
     });

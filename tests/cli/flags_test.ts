@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import process from "node:process";
 import type { Invocation } from "../../src/cli/flags.ts";
 import { parseCommandLine } from "../../src/cli/flags.ts";
 import { envName } from "../../src/cli/flag.ts";
@@ -6,22 +7,14 @@ import type { DemoOptions, StartOptions } from "../../src/cli/options.ts";
 import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/options.ts";
 import { STATECHART_FLAGS } from "../../src/cli/statechart_options.ts";
 
-/** Parses under variables of its own; what was set before comes back. */
+/** Parses with the given variables. The real environment stays unchanged, because parallel test files share it. */
 async function parse(line: string, env: Record<string, string> = {}, inPod = false): Promise<Invocation> {
-  const names = [...new Set([...START_FLAGS, ...DEMO_FLAGS].map((flag) => envName(flag.name)))];
-  const before = names.map((name) => [name, Deno.env.get(name)] as const);
-  for (const name of names) {
-    const value = env[name];
-    if (value === undefined) Deno.env.delete(name);
-    else Deno.env.set(name, value);
-  }
+  const before = process.env;
+  process.env = env;
   try {
     return await parseCommandLine(line.split(" ").filter((part) => part !== ""), { inPod, version: "1.2.3" });
   } finally {
-    for (const [name, value] of before) {
-      if (value === undefined) Deno.env.delete(name);
-      else Deno.env.set(name, value);
-    }
+    process.env = before;
   }
 }
 

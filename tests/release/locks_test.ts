@@ -10,7 +10,7 @@ Deno.test("tests-real/deno.lock pins all that deno.lock does, in the same versio
   assertEquals(
     main.packages.filter(({ key, integrity }) => digests.get(key) !== integrity).map(({ key }) => key),
     [],
-    "after a change of deno.json run `deno task check`, which brings tests-real/deno.lock up to it",
+    "after a change of deno.json run `deno task ok`, which brings tests-real/deno.lock up to it",
   );
   const names = (packages: typeof main.packages) => new Set(packages.map(({ name }) => name));
   for (const name of ["puppeteer-core", "axe-core"]) {

@@ -49,7 +49,7 @@ async function faults(bill: unknown): Promise<readonly unknown[]> {
   return validate.errors ?? [];
 }
 
-Deno.test("deno task release --check ends well, and --sbom writes a bill of what the operator loads", async () => {
+Deno.test("deno task tool tools/release.ts --check ends well, and --sbom writes a bill of what the operator loads", async () => {
   const file = await Deno.makeTempFile({ suffix: ".json" });
   try {
     const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {

@@ -11,8 +11,9 @@ import { drawPlan } from "../../src/simulation/draw.ts";
 import { PLAIN_PLAN, type Plan } from "../../src/simulation/plan.ts";
 import { runPlan } from "../../src/simulation/run.ts";
 import { ARTICLE_PROMISES, createArticle, judgeArticle } from "../../src/simulation/article/subject.ts";
+import { LONG } from "../support/long.ts";
 
-const SEEDS = 100;
+const SEEDS = LONG ? 100 : 20;
 
 Deno.test(`S1, S2, L1: seeds 1 to ${SEEDS} find the article's duplicates, orphans and stuck Provisioning, and nothing in the operator in the same worlds`, async (t) => {
   const tally = await tallyArticle(1, SEEDS);

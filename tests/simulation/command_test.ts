@@ -18,6 +18,7 @@ import { parseFlags } from "../../tools/simulate/flags.ts";
 import type { Job } from "../../tools/simulate/job.ts";
 import { runJobs } from "../../tools/simulate/pool.ts";
 import { progressLine } from "../../tools/simulate/progress.ts";
+import { LONG } from "../support/long.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 
@@ -48,9 +49,9 @@ async function simulate(...args: readonly string[]): Promise<{ code: number; lin
   return { code, lines: `${decoder.decode(stdout)}${decoder.decode(stderr)}`.split("\n") };
 }
 
-Deno.test("The same seeds give the same digests, byte for byte, twice and with one, two and three workers", async () => {
+Deno.test("The same seeds give the same digests, byte for byte, with any number of workers", async () => {
   const runs: string[][] = [];
-  for (const workers of ["1", "1", "2", "3"]) {
+  for (const workers of LONG ? ["1", "1", "2", "3"] : ["1", "2"]) {
     const { code, lines } = await simulate(
       "--seeds",
       "7",

@@ -12,6 +12,7 @@ import { leavesOf, Taken, transitionsOf } from "../statechart/transitions.ts";
 import { RARE } from "./paths_excuses.ts";
 import { drawRestless } from "./restless.ts";
 import { Striker } from "./striker.ts";
+import { LONG } from "../support/long.ts";
 
 /** Worlds that are left to themselves. */
 const PLAIN = 40;
@@ -64,19 +65,25 @@ async function campaign() {
   return { taken, broken, worlds: seed };
 }
 
-Deno.test("Paths: every state and every transition of the statechart is taken in the simulated world, or excused", async (t) => {
-  const { taken, broken, worlds } = await campaign();
-  await t.step(`in ${worlds} worlds nothing else broke`, () => assertEquals(broken, []));
-  await t.step("every transition", () => {
-    assertEquals(WANTED.filter((name) => !taken.transitions.has(name)), [], "no world takes them");
-  });
-  await t.step("every state", () => {
-    const entered = new Set([...taken.transitions.keys()].map((name) => name.slice(name.indexOf("→ ") + 2)));
-    const places = leavesOf(databaseMachine).filter((leaf) => !leaf.endsWith(".deciding"));
-    assertEquals(places.filter((leaf) => !entered.has(leaf)), [], "no world enters them");
-  });
-  await t.step(
-    "what is excused is in the definition",
-    () => assertEquals(Object.keys(RARE).filter((name) => !ALL.includes(name)), []),
-  );
-});
+Deno.test(
+  "Paths: every state and every transition of the statechart is taken in the simulated world, or excused",
+  { ignore: !LONG },
+  async (t) => {
+    const { taken, broken, worlds } = await campaign();
+    await t.step(`in ${worlds} worlds nothing else broke`, () => assertEquals(broken, []));
+    await t.step("every transition", () => {
+      assertEquals(WANTED.filter((name) => !taken.transitions.has(name)), [], "no world takes them");
+    });
+    await t.step("every state", () => {
+      const entered = new Set(
+        [...taken.transitions.keys()].map((name) => name.slice(name.indexOf("→ ") + 2)),
+      );
+      const places = leavesOf(databaseMachine).filter((leaf) => !leaf.endsWith(".deciding"));
+      assertEquals(places.filter((leaf) => !entered.has(leaf)), [], "no world enters them");
+    });
+    await t.step(
+      "what is excused is in the definition",
+      () => assertEquals(Object.keys(RARE).filter((name) => !ALL.includes(name)), []),
+    );
+  },
+);

@@ -11,15 +11,18 @@ import { schedules } from "../../src/simulation/exhaustive.ts";
 import type { Plan } from "../../src/simulation/plan.ts";
 import { type RunOptions, runPlan } from "../../src/simulation/run.ts";
 import { shrink } from "../../src/simulation/shrink.ts";
+import { LONG } from "../support/long.ts";
 
 /** How long the seeds may take, in milliseconds. */
-const SEEDS_MS = 20_000;
+const SEEDS_MS = LONG ? 120_000 : 5_000;
 /** How long the schedules may take, in milliseconds. */
-const SCHEDULES_MS = 10_000;
+const SCHEDULES_MS = LONG ? 60_000 : 3_000;
 
 Deno.test("Seeds 1 to 400, or as many as there is time for: no promise is broken and every world settles", async () => {
   const end = performance.now() + SEEDS_MS;
-  const { count, failures, coverage } = await runSeeds(1, 400, { stop: () => performance.now() > end });
+  let started = 0;
+  const stop = () => ++started > 20 && performance.now() > end;
+  const { count, failures, coverage } = await runSeeds(1, 400, { stop });
   assertEquals(failures.map((f) => `deno task simulate --seed ${f.seed}: ${f.violation.what}`), []);
   assert(count >= 10, `only ${count} seeds in ${SEEDS_MS} ms`);
   assert(Object.keys(coverage.transition).length >= 10, "hardly anything happened");
@@ -35,7 +38,7 @@ Deno.test("Every 61st crash point of the short scripts, or as many as there is t
     const { violation } = await runPlan(plan);
     if (violation !== undefined) broken.push(`${name}: ${violation.what}`);
     run++;
-    if (performance.now() > end) break;
+    if (run >= 5 && performance.now() > end) break;
   }
   assertEquals(broken, []);
   assert(run >= 5, `only ${run} schedules in ${SCHEDULES_MS} ms`);

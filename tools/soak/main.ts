@@ -1,5 +1,5 @@
 /**
- * `deno task soak`: the operator on real parts, all of them killed at random under load, then judged.
+ * `deno task tool tools/soak/main.ts`: the operator on real parts, all of them killed at random under load, then judged.
  *
  * Exits 1 on a violation and 2 on bad flags. The seed decides which faults and deeds come in which order, not when
  * they meet: real processes have their own time.
@@ -31,7 +31,7 @@ interface Flags {
 }
 
 function parseFlags(args: readonly string[]): Flags {
-  const program = new Command("deno task soak")
+  const program = new Command("deno task tool tools/soak/main.ts")
     .description("Kills the operator, a real API server, etcd and a cloud at random under load, then judges.")
     .option("--minutes <n>", "how long faults happen", number(0.1, 10_000), 5)
     .option("--databases <n>", "how many resources there are", number(1, 20_000), 1_000)
@@ -98,7 +98,9 @@ if (import.meta.main) {
       ? "interrupted: nothing was judged"
       : report.violations.length === 0
       ? "0 violations"
-      : `${report.violations.length} violations; again with: deno task soak ${again.join(" ")}`,
+      : `${report.violations.length} violations; again with: deno task tool tools/soak/main.ts ${
+        again.join(" ")
+      }`,
   );
   Deno.exit(report.violations.length > 0 || stop.signal.aborted ? 1 : 0);
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { portableText } from "./versions.ts";
 import { type Manifest, widgetCrd } from "./widget_crd.ts";
 
 /** What one command said. */
@@ -59,7 +60,7 @@ export async function kubectlTranscript(kubectl: Kubectl): Promise<Step[]> {
   await run("apply -f -", JSON.stringify(crd));
   await run("wait --for=condition=Established crd/widgets.GROUP --timeout=30s");
   await run("apply -f -", JSON.stringify(crd));
-  await run("get crd widgets.GROUP");
+  await run("get crd widgets.GROUP -o name");
   await run("api-resources --api-group=GROUP");
   await run("create namespace NAMESPACE");
   await run("get namespace NAMESPACE");
@@ -157,7 +158,7 @@ function event(group: string, namespace: string, uid: string): string {
 
 /** Masks times, identities and ages, and the spaces that columns are filled with. */
 function mask(text: string): string {
-  return text
+  return portableText(text)
     .replace(/\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}Z/g, "TIME")
     .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g, "UID")
     .replace(/(Resource Version:\s+|resourceVersion[\\":]+)\d+/g, "$1RV")

@@ -1,8 +1,8 @@
 /**
  * What the embedded API promises to have in common with a real API server.
  *
- * Each test is a list of requests. What the real server answered is kept in `golden/`, masked; both servers must
- * answer the same, word by word. `RECORD_KUBE_CONTRACT=1` on the real server writes the files anew.
+ * Each test is a list of requests. `golden/` holds the masked responses of Kubernetes 1.37. Both servers must match
+ * them, apart from the differences in `versions.ts`. `RECORD_KUBE_CONTRACT=1` records them again from the real server.
  *
  * @module
  */
@@ -18,6 +18,7 @@ import { ruleTests } from "./rules.ts";
 import { type Connection, Session } from "./session.ts";
 import { tableTests } from "./tables.ts";
 import { validationTests } from "./validation.ts";
+import { portableTranscript, STREAMING_LIST_TESTS } from "./versions.ts";
 import { watchTests } from "./watches.ts";
 import { widgetCrd } from "./widget_crd.ts";
 
@@ -62,6 +63,7 @@ export function kubeContract(name: string, connect: () => Promise<Connection>, r
       try {
         await establish(connection, group);
         for (const [title, test] of Object.entries(tests)) {
+          if (real && STREAMING_LIST_TESTS.includes(title)) continue;
           await t.step(title, async () => {
             const namespace = uniqueName();
             const session = new Session(connection, namespace, group);
@@ -70,7 +72,11 @@ export function kubeContract(name: string, connect: () => Promise<Connection>, r
             });
             assertEquals(made.status, 201, JSON.stringify(made.body));
             await test(session);
-            golden.check(title, session.transcript);
+            golden.check(
+              title,
+              session.transcript,
+              (steps) => real ? portableTranscript(subject, steps) : steps,
+            );
             await session.quiet("DELETE", `/api/v1/namespaces/${namespace}`);
           });
         }
@@ -99,17 +105,17 @@ class Golden {
 
   static async open(subject: string, record: boolean): Promise<Golden> {
     const url = new URL(`./golden/${subject}.json`, import.meta.url);
-    return new Golden(url, record, record ? {} : JSON.parse(await Deno.readTextFile(url)));
+    return new Golden(url, record, JSON.parse(await Deno.readTextFile(url)));
   }
 
-  check(title: string, transcript: readonly unknown[]): void {
+  check(title: string, transcript: readonly unknown[], view: (steps: unknown) => unknown): void {
     this.#recorded[title] = transcript;
-    if (!this.record) assertEquals(transcript, this.known[title], title);
+    if (!this.record) assertEquals(view(transcript), view(this.known[title]), title);
   }
 
   async save(): Promise<void> {
     if (!this.record) return;
     await Deno.mkdir(new URL("./golden/", import.meta.url), { recursive: true });
-    await Deno.writeTextFile(this.url, JSON.stringify(this.#recorded, null, 1) + "\n");
+    await Deno.writeTextFile(this.url, JSON.stringify({ ...this.known, ...this.#recorded }, null, 1) + "\n");
   }
 }

@@ -92,6 +92,7 @@ export const watchTests: ContractTests = {
     await s.quiet("POST", s.widgets, { body: watched(s, "w2") });
     s.note("not asked for", { events: (await none.take(1)).map(slim) });
     await none.close();
+    await s.call("continue", "GET", `${s.widgets}?watch=1&continue=abc`);
   },
   "A version that is forgotten is told inside the stream, one that is to come is waited for": async (
     s: Session,
@@ -107,7 +108,6 @@ export const watchTests: ContractTests = {
     await future.close();
     await s.call("no version", "GET", `${s.widgets}?watch=1&resourceVersion=abc`);
     await s.call("no time-out", "GET", `${s.widgets}?watch=1&timeoutSeconds=x`);
-    await s.call("continue", "GET", `${s.widgets}?watch=1&continue=abc`);
   },
   "Objects enter and leave a field selection": async (s: Session) => {
     await s.quiet("POST", s.widgets, { body: watched(s, "w1") });

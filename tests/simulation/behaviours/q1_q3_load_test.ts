@@ -9,6 +9,7 @@ import { FINALIZER, OPERATOR_NAME, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { CLUSTER_ID } from "../../../src/simulation/kube_port.ts";
 import { MINUTE, NAMESPACE, play, SECOND, SPEC, type Stage } from "./support.ts";
+import { LONG } from "../../support/long.ts";
 
 /** A fleet that an earlier process left: resources and databases, without a process that made them. */
 function inherit(stage: Stage, count: number, state: "Available" | "Drifted" = "Available"): string[] {
@@ -104,7 +105,7 @@ for (const [words, ratePerSecond] of Object.entries(BUCKETS)) {
 const STATES = ["Available", "Drifted"] as const;
 
 for (const state of STATES) {
-  const count = state === "Available" ? 5_000 : 1_000;
+  const count = LONG && state === "Available" ? 5_000 : 1_000;
   Deno.test(`Q3: a restart with ${count} resources (${state}), API server and cloud at 50 a second: bounded, no burst, edits made meanwhile first`, () =>
     play({
       minutes: 5,
