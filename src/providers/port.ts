@@ -120,6 +120,8 @@ export interface CallOptions {
    * what it throws is rethrown unchanged and nothing is sent (fencing, rule 21).
    */
   readonly beforeSend?: (() => void) | undefined;
+  /** Precondition of a modify or delete: the call fails as `busy` if the database no longer has this identifier. */
+  readonly identifier?: string | undefined;
 }
 
 /** What a list takes. */

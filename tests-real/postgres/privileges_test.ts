@@ -174,7 +174,7 @@ Deno.test("D9: databases and roles that somebody dropped: Failed with the way ou
   }
 });
 
-Deno.test("A role that owns what is elsewhere, and a session that may not be ended, keep a delete waiting and say why", async () => {
+Deno.test("A session that the operator may not end blocks a delete", async () => {
   const server = await serverOf(16);
   const provider = providerOn(server.urlOf(OPERATOR));
   try {
@@ -185,10 +185,6 @@ Deno.test("A role that owns what is elsewhere, and a session that may not be end
     assertEquals([kept.errorClass, kept.code], ["rejected", "42501"], kept.message);
     assertEquals((await provider.get(id, CALL)).state, "Failed");
     await session.close();
-    await sql(server, `CREATE DATABASE elsewhere OWNER "${name}"`);
-    const owned = await failure(provider.delete(id, CALL));
-    assertEquals([owned.errorClass, owned.code], ["rejected", "2BP01"], owned.message);
-    await sql(server, "DROP DATABASE elsewhere");
     await provider.delete(id, CALL);
     assertEquals(await leftovers(server), []);
   } finally {

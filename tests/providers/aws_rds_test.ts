@@ -65,7 +65,8 @@ Deno.test("an identifier is one that RDS takes, whatever the token, and tells to
   const uid = "0b7e4c39-9c1e-4a52-8d3e-2f5a6b7c8d9e";
   const identifier = instanceIdentifier(`${uid}-${2 ** 31 - 1}`, cluster("a"));
   assertMatch(identifier, valid);
-  assertStringIncludes(identifier, uid);
+  assertStringIncludes(identifier, uid.slice(0, 8));
+  assertMatch(`${identifier}-green-abc123-green-def456`, valid);
 });
 
 Deno.test("a create carries identity, tags, sizes and the parameters", async () => {
@@ -142,6 +143,7 @@ Deno.test("an account is named by number and region; RDS says what it promises",
     effectBoundSeconds: 300,
     passwords: "always",
     snapshots: true,
+    defaultDeletionPolicy: "Snapshot",
     deletionProtection: true,
   });
   assertEquals(arrived[0]!.url, "https://sts.eu-west-1.amazonaws.com/");
@@ -388,17 +390,15 @@ Deno.test("D5, D7: a delete is refused by protection, takes its snapshot, and ac
     readonly found?: Record<string, string>;
     readonly again?: Record<string, string>;
     readonly answers: readonly Response[];
-    readonly snapshot?: string;
     readonly finalSnapshot?: string;
   }
-  const way = async ({ found, again, answers, snapshot, finalSnapshot }: Way) => {
+  const way = async ({ found, again, answers, finalSnapshot }: Way) => {
     const left = [...answers];
     let looks = 0;
     const { provider, arrived } = rdsOn(({ action }): Answer => {
       if (action === "DescribeDBInstances") {
         return described(instance(looks++ === 0 ? found : again ?? found));
       }
-      if (action === "DescribeDBSnapshots") return ok(action, `<DBSnapshots>${snapshot}</DBSnapshots>`);
       return left.shift() ?? ok(action, instance());
     });
     const outcome = await provider.delete("db-AAAA", { ...CALL, finalSnapshot })
@@ -409,9 +409,6 @@ Deno.test("D5, D7: a delete is refused by protection, takes its snapshot, and ac
       ...deletes.map(({ parameters }) => parameters.get("FinalDBSnapshotIdentifier") ?? "skipped"),
     ];
   };
-  const snapshot = (id: string, status: string) =>
-    `<DBSnapshot><DBSnapshotIdentifier>final-1</DBSnapshotIdentifier><DbiResourceId>${id}</DbiResourceId>` +
-    `<Status>${status}</Status></DBSnapshot>`;
   const exists = refusal(400, "DBSnapshotAlreadyExists");
   const finalSnapshot = "Final-1";
   const protection = () =>
@@ -443,35 +440,14 @@ Deno.test("D5, D7: a delete is refused by protection, takes its snapshot, and ac
     "skipped",
   ]);
   assertEquals(await way({ finalSnapshot, answers: [] }), ["done", "Final-1"]);
-  assertEquals(
-    await way({ finalSnapshot, answers: [exists.clone()], snapshot: snapshot("db-AAAA", "available") }),
-    [
-      "done",
-      "Final-1",
-      "skipped",
-    ],
-  );
-  assertEquals(
-    await way({ finalSnapshot, answers: [exists.clone()], snapshot: snapshot("db-AAAA", "creating") }),
-    [
-      "busy SnapshotCreating",
-      "Final-1",
-    ],
-  );
-  assertEquals(
-    await way({ finalSnapshot, answers: [exists.clone()], snapshot: snapshot("db-AAAA", "failed") }),
-    [
-      "rejected SnapshotFailed",
-      "Final-1",
-    ],
-  );
-  assertEquals(
-    await way({ finalSnapshot, answers: [exists.clone()], snapshot: snapshot("db-BBBB", "available") }),
-    [
-      "rejected SnapshotExists",
-      "Final-1",
-    ],
-  );
+  assertEquals(await way({ finalSnapshot, answers: [exists.clone()] }), [
+    "rejected SnapshotExists",
+    "Final-1",
+  ]);
+  assertEquals(await way({ finalSnapshot, again: { DBInstanceStatus: "deleting" }, answers: [exists] }), [
+    "done",
+    "Final-1",
+  ]);
   assertEquals(await way({ finalSnapshot, again: { DBInstanceStatus: "storage-full" }, answers: [busy()] }), [
     "busy InvalidDBInstanceState",
     "Final-1",
@@ -482,6 +458,37 @@ Deno.test("D5, D7: a delete is refused by protection, takes its snapshot, and ac
   ]);
   assertEquals(await way({ finalSnapshot: "no.dots", answers: [] }), ["rejected InvalidSnapshotName"]);
   assert(isSnapshotName("orders-0b7e4c39-1") && !isSnapshotName("a--b") && !isSnapshotName("1a"));
+});
+
+Deno.test("an instance may hold data unless RDS shows that its creation never completed", async () => {
+  const created = "2026-01-02T03:04:05Z";
+  const cases = [
+    ["creating", undefined, undefined],
+    ["failed", undefined, undefined],
+    ["failed", created, true],
+    ["incompatible-network", created, true],
+    ["stopped", undefined, true],
+    ["a-new-status", undefined, true],
+  ] as const;
+  for (const [DBInstanceStatus, InstanceCreateTime, expected] of cases) {
+    const { provider } = rdsOn(() =>
+      described(instance({ DBInstanceStatus, InstanceCreateTime, Endpoint: undefined }))
+    );
+    assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, expected, DBInstanceStatus);
+  }
+});
+
+Deno.test("no mutation is sent while the identifier changes", async () => {
+  for (const fields of [{ DBInstanceIdentifier: "edb-one-old1" }, { DBInstanceStatus: "renaming" }]) {
+    const { provider, arrived } = rdsOn(() => described(instance(fields)));
+    const call = { ...CALL, identifier: "edb-one" };
+    assertEquals(await provider.delete("db-AAAA", call).catch((e) => e.errorClass), "busy");
+    assertEquals(
+      await provider.modify("db-AAAA", { tags: { a: "1" } }, call).catch((e) => e.errorClass),
+      "busy",
+    );
+    assertEquals(arrived.filter(({ action }) => action !== "DescribeDBInstances"), []);
+  }
 });
 
 Deno.test("parameters are checked by name and kind, as text and as JSON", () => {

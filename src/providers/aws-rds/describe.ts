@@ -41,6 +41,24 @@ export async function byId(clients: AwsClients, call: Call, id: string): Promise
   return described(instance);
 }
 
+/**
+ * Reads an instance just before a mutation. RDS mutates by identifier, so this fails as `busy` while a rename is in
+ * progress, and if the identifier is not the one that the caller based its decision on.
+ */
+export async function forMutation(
+  clients: AwsClients,
+  call: Call,
+  id: string,
+  expected: string | undefined,
+): Promise<Described> {
+  const found = await byId(clients, call, id);
+  const { identifier, instance } = found;
+  if (identifier === (expected ?? identifier) && instance.DBInstanceStatus !== "renaming") return found;
+  throw new ProviderError("busy", `${ACTIONS[call.verb]}: the identifier of instance "${id}" is changing`, {
+    code: "InvalidState",
+  });
+}
+
 /** The instance that has an identifier now, if any. */
 export async function byIdentifier(
   clients: AwsClients,

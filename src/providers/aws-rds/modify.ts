@@ -19,7 +19,7 @@ import type { Database, ModifyRequest } from "../port.ts";
 import { ProviderError } from "../port.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byId } from "./describe.ts";
+import { forMutation } from "./describe.ts";
 import { majorOf } from "./engines.ts";
 import { tagFault } from "./names.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
@@ -33,6 +33,7 @@ export async function modify(
   request: ModifyRequest,
   parameters: RdsParameters,
   now: () => number,
+  expectedIdentifier: string | undefined,
 ): Promise<Database> {
   const tags = Object.entries(request.tags ?? {});
   const set = tags.filter((entry): entry is [string, string] => entry[1] !== null);
@@ -43,7 +44,7 @@ export async function modify(
   if (request.password !== undefined && parameters.managedMasterPassword) {
     throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
-  const { instance, identifier, arn } = await byId(clients, call, id);
+  const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   let shown = instance;
   const input = inputOf(identifier, instance, request, parameters);
   if (input !== undefined) {

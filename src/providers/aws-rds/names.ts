@@ -8,27 +8,30 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { TAG } from "../../api/constants.ts";
+import { clientTokenOf, TAG } from "../../api/constants.ts";
 
 /** How an identifier of ours begins; a policy of IAM may lean on it. */
 export const IDENTIFIER_PREFIX = "edb-";
 
 /**
- * The identifier of a token's instance: within 1 to 63 letters, digits and single hyphens, the first a letter. It has a
- * digest of token and cluster, since a cluster restored from another's backup has the same UIDs; the token stands in it where
- * it fits, for people.
+ * Derives an instance identifier from a client token. It has at most 33 of the 63 characters that RDS allows, which
+ * leaves room for blue/green suffixes. It starts with the first characters of the UID so that people can recognize it.
  */
-export function instanceIdentifier(
-  clientToken: string,
-  tags: Readonly<Record<string, string>>,
-): string {
-  const digest = createHash("sha256").update(JSON.stringify([clientToken, tags[TAG.cluster] ?? ""])).digest(
-    "hex",
-  );
-  const plain = clientToken.toLowerCase();
-  return /^[a-z0-9]+(-[a-z0-9]+)*$/.test(plain) && plain.length <= 50
-    ? `${IDENTIFIER_PREFIX}${plain}-${digest.slice(0, 8)}`
-    : `${IDENTIFIER_PREFIX}${digest.slice(0, 40)}`;
+export function instanceIdentifier(clientToken: string, tags: Readonly<Record<string, string>>): string {
+  const hint = /^[a-z0-9]{1,8}/.exec(clientToken)?.[0] ?? "db";
+  return `${IDENTIFIER_PREFIX}${hint}-${digest(clientToken, tags).slice(0, 20)}`;
+}
+
+/** Returns whether `identifier` was derived from these tags, in the current format or the earlier, longer format. */
+export function isDerivedIdentifier(identifier: string, tags: Readonly<Record<string, string>>): boolean {
+  const token = clientTokenOf(tags);
+  return identifier === instanceIdentifier(token, tags) ||
+    identifier === `${IDENTIFIER_PREFIX}${token}-${digest(token, tags).slice(0, 8)}`;
+}
+
+/** Includes the cluster ID, because a cluster restored from an etcd backup has the same UIDs. */
+function digest(clientToken: string, tags: Readonly<Record<string, string>>): string {
+  return createHash("sha256").update(JSON.stringify([clientToken, tags[TAG.cluster] ?? ""])).digest("hex");
 }
 
 /** Whether a text can be a resource id. */

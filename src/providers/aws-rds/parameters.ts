@@ -81,7 +81,7 @@ export const rdsParametersSchema = z.strictObject({
   maintenanceWindow: window.optional(),
   autoMinorVersionUpgrade: flag.default(true),
   copyTagsToSnapshots: flag.default(true),
-  deleteAutomatedBackups: flag.default(true).describe("Whether a delete removes the automated backups too."),
+  deleteAutomatedBackups: flag.default(false).describe("Whether a delete removes the automated backups too."),
   performanceInsights: flag.optional(),
   caCertificate: name.optional(),
   readLagSeconds: whole(0, 600).default(30)

@@ -109,6 +109,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           effectBoundSeconds: parameters.effectBoundSeconds,
           passwords: parameters.managedMasterPassword ? undefined : "always",
           snapshots: true,
+          defaultDeletionPolicy: "Snapshot",
           deletionProtection: true,
         };
       });
@@ -126,12 +127,12 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
       return await perform("create", options, work, [request.password]);
     },
     async modify(id, request, options) {
-      const work = (call: Call) => modify(clients, call, id, request, parameters, now);
+      const work = (call: Call) => modify(clients, call, id, request, parameters, now, options.identifier);
       return await perform("modify", options, work, [request.password]);
     },
     async delete(id, options) {
       await perform("delete", options, (call) => {
-        return remove(clients, call, id, options.finalSnapshot, parameters, now);
+        return remove(clients, call, id, options.finalSnapshot, parameters, now, options.identifier);
       });
     },
   };

@@ -10,7 +10,7 @@ import { printable } from "../classify.ts";
 import type { Database } from "../port.ts";
 import { toState } from "../words.ts";
 import { engineOf } from "./engines.ts";
-import { isResourceId } from "./names.ts";
+import { isDerivedIdentifier, isResourceId } from "./names.ts";
 
 /** Words of RDS for an instance that does not serve and does not get well by itself; it can be deleted. */
 const BROKEN =
@@ -26,6 +26,17 @@ function stateOf(status: string, instance: DBInstance): Pick<Database, "state" |
   // A new password is never left for the maintenance window: it comes into force in a moment (K1).
   const changing = status === "available" && instance.PendingModifiedValues?.MasterUserPassword !== undefined;
   return changing ? { state: "Modifying" } : toState(status);
+}
+
+/** Statuses that an instance can have after its creation failed. An instance with data can have them too. */
+const AFTER_FAILED_CREATE =
+  /^(failed|incompatible-(create|network|parameters)|insufficient-capacity|delet.+)$/;
+
+/** Returns whether RDS shows that the creation of the instance has not completed. */
+function neverCompleted(status: string, instance: DBInstance): boolean {
+  if (instance.Endpoint?.Address) return false;
+  return status === "creating" ||
+    (AFTER_FAILED_CREATE.test(status) && instance.InstanceCreateTime === undefined);
 }
 
 /** Tags by key. Throws {@linkcode AnswerError} when RDS names none at all: an instance without tags has an empty list. */
@@ -50,12 +61,16 @@ export function databaseOf(instance: DBInstance, now: number): Database {
     throw new AnswerError(`${id}: AllocatedStorage is not a size`);
   }
   const tags = tagsOf(instance);
+  const identifier = need("DBInstanceIdentifier");
   const engine = need("Engine");
   const status = need("DBInstanceStatus");
   const { Address, Port } = instance.Endpoint ?? {};
   return {
     id,
-    name: tags[TAG.crName] ?? need("DBInstanceIdentifier"),
+    identifier,
+    original: isDerivedIdentifier(identifier, tags),
+    ...(neverCompleted(status, instance) ? {} : { mayHoldData: true }),
+    name: tags[TAG.crName] ?? identifier,
     engine,
     version: need("EngineVersion"),
     sizeGb,

@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { DeleteDBInstanceCommand, DescribeDBSnapshotsCommand } from "@aws-sdk/client-rds";
+import { DeleteDBInstanceCommand } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
 import { AnswerError } from "../http_answer.ts";
 import { ProviderError } from "../port.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byId, type Described } from "./describe.ts";
+import { byId, type Described, forMutation } from "./describe.ts";
 import { codeOf } from "./errors.ts";
 import { isSnapshotName } from "./names.ts";
 import type { RdsParameters } from "./parameters.ts";
@@ -23,6 +23,7 @@ export async function remove(
   snapshot: string | undefined,
   parameters: RdsParameters,
   now: () => number,
+  expectedIdentifier: string | undefined,
 ): Promise<void> {
   if (snapshot !== undefined && !isSnapshotName(snapshot)) {
     throw rejected(
@@ -32,7 +33,7 @@ export async function remove(
       "InvalidSnapshotName",
     );
   }
-  const found = await byId(clients, call, id);
+  const found = await forMutation(clients, call, id, expectedIdentifier);
   const database = databaseOf(found.instance, now());
   if (database.state === "Deleting") return;
   try {
@@ -40,13 +41,17 @@ export async function remove(
   } catch (error) {
     switch (codeOf(error)) {
       case "DBSnapshotAlreadyExists":
-        await checkSnapshot(clients, call, id, snapshot!);
-        // It was taken for this very delete, as its name is of no other: only the deletion is left.
-        return await send(clients, call, found, undefined, parameters);
       case "InvalidDBInstanceState": {
         const again = await byId(clients, call, id);
         const { state, providerState } = databaseOf(again.instance, now());
         if (state === "Deleting") return; // another was quicker
+        if (codeOf(error) === "DBSnapshotAlreadyExists") {
+          // The instance is still running, so even its own snapshot can lack the latest writes.
+          throw rejected(
+            `the snapshot "${snapshot}" already exists and may not hold the latest data`,
+            "SnapshotExists",
+          );
+        }
         if (state === "Failed" && snapshot !== undefined) {
           throw rejected(
             `RDS takes no final snapshot of an instance that is ${providerState}; mend it, or choose another deletionPolicy`,
@@ -70,7 +75,7 @@ export async function remove(
 async function send(
   clients: AwsClients,
   call: Call,
-  { identifier }: Described,
+  { identifier, instance }: Described,
   snapshot: string | undefined,
   { deleteAutomatedBackups }: RdsParameters,
 ): Promise<void> {
@@ -81,26 +86,13 @@ async function send(
       ? { SkipFinalSnapshot: true }
       : { SkipFinalSnapshot: false, FinalDBSnapshotIdentifier: snapshot }),
   });
-  await clients.rds(call, (client, options) => client.send(command, options));
-}
-
-/** A snapshot has the name already: it must be of this instance, and whole, before the instance goes without another. */
-async function checkSnapshot(clients: AwsClients, call: Call, id: string, name: string): Promise<void> {
-  const command = new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: name });
-  const { DBSnapshots } = await clients.rds(call, (client, options) => client.send(command, options));
-  // RDS keeps names in lower case.
-  const snapshot = DBSnapshots?.find((each) => each.DBSnapshotIdentifier === name.toLowerCase());
-  if (snapshot === undefined) throw new AnswerError("the answer is not about the snapshot asked for");
-  const { DbiResourceId, Status = "" } = snapshot;
-  if (DbiResourceId !== id) {
-    throw rejected(`the snapshot "${name}" is there, and of another instance`, "SnapshotExists");
+  const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
+  const deleted = DBInstance?.DbiResourceId;
+  if (deleted !== undefined && deleted !== instance.DbiResourceId) {
+    throw new AnswerError(
+      `the identifier ${identifier} moved, and RDS is deleting "${printable(deleted, 60)}"`,
+    );
   }
-  if (Status === "available") return;
-  const what = `the snapshot "${name}" is ${printable(Status, 60)}`;
-  if (Status === "creating") {
-    throw new ProviderError("busy", `${ACTIONS.delete}: ${what}`, { code: "SnapshotCreating" });
-  }
-  throw rejected(`${what}; delete it, then another is taken`, "SnapshotFailed");
 }
 
 function rejected(why: string, code: string): ProviderError {

@@ -3,8 +3,10 @@
  *
  * @module
  */
+import { clientTokenOf } from "../../api/constants.ts";
 import type { Database, DatabasePage, ListOptions } from "../port.ts";
 import type { LocalRecord } from "./record.ts";
+import { idOf } from "./requests.ts";
 
 /** A record, and what is known of its server, as a database. */
 export function databaseOf(
@@ -15,6 +17,7 @@ export function databaseOf(
   const served = phase === "ready" || phase === "deleting";
   return {
     ...{ id, name, engine, version, sizeGb, tags, createdAt },
+    original: id === idOf(clientTokenOf(tags)),
     ...state,
     ...(served && port !== undefined ? { endpoint: `127.0.0.1:${port}` } : {}),
     access: { type: "postgresql", database, username },

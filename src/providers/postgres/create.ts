@@ -48,7 +48,8 @@ export async function create(servers: ServerSet, request: CreateRequest, call: C
     }
     const found = await read();
     if (found !== undefined) sameRequest(found, request);
-    const record = found?.record ?? await firstRecord(session, request);
+    const record = found?.record ??
+      { ...await firstRecord(session, request), server: identity, address: server.label };
     if (found !== undefined && (record.ready || record.deleting === true)) return found.database;
     await make(call, session, { server, name: own, found, record, verifier });
     const made = await read();
@@ -127,10 +128,8 @@ export async function finish(server: Server, found: Found, call: Call, session: 
  */
 async function undo(call: Call, session: Session, name: string, refusal: unknown): Promise<void> {
   try {
-    await session.mutate(dropDatabase(name)).catch((error: unknown) => {
-      // A stranger's database of that name is why the create was refused.
-      if (sqlState(refusal) !== "42P04") throw error;
-    });
+    // After duplicate_database, the database with this name belongs to someone else.
+    if (sqlState(refusal) !== "42P04") await session.mutate(dropDatabase(name));
     await session.mutate(dropRole(name));
     call.takenBack();
   } catch (cause) {

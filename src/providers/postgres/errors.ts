@@ -40,7 +40,6 @@ const CLASSES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
 /** What helps against a code, where anything does. */
 const HINTS: Readonly<Record<string, string>> = {
   "42501": "see the grants in docs/providers.md",
-  "2BP01": "the role owns objects or privileges outside its database; reassign or drop them",
   "55006": "a replication slot, a prepared transaction or a session that may not be ended uses the database",
 };
 

@@ -45,7 +45,9 @@ export async function modify(
     const owned = found.row.role === true;
     const statements: string[] = [];
     if (record !== undefined) {
-      statements.push((owned ? commentOnRole : commentOnDatabase)(found.name, record));
+      statements.push(
+        (owned ? commentOnRole : commentOnDatabase)(found.name, { ...record, address: server.label }),
+      );
     }
     if (verifier !== undefined) statements.push(setPassword(found.name, verifier));
     if (statements.length === 0) return found.database;

@@ -29,7 +29,7 @@ import { modify } from "./modify.ts";
 import { type DatabaseId, formatId, parseId } from "./names.ts";
 import { tagFragment } from "./record.ts";
 import { remove } from "./remove.ts";
-import { type CatalogRow, CREATE_INTERRUPTED, toFound } from "./rows.ts";
+import { type CatalogRow, CREATE_INTERRUPTED } from "./rows.ts";
 import { type Server, ServerSet } from "./servers.ts";
 import { IDLE_SECONDS, statementMs } from "./session.ts";
 
@@ -189,13 +189,13 @@ async function listPage(
   const unreadable: { id: string; message: string }[] = [];
   for (const row of page.rows) {
     try {
-      const database = toFound(row, { ...server.address, identity: page.identity })?.database;
+      const database = server.parse(row, page.identity)?.database;
       if (database === undefined) continue;
       if (wanted.every(([key, value]) => database.tags[key] === value)) items.push(database);
     } catch (error) {
       const id = formatId({ server: page.identity, name: row.name ?? "" });
       const why = error instanceof Error ? error.message : "it cannot be read";
-      unreadable.push({ id, message: `what is recorded of "${id}" is not valid (${printable(why)})` });
+      unreadable.push({ id, message: `the record of "${id}" cannot be used (${printable(why)})` });
     }
   }
   const last = page.rows.length === limit ? page.rows.at(-1)?.name : undefined;

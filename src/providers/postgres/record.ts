@@ -23,6 +23,10 @@ const shape = z.object({
   createdAt: z.string().refine((text) => !Number.isNaN(Date.parse(text)), "is not a time"),
   /** Digest of the first create's parameters; absent for an adopted database. */
   request: z.string().optional(),
+  /** Identity of the server that the database was created on. A restored dump inherits it on another server. */
+  server: z.string().optional(),
+  /** `host:port` at which this record was written. A physical copy inherits it at another address. */
+  address: z.string().optional(),
   /** The create has ended: from here on the database may hold data. */
   ready: z.boolean(),
   /** A delete has begun. */

@@ -19,6 +19,7 @@ import {
   dropRole,
   dropUnusedDatabase,
   endSessions,
+  releaseRole,
 } from "./statements.ts";
 
 const ACTION = ACTIONS.delete;
@@ -49,10 +50,19 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
       await session.mutate(close ? `${comment}; ${closeDatabase(name)}` : comment);
     }
     if (row.database === true) await drop(session, name);
-    if (owned) await session.mutate(dropRole(name));
+    if (!owned) return;
+    try {
+      await session.mutate(dropRole(name));
+    } catch (error) {
+      if (sqlState(error) !== HAS_DEPENDENTS) throw error;
+      // A clone of the database still needs the role, and must not block the deletion.
+      await session.mutate(releaseRole(name));
+    }
   });
 }
 
+/** SQLSTATE of a refusal to drop a role that owns objects in other databases. */
+const HAS_DEPENDENTS = "2BP01";
 /** SQLSTATE of a refusal for want of a privilege. */
 const FORBIDDEN = "42501";
 /** SQLSTATE of a refusal because sessions are in the database. */

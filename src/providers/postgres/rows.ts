@@ -3,9 +3,10 @@
  *
  * @module
  */
+import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../port.ts";
-import { formatId } from "./names.ts";
+import { databaseName, formatId } from "./names.ts";
 import { type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
 import { LOCK_CLASS } from "./session.ts";
 import { formatVersion, versionOf } from "./versions.ts";
@@ -129,6 +130,7 @@ export function toFound(row: CatalogRow, origin: RowOrigin): Found | undefined {
     row,
     database: {
       id: formatId({ server: origin.identity, name }),
+      original: isOriginal(row, record, origin),
       name: record?.name ?? printable(name),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
@@ -145,6 +147,20 @@ export function toFound(row: CatalogRow, origin: RowOrigin): Found | undefined {
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     },
   };
+}
+
+/** Returns whether our create made this database on this server, or `undefined` if the record names no server. */
+function isOriginal(
+  row: CatalogRow,
+  record: DatabaseRecord | undefined,
+  origin: RowOrigin,
+): boolean | undefined {
+  // A comment on the database proves nothing, because the database's owner can write it.
+  if (record === undefined || row.role !== true) return false;
+  const { name, tags, server } = record;
+  const derived = databaseName({ namespace: tags[TAG.namespace], name, clientToken: clientTokenOf(tags) });
+  if (row.name !== derived) return false;
+  return server === undefined ? undefined : server === origin.identity;
 }
 
 /** The word for a create whose process died between two steps: the next one that reads it by id finishes it. */

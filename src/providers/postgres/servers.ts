@@ -33,11 +33,14 @@ export interface ServerFacts {
 export class Server {
   readonly #sizes: Sizes;
   #facts: ServerFacts | undefined;
+  #firstProbe: Promise<unknown> | undefined;
 
   constructor(
     readonly address: ServerAddress,
     readonly pool: Pick<ServerPool, "run" | "close">,
     clock: Pick<Clock, "monotonic">,
+    /** Returns the other servers of the account. */
+    private readonly peers: () => readonly Server[] = () => [],
   ) {
     this.#sizes = new Sizes(clock);
   }
@@ -65,6 +68,23 @@ export class Server {
     });
   }
 
+  /** Tries once to identify the server. If it is down, a later list identifies it. */
+  async identify(call: Call): Promise<void> {
+    if (this.#facts === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
+  }
+
+  /** Converts a row. Throws if its record is invalid, or if it may be a physical copy from an unreachable server. */
+  parse(row: CatalogRow, identity: string): Found | undefined {
+    const found = toFound(row, { ...this.address, identity });
+    const unidentified = this.peers().find(({ facts }) => facts === undefined);
+    if (unidentified !== undefined && (found?.record?.address ?? this.label) !== this.label) {
+      throw new Error(
+        `${this.label} may be a copy of ${unidentified.label}, which is unavailable. Restore that server or remove it from the list`,
+      );
+    }
+    return found;
+  }
+
   /** The database or owner role of one name. `identity` must be the server's, else something else answers there now. */
   async read(call: Call, session: Session, name: string, identity: string): Promise<Found | undefined> {
     const ask = (sizes: boolean) => session.query<CatalogRow>(oneSql(sizes), [name]);
@@ -86,7 +106,7 @@ export class Server {
 
   #found(call: Call, row: CatalogRow | undefined, identity: string): Found | undefined {
     try {
-      return toFound(row!, { ...this.address, identity });
+      return this.parse(row!, identity);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : "it cannot be read";
       const name = printable(row?.name ?? "");
@@ -121,10 +141,19 @@ export class Server {
         code: "Standby",
       });
     }
-    this.#facts = {
-      identity: this.address.identity ?? row.identity,
-      version: versionOf(row.version),
-    };
+    const identity = this.address.identity ?? row.identity;
+    this.#facts = { identity, version: versionOf(row.version) };
+    const twin = this.peers().find(({ facts }) => facts?.identity === identity);
+    if (twin !== undefined) {
+      throw new ProviderError(
+        "retryable",
+        `${
+          ACTIONS[call.verb]
+        }: ${this.label} and ${twin.label} are two primaries with the identity ${identity}. ` +
+          "Remove the copy from the list of servers",
+        { code: "DuplicateServer" },
+      );
+    }
     return this.#facts;
   }
 }
@@ -153,6 +182,13 @@ export class ServerSet {
 
   /** In the order of the file. Class `unauthorised` when the file cannot be used. */
   async current(call: Call): Promise<readonly Server[]> {
+    const servers = await this.#listed(call);
+    // A new server may be a physical copy of another, so identify all of them before using any.
+    if (servers.length > 1) await Promise.all(servers.map((server) => server.identify(call)));
+    return servers;
+  }
+
+  async #listed(call: Call): Promise<readonly Server[]> {
     const { clock, freshMs = FRESH_MS } = this.options;
     if (clock.monotonic() - this.#readAt < freshMs) return this.#servers;
     // One reader for all who wait: each would make pools of its own. The callers' own deadlines hold all the same.
@@ -176,7 +212,8 @@ export class ServerSet {
       const key = JSON.stringify(address);
       const known = before.get(key);
       before.delete(key);
-      return known ?? new Server(address, new ServerPool({ address, timeoutMs, onStatement }), clock);
+      const peers = () => this.#servers.filter(({ label }) => label !== `${address.host}:${address.port}`);
+      return known ?? new Server(address, new ServerPool({ address, timeoutMs, onStatement }), clock, peers);
     });
     this.#readAt = at;
     for (const gone of before.values()) this.#closing.push(gone.pool.close().catch(() => {}));

@@ -94,3 +94,10 @@ export function dropUnusedDatabase(name: string): string {
 export function dropRole(name: string): string {
   return `DROP OWNED BY ${identifier(name)}; DROP ROLE ${identifier(name)}`;
 }
+
+/** Replaces the record on an owner role, so that the operator no longer manages the role. */
+export function releaseRole(name: string): string {
+  return `COMMENT ON ROLE ${
+    identifier(name)
+  } IS 'Kept after its database was deleted: other databases depend on it.'`;
+}
