@@ -5,6 +5,7 @@ import { createEmbeddedApi, type EmbeddedApiOptions } from "../../src/embedded/a
 import { widgetCrd } from "../contract/kube/widget_crd.ts";
 import { Session, slim } from "../contract/kube/session.ts";
 import { manualClock } from "./manual_clock.ts";
+import { LONG } from "../support/long.ts";
 
 const GROUP = "test.example.com";
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
@@ -19,32 +20,38 @@ async function start(options: Partial<EmbeddedApiOptions> = {}) {
   return { api, s, fetch };
 }
 
-Deno.test("A create costs the same among thousands of objects, and a thousand are listed in less than they are made", async () => {
-  const { api, s } = await start();
-  let made = 0;
-  const create = async (n: number) => {
+Deno.test(
+  "A create costs the same among thousands of objects, and a thousand are listed in less than they are made",
+  { ignore: !LONG },
+  async () => {
+    const { api, s } = await start();
+    let made = 0;
+    const create = async (n: number) => {
+      const begin = performance.now();
+      for (const end = made + n; made < end; made++) {
+        const { status } = await s.quiet("POST", s.widgets, {
+          body: s.widget(`w${made}`, { size: 2, color: "red" }),
+        });
+        if (status !== 201) throw new Error(`Creating widget ${made} failed with ${status}`);
+      }
+      return performance.now() - begin;
+    };
+    const first = await create(1_000);
+    await create(2_000);
+    const last = await create(1_000);
     const begin = performance.now();
-    for (const end = made + n; made < end; made++) {
-      const { status } = await s.quiet("POST", s.widgets, {
-        body: s.widget(`w${made}`, { size: 2, color: "red" }),
-      });
-      if (status !== 201) throw new Error(`Creating widget ${made} failed with ${status}`);
-    }
-    return performance.now() - begin;
-  };
-  const first = await create(1_000);
-  await create(2_000);
-  const last = await create(1_000);
-  const begin = performance.now();
-  const { body } = await s.quiet("GET", `${s.widgets}?limit=1000`);
-  const listed = performance.now() - begin;
-  assertEquals(body.items.length, 1_000);
-  assert(last < 4 * first, `the first 1,000 creates took ${first} ms, the fourth ${last} ms`);
-  assert(listed < first, `listing 1,000 took ${listed} ms, creating them ${first} ms`);
-  api.close();
-});
+    const { body } = await s.quiet("GET", `${s.widgets}?limit=1000`);
+    const listed = performance.now() - begin;
+    assertEquals(body.items.length, 1_000);
+    assert(last < 4 * first, `the first 1,000 creates took ${first} ms, the fourth ${last} ms`);
+    assert(listed < first, `listing 1,000 took ${listed} ms, creating them ${first} ms`);
+    api.close();
+  },
+);
 
-Deno.test("Thousands of objects with owners and finalizers go in about the time in which they came", async () => {
+Deno.test("Thousands of objects with owners and finalizers go in about the time in which they came", {
+  ignore: !LONG,
+}, async () => {
   const { api, s } = await start();
   const at = "/api/v1/namespaces/crowd";
   await s.quiet("POST", "/api/v1/namespaces", {

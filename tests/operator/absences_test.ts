@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { AbsenceLedger } from "../../src/operator/absences.ts";
 import { ManualClock } from "../support/manual_clock.ts";
+import { LONG } from "../support/long.ts";
 
 const PERIOD = 300_000;
 
@@ -86,7 +87,9 @@ Deno.test("rule 12: a presence or an end that nobody missed changes nothing", ()
   assertEquals([ledger.active, changes], [false, []]);
 });
 
-Deno.test("rule 12: twenty thousand absences at once cost about as much as twenty times a thousand", () => {
+Deno.test("rule 12: twenty thousand absences at once cost about as much as twenty times a thousand", {
+  ignore: !LONG,
+}, () => {
   const count = (n: number) => {
     const { ledger } = bench(n);
     const all = uids(n);
