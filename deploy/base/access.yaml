@@ -10,7 +10,7 @@ rules:
   - apiGroups: [crd.my.domain]
     resources: [externaldatabases]
     verbs: [get, list, watch]
-  # Which classes there are; what they name of Secrets can be read in their namespace alone.
+  # Applies only through a ClusterRoleBinding. Tenants must not read classes: adoption grants list other tenants' database IDs.
   - apiGroups: [crd.my.domain]
     resources: [externaldatabaseclasses]
     verbs: [get, list, watch]

@@ -20,6 +20,7 @@ const RESOURCES = [
   ...rights("crd.my.domain/externaldatabases", "get", "list", "watch", "patch"),
   ...rights("crd.my.domain/externaldatabases/status", "patch"),
   ...rights("events.k8s.io/events", "create", "patch"),
+  ...rights("/namespaces", "get"),
 ];
 const SECRETS = rights("/secrets", "get", "list", "watch", "create", "patch", "delete");
 const LEASE = [

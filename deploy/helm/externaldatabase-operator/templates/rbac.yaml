@@ -70,6 +70,10 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # The UID and labels of a namespace identify its tenant. A RoleBinding grants this for its own namespace only.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
 ---
 # The connection Secrets. Where it is not bound, a resource that asks for one is told so.
 apiVersion: rbac.authorization.k8s.io/v1
