@@ -42,6 +42,14 @@ export const SECRET_ANNOTATION = {
   checksum: "db.my.domain/password-checksum",
   /** The `rotate-password` annotation that the password was made for. */
   rotation: "db.my.domain/password-rotation",
+  /** The same three values for the pending password. */
+  pendingRevision: "db.my.domain/pending-password-revision",
+  pendingChecksum: "db.my.domain/pending-password-checksum",
+  pendingRotation: "db.my.domain/pending-password-rotation",
+  /** ID of the database that the passwords are for. */
+  providerId: "db.my.domain/provider-id",
+  /** The owning resource, as `NAME/UID`. */
+  resource: "db.my.domain/resource",
 } as const;
 
 /** The label that names who manages an object; the value is {@linkcode OPERATOR_NAME}. */
@@ -67,6 +75,8 @@ export const TAG = {
    * does not match the copy's identifier.
    */
   original: "db.my.domain/original",
+  /** Written when a database that the operator created is adopted. The operator keeps managing its password. */
+  provisioned: "db.my.domain/provisioned",
 } as const;
 
 /** Label on a connection Secret that holds the UID of its resource. */

@@ -24,7 +24,11 @@ export type SecretSeen =
     readonly name: string;
     readonly uid: string;
     readonly resourceVersion: string;
-    /** Of the password; absent where that is damaged or missing. */
+    /** ID of the database that the passwords are for. */
+    readonly providerId?: string | undefined;
+    /** Revision of the password that is stored but not published yet. */
+    readonly pending?: string | undefined;
+    /** Revision of the published password; absent if that password is damaged or missing. */
     readonly revision?: string | undefined;
     /** The `rotate-password` annotation that the password was made for. */
     readonly rotation?: string | undefined;
@@ -52,7 +56,7 @@ export function factsOf(
   engine: string,
   database: {
     readonly access?:
-      | { readonly type: string; readonly database: string; readonly username: string }
+      | { readonly type: string; readonly database?: string | undefined; readonly username: string }
       | undefined;
     readonly endpoint?: string | undefined;
   } = {},
@@ -72,7 +76,7 @@ export function factsOf(
 
 /** Whether a client can connect by them, given the password. */
 export function isComplete(facts: ConnectionFacts): boolean {
-  return facts.host !== undefined && facts.port !== undefined && facts.database !== undefined &&
+  return facts.host !== undefined && facts.port !== undefined &&
     facts.username !== undefined;
 }
 

@@ -140,7 +140,7 @@ export class ForecastCluster {
     };
     return {
       get,
-      list: () => reject("list Secrets"),
+      list: () => Promise.resolve({ items: [], resourceVersion: "1" }),
       watch: () => reject("watch Secrets"),
       create: (secret) => {
         const { name } = secret.metadata;

@@ -49,8 +49,10 @@ export interface Database {
    * URI scheme, such as `postgresql` or `mysql`.
    */
   readonly access?:
-    | { readonly type: string; readonly database: string; readonly username: string }
+    | { readonly type: string; readonly database?: string | undefined; readonly username: string }
     | undefined;
+  /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
+  readonly managedPassword?: boolean | undefined;
   /** The provider refuses to delete it; absent where it knows no such protection (D5). */
   readonly deletionProtection?: boolean | undefined;
   /** A change accepted but not yet visible in the values above (RDS: PendingModifiedValues). */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { ANNOTATION } from "../api/constants.ts";
+import { ANNOTATION, TAG } from "../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
 import { type ConnectionFacts, factsOf, factsText, isComplete, type SecretSeen } from "../binding/facts.ts";
 import { isAdopted, isObserveOnly, presentDatabase, secretRef, specOf } from "./facts.ts";
@@ -19,17 +19,25 @@ export function secretName(object: ExternalDatabase): string | undefined {
   return name.length > MAX_NAME ? undefined : name;
 }
 
-/**
- * Whether there is to be a connection Secret: one is asked for, or the provider's databases are of no use without. The
- * password of an adopted database is only changed where one is asked for. `undefined` while the provider has not said:
- * then none is removed. One that is seen is kept up where the account has answered and said nothing of it.
- */
-export function isSecretAsked(object: ExternalDatabase, view: View): boolean | undefined {
+/** Returns the password support for this resource's database, which can differ from that for new databases. */
+export function passwordSupport(k: Knowledge, view: View): NonNullable<View["provider"]>["passwords"] {
+  const managed = presentDatabase(k)?.managedPassword;
+  if (managed === undefined) return view.provider?.passwords;
+  return managed ? undefined : "always";
+}
+
+/** Returns whether the resource needs a connection Secret. If that is unknown, existing Secrets are left unchanged. */
+export function isSecretAsked(k: Knowledge, view: View): boolean | undefined {
+  const { object } = k;
   if (isObserveOnly(object)) return false;
   if (secretRef(object) !== undefined) return true;
-  if (isAdopted(object)) return false;
+  const database = presentDatabase(k);
+  const binding = object.status?.binding;
+  // Resetting the password of a database that was created by hand would lock out its clients.
+  if (isAdopted(object) && binding?.id === undefined && !database?.tags[TAG.provisioned]) return false;
   if (view.provider === undefined) return undefined;
-  const { passwords } = view.provider;
+  const passwords = passwordSupport(k, view);
+  if (passwords === undefined && binding !== undefined && !database?.managedPassword) return undefined;
   if (passwords !== "unsaid") return passwords === "always";
   const name = secretName(object);
   return view.secrets?.some((s) => s.kind === "ours" && s.name === name) || undefined;
@@ -49,7 +57,7 @@ export function wantedFacts(k: Knowledge, view: View): ConnectionFacts {
 /** The Secret, where it is ours, under the name that is wanted, and its password is as it was written. */
 export function soundSecret(k: Knowledge): SecretSeen & { readonly kind: "ours" } | undefined {
   const { secret } = k;
-  if (secret?.kind !== "ours" || secret.revision === undefined) return undefined;
+  if (secret?.kind !== "ours" || (secret.pending ?? secret.revision) === undefined) return undefined;
   return secret.name === secretName(k.object) ? secret : undefined;
 }
 
@@ -59,16 +67,31 @@ export function isRotationDue(object: ExternalDatabase, rotation: string | undef
   return asked !== undefined && asked !== rotation;
 }
 
-/** Whether the Secret is known to be as it is to be, which names the provider; the password's effect at the database apart. */
+/** Returns the revision of the password that the database should have. */
+export function desiredRevision(k: Knowledge): string | undefined {
+  const secret = soundSecret(k);
+  return secret?.pending ?? secret?.revision;
+}
+
+/** Returns whether the Secret needs no write. A pending password is published before another rotation starts. */
 export function isSecretInOrder(k: Knowledge, view: View): boolean {
   const secret = soundSecret(k);
-  return view.provider !== undefined && secret !== undefined && !isRotationDue(k.object, secret.rotation) &&
+  if (view.provider === undefined || secret === undefined) return false;
+  const due = secret.pending === undefined
+    ? isRotationDue(k.object, secret.rotation)
+    : secret.pending === setRevision(k);
+  return !due && secret.providerId === k.object.status?.providerId &&
     secret.facts === factsText(wantedFacts(k, view));
+}
+
+/** Returns how long a request from the previous operator process can still take effect, in milliseconds. */
+export function restartWindowMs(k: Knowledge, view: View): number {
+  return k.bornHere ? 0 : view.settleSince + (view.provider?.effectBoundMs ?? 0) - view.now;
 }
 
 /** Secrets of the CR that are not, or not any more, the one that is asked for. */
 export function straySecrets(k: Knowledge, view: View): readonly (SecretSeen & { readonly kind: "ours" })[] {
-  const wanted = isSecretAsked(k.object, view) ? secretName(k.object) : undefined;
+  const wanted = isSecretAsked(k, view) ? secretName(k.object) : undefined;
   return (view.secrets ?? []).flatMap((s) =>
     s.kind === "ours" && s.name !== wanted && !k.secretsRemoved?.includes(s.uid) ? [s] : []
   );
@@ -88,7 +111,7 @@ export function setRevision(k: Knowledge): string | undefined {
 export function isPasswordPending(k: Knowledge): boolean {
   const set = k.passwordSet;
   return set?.pendingSince !== undefined && set.id === k.object.status?.providerId &&
-    set.revision === soundSecret(k)?.revision;
+    set.revision === desiredRevision(k);
 }
 
 /** What the Secret lacks, for people; `undefined` when a client can log in by it, or was told so and nothing else is known. */
@@ -102,10 +125,16 @@ export function lackOf(k: Knowledge, view: View, told: boolean): string | undefi
   if (presentDatabase(k) !== undefined && !isComplete(facts)) {
     return `The provider does not tell yet how to log in, which the connection Secret "${name}" is to say`;
   }
-  if (presentDatabase(k) !== undefined && !isSecretInOrder(k, view)) {
+  const outdated = secret.facts !== factsText(facts) ||
+    (secret.pending === undefined && isRotationDue(k.object, secret.rotation));
+  if (presentDatabase(k) !== undefined && outdated) {
     return `The connection Secret "${name}" is about to be brought up to date`;
   }
-  return setRevision(k) === secret.revision
+  // Resending the published password, for example after a switchover, does not interrupt clients.
+  const assumed = told && !k.passwordUnsure && k.failures.setPassword === undefined
+    ? secret.revision
+    : undefined;
+  return secret.pending === undefined && (setRevision(k) ?? assumed) === secret.revision
     ? undefined
     : `The password that the connection Secret "${name}" holds is about to be set at the provider`;
 }
@@ -122,11 +151,12 @@ export function bindingStatus(k: Knowledge): ExternalDatabaseStatus["binding"] {
   const rotation = ours !== undefined && ours.revision !== undefined && ours.revision === revision
     ? ours.rotation
     : before?.rotation;
+  const id = revision === undefined ? before?.id : status?.providerId;
   return {
     name,
-    ...(revision === undefined || status?.providerId === undefined
-      ? {}
-      : { id: status.providerId, revision }),
+    ...(id === undefined ? {} : { id }),
+    // Without a recorded revision, the next process resends the password.
+    ...(revision === undefined || k.passwordSet?.provisional ? {} : { revision }),
     ...(rotation === undefined ? {} : { rotation }),
   };
 }

@@ -5,15 +5,19 @@
  * @module
  */
 import {
+  desiredRevision,
   isPasswordPending,
   isSecretAsked,
   isSecretInOrder,
   lackOf,
+  passwordSupport,
+  restartWindowMs,
   secretName,
   setRevision,
-  soundSecret,
   straySecrets,
+  wantedFacts,
 } from "./binding.ts";
+import { isComplete } from "../binding/facts.ts";
 import { type Decision, isEffect, type Verdict } from "./decision.ts";
 import { ownership, presentDatabase } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
@@ -29,14 +33,16 @@ const LIST_PATIENCE_MS = 60_000;
  */
 export function boundReadiness(k: Knowledge, view: View, ready: Verdict, unheard?: Verdict): Verdict {
   // Until the provider has said whether there is to be one, one that is there is to be in order.
-  const said = isSecretAsked(k.object, view);
+  const said = isSecretAsked(k, view);
   const awaited = view.provider === undefined;
   const asked = said ?? (awaited && k.object.status?.binding !== undefined);
   if (ready.status !== "True") return ready;
   if (said === undefined && awaited && !asked && lastReady(k)?.status !== "True") return unheard ?? ready;
   if (!asked) return ready;
   if (secretName(k.object) === undefined) return nameless();
-  if (view.provider !== undefined && view.provider.passwords === undefined) return UNSUPPORTED;
+  if (!awaited && presentDatabase(k) !== undefined && passwordSupport(k, view) === undefined) {
+    return UNSUPPORTED;
+  }
   const lack = lackOf(k, view, lastReady(k)?.status === "True");
   if (lack === undefined) return ready;
   const failure = k.failures.bind ?? k.failures.setPassword;
@@ -57,7 +63,7 @@ function nameless(): Verdict {
 
 /** The next thing to do about the Secret where nothing else is to be done first, or what was planned. */
 export function heedBinding(k: Knowledge, view: View, planned: Decision): Decision {
-  const asked = isSecretAsked(k.object, view);
+  const asked = isSecretAsked(k, view);
   if (asked === undefined) return planned;
   if (!asked) {
     const told = k.object.status?.binding !== undefined && k.secret?.kind !== "unasked";
@@ -67,7 +73,7 @@ export function heedBinding(k: Knowledge, view: View, planned: Decision): Decisi
   }
   const ready = boundReadiness(k, view, planned.ready);
   const said = ready === planned.ready ? planned : { ...planned, ready };
-  if (view.provider?.passwords === undefined) return said;
+  if (passwordSupport(k, view) === undefined) return said;
   if (planned.step === "create") return beforeCreate(k, view, planned);
   const database = presentDatabase(k);
   if (isEffect(planned.step) || planned.step === "end" || secretName(k.object) === undefined) return said;
@@ -82,9 +88,11 @@ export function heedBinding(k: Knowledge, view: View, planned: Decision): Decisi
     // A restart is no reason to read thousands of Secrets one by one: the list of all is under way.
     return listed || patience <= 0 ? attempt(k, view, said, "bind") : sooner(said, patience);
   }
-  if (setRevision(k) === soundSecret(k)?.revision || isPasswordPending(k)) return said;
+  const applied = setRevision(k) === desiredRevision(k);
+  if ((applied && !k.passwordSet?.provisional) || isPasswordPending(k)) return said;
+  if (!isComplete(wantedFacts(k, view))) return said; // Nobody could log in with the new password.
   if (database.state !== "Available" || database.unknownState) return said;
-  const wait = passwordWaitMs(k, view);
+  const wait = Math.max(passwordWaitMs(k, view), applied ? restartWindowMs(k, view) : 0);
   return wait > 0 ? sooner(said, wait) : attempt(k, view, said, "setPassword");
 }
 
@@ -116,9 +124,6 @@ function sooner(planned: Decision, ms: number): Decision {
  * next one, and nobody could see that (rule 8).
  */
 function passwordWaitMs(k: Knowledge, view: View): number {
-  const since = Math.max(
-    k.modifyUnknownSince ?? Number.NEGATIVE_INFINITY,
-    k.bornHere ? Number.NEGATIVE_INFINITY : view.settleSince,
-  );
+  const since = k.modifyUnknownSince ?? Number.NEGATIVE_INFINITY;
   return since + (view.provider?.effectBoundMs ?? 0) - view.now;
 }

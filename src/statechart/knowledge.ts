@@ -36,8 +36,10 @@ export interface ExternalState {
   readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
   /** How a client logs in, beside the endpoint and the password. */
   readonly access?:
-    | { readonly type: string; readonly database: string; readonly username: string }
+    | { readonly type: string; readonly database?: string | undefined; readonly username: string }
     | undefined;
+  /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
+  readonly managedPassword?: boolean | undefined;
   /** The provider refuses to delete it; absent where it knows no such protection (D5). */
   readonly deletionProtection?: boolean | undefined;
 }
@@ -82,6 +84,8 @@ export interface PasswordSet {
   readonly revision: string;
   /** The provider is still about it: it counts once the database is seen `Available` after this, monotonic milliseconds. */
   readonly pendingSince?: number | undefined;
+  /** A delayed request from the previous process could still overwrite the password, so it is sent again later. */
+  readonly provisional?: boolean | undefined;
 }
 
 /** Everything an actor knows. */

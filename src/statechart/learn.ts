@@ -267,7 +267,7 @@ function learnObservation(next: Draft, observation: Observation, now: number, ou
   if (set?.pendingSince === undefined || observation.kind !== "present") return;
   const { id, state } = observation.database;
   if (id === set.id && state === "Available" && observation.sentAt >= set.pendingSince) {
-    next.passwordSet = { id, revision: set.revision };
+    next.passwordSet = { ...set, pendingSince: undefined };
   }
 }
 

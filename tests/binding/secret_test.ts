@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import jsonpatch from "fast-json-patch";
 import fc from "fast-check";
-import { MANAGED_BY, OPERATOR_NAME, SECRET_ANNOTATION } from "../../src/api/constants.ts";
+import { MANAGED_BY, OPERATOR_NAME, SECRET_ANNOTATION, SECRET_OWNER_LABEL } from "../../src/api/constants.ts";
 import { uriSchemeOf } from "../../src/api/engines.ts";
 import { accessOf } from "../../src/providers/access.ts";
 import { factsOf, factsText, isComplete, splitEndpoint } from "../../src/binding/facts.ts";
@@ -29,23 +29,26 @@ const ACCESS = { type: "postgresql", database: "orders", username: "dbadmin" };
 const FACTS = factsOf("simulated", "postgres", { access: ACCESS, endpoint: "db-1.example:5432" });
 
 function stored(facts = FACTS, password = PASSWORD): StoredSecret {
-  const made = newSecret(cr(), "orders-connection", facts, password);
+  const made = newSecret(cr(), "orders-connection", facts, { published: password });
   return { ...made, metadata: { ...made.metadata, uid: "secret-1", resourceVersion: "7" } };
 }
 
 function patched(secret: StoredSecret, facts = FACTS, password = PASSWORD): StoredSecret {
-  const operations = structuredClone(mend(secret, facts, password));
+  const operations = structuredClone(mend(secret, cr(), facts, { published: password }));
   return jsonpatch.applyPatch(structuredClone(secret), operations as never, true).newDocument as StoredSecret;
 }
 
 Deno.test("a new Secret is the CR's, holds all keys, and is as it is to be", () => {
   const secret = stored();
   assertEquals(ownerUid(secret), cr().metadata.uid);
-  assertEquals(secret.metadata.labels, { [MANAGED_BY]: OPERATOR_NAME });
+  assertEquals(secret.metadata.labels, {
+    [MANAGED_BY]: OPERATOR_NAME,
+    [SECRET_OWNER_LABEL]: cr().metadata.uid,
+  });
   assertEquals(passwordOf(secret), { ...PASSWORD, rotation: undefined });
   const { kind, revision, facts } = seenOf(secret);
   assertEquals([kind, revision, facts], ["ours", "r1", factsText(FACTS)]);
-  assertEquals(mend(secret, FACTS, PASSWORD), []);
+  assertEquals(mend(secret, cr(), FACTS, { published: PASSWORD }), []);
   assertEquals(JSON.stringify(seenOf(secret)).includes("s3cret"), false);
 });
 
@@ -73,7 +76,7 @@ Deno.test("K2: whatever becomes of a Secret, mending makes it as it is to be aga
       ...PASSWORD,
       rotation: undefined,
     }]);
-    assertEquals(mend(again, FACTS, PASSWORD), []);
+    assertEquals(mend(again, cr(), FACTS, { published: PASSWORD }), []);
     assertEquals(again.data?.["other"], harmed.data?.["other"]);
     if (annotations !== undefined && "note" in annotations) {
       assertEquals(again.metadata.annotations?.["note"], "mine");
@@ -153,17 +156,17 @@ Deno.test("engines are named by the scheme of their URIs", () => {
 Deno.test("K2: whose a foreign Secret is, is said by its owner reference, its label, or not at all", () => {
   const { metadata } = stored();
   const owner = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u" };
-  const { ownerReferences: _, labels: __, ...bare } = metadata;
+  const { annotations: _, labels: __, ...bare } = metadata;
   assertEquals(ownerWords({ metadata: { ...bare, ownerReferences: [owner] } }), "belongs to Deployment web");
   assertEquals(ownerWords({ metadata: { ...bare, labels: { [MANAGED_BY]: "helm" } } }), "is managed by helm");
-  assertEquals(ownerWords({ metadata: bare }), "has no owner reference to this resource");
+  assertEquals(ownerWords({ metadata: bare }), "does not belong to this resource");
   assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [owner] } }), undefined);
 });
 
 Deno.test("K2: of several owners the controller says whose a Secret is; without one it is the first resource's", () => {
-  const { metadata } = stored();
-  const [ours] = metadata.ownerReferences ?? [];
-  assert(ours !== undefined);
+  const { labels: _, annotations: __, ...metadata } = stored().metadata;
+  const { apiVersion, kind, metadata: { name, uid } } = cr();
+  const ours = { apiVersion, kind, name, uid, controller: true };
   const other = { ...ours, name: "other", uid: "other", controller: false };
   const loose = { ...ours, controller: false };
   const web = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u" };

@@ -4,7 +4,13 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
-import { ANNOTATION, MANAGED_BY, OPERATOR_NAME, SECRET_ANNOTATION } from "../../src/api/constants.ts";
+import {
+  ANNOTATION,
+  MANAGED_BY,
+  OPERATOR_NAME,
+  SECRET_ANNOTATION,
+  SECRET_OWNER_LABEL,
+} from "../../src/api/constants.ts";
 import { ProviderError } from "../../src/providers/port.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { KubeError } from "../../src/kube/port.ts";
@@ -62,10 +68,9 @@ Deno.test("K4: a resource that asks for a Secret is ready with all that serviceb
     assertEquals(uri, `postgresql://dbadmin:${password}@${endpoint}/orders`);
     assertEquals(secret.type, "servicebinding.io/postgresql");
     assertEquals(secret.metadata.labels?.[MANAGED_BY], OPERATOR_NAME);
-    const { apiVersion, kind, metadata, status } = world.get("orders") ?? {};
-    assertEquals(secret.metadata.ownerReferences, [
-      { apiVersion, kind, name: "orders", uid: metadata?.uid, controller: true } as never,
-    ]);
+    const { metadata, status } = world.get("orders") ?? {};
+    assertEquals(secret.metadata.labels?.[SECRET_OWNER_LABEL], metadata?.uid);
+    assertEquals(secret.metadata.ownerReferences, undefined);
     assertEquals(status?.binding, {
       name: NAME,
       id,
@@ -195,7 +200,7 @@ Deno.test("K2: a foreign Secret of that name is not touched; its owner is named,
     const { data } = world.secrets.store.get(KEY);
     world.cluster.create("default", "orders", { connectionSecretRef: {} });
     await world.until("told", () => world.condition("orders", "Ready") === "False/SecretConflict");
-    assertStringIncludes(message(world, "orders", "Ready"), `The Secret "${NAME}" has no owner reference`);
+    assertStringIncludes(message(world, "orders", "Ready"), `The Secret "${NAME}" does not belong`);
     await world.run(30 * MINUTE);
     assertEquals([world.secrets.store.get(KEY).data, world.effects()], [data, []]);
     const reads = world.secrets.calls.filter((c) => c === `get ${NAME}`).length;
@@ -211,7 +216,10 @@ Deno.test("K2, F2: once a foreign Secret is gone no Event warns that the databas
     world.start();
     await bound(world);
     const { uid } = world.secrets.store.get(KEY).metadata;
-    world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/ownerReferences" }], "user");
+    world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/labels" }, {
+      op: "remove",
+      path: "/metadata/annotations",
+    }], "user");
     await world.until("told", () => world.condition("orders", "Ready") === "False/SecretConflict");
     world.secrets.store.delete(KEY, uid, "user");
     await world.available("orders");
@@ -290,13 +298,12 @@ Deno.test("K2: a Secret is not removed for another resource's sake that became a
     world.cluster.create("default", "other");
     await world.available("other");
     const { metadata } = world.secrets.store.get(KEY);
-    const [owner] = metadata.ownerReferences ?? [];
-    assert(owner !== undefined);
+    const { apiVersion, kind } = world.get("other")!;
     const { uid } = world.get("other")?.metadata ?? {};
     assert(uid !== undefined);
-    const added = { ...owner, name: "other", uid, controller: false };
+    const added = { apiVersion, kind, name: "other", uid, controller: false };
     world.secrets.store.patch(KEY, [
-      { op: "replace", path: "/metadata/ownerReferences", value: [added, owner] },
+      { op: "add", path: "/metadata/ownerReferences", value: [added] },
     ], "user");
     const effects = world.effects().length;
     await world.run(30 * MINUTE);
@@ -346,7 +353,7 @@ Deno.test("K1: a password that the provider takes its time for is not called set
     await bound(world);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.until("told", () => world.condition("orders", "Ready") === "False/SecretPending", 10_000);
-    assertEquals(logsIn(world), false);
+    assert(logsIn(world), "the previous password stays published");
     await world.available("orders");
     assert(logsIn(world));
     assertEquals(modifies(world).length, 1);
@@ -382,7 +389,8 @@ Deno.test("K2: another name moves the password to another Secret; no name asked 
     ]);
     world.cluster.edit("default", "orders", { connectionSecretRef: undefined } as never);
     await world.until("removed", () => world.get("orders")?.status?.binding === undefined, 10_000);
-    assertEquals([world.secrets.store.all(), modifies(world)], [[], []]);
+    assertEquals([world.secrets.read("login"), modifies(world)], [undefined, []]);
+    assertEquals(world.secrets.store.all().map((s) => logsIn(world, s.metadata.name)), [true], "archived");
     await world.available("orders");
     await assertQuiet(world, 5 * PERIOD);
   }));
@@ -494,7 +502,7 @@ Deno.test("A1: the password of an adopted database is changed only where a Secre
     assert(logsIn(world));
   }));
 
-Deno.test("D3: a deletion reads and writes no Secret, also where none can be read; the Secret goes with its owner", () =>
+Deno.test("deletion finishes when the operator has lost its permissions on Secrets", () =>
   inWorld({}, async (world) => {
     world.start();
     await bound(world);
@@ -504,9 +512,7 @@ Deno.test("D3: a deletion reads and writes no Secret, also where none can be rea
     };
     world.cluster.delete("default", "orders");
     await world.until("gone", () => world.get("orders") === undefined);
-    world.secrets.store.collectLater();
-    await world.until("collected", () => world.secrets.store.all().length === 0);
-    assertEquals(world.secrets.calls.filter((c) => c !== "list *"), []);
+    assertEquals(world.secrets.store.all().length, 1);
   }));
 
 Deno.test("D3: in a namespace that is terminating the Secret is refused, and the deletion ends all the same", () =>

@@ -7,23 +7,31 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type ConnectionFacts, factsText } from "../../binding/facts.ts";
+import { type ConnectionFacts } from "../../binding/facts.ts";
 import {
+  ARCHIVED,
+  type Credentials,
+  credentialsOf,
+  isForDatabase,
   mend,
   newSecret,
+  ownerOf,
   ownerUid,
   ownerWords,
   type Password,
-  passwordOf,
   seenOf,
 } from "../../binding/secret.ts";
 import { newPassword, newRevision } from "../../core/passwords.ts";
-import { type JsonPatchOperation, KubeError } from "../../kube/port.ts";
-import type { Secrets, StoredSecret } from "../../kube/secrets_port.ts";
+import type { JsonPatchOperation } from "../../kube/port.ts";
+import type { StoredSecret } from "../../kube/secrets_port.ts";
 import {
   isRotationDue,
   isSecretAsked,
+  isSecretInOrder,
+  restartWindowMs,
   secretName,
+  setRevision,
+  soundSecret,
   straySecrets,
   wantedFacts,
 } from "../../statechart/binding.ts";
@@ -35,45 +43,43 @@ import { hasFinalizer } from "../../statechart/resource.ts";
 import { learn } from "../../statechart/learn.ts";
 import { StepError } from "../../statechart/step_error.ts";
 import { emit } from "./announce.ts";
-import { LateRead, showed } from "./late_read.ts";
+import { archive, ownSecrets } from "./archive_credentials.ts";
+import { ignoreNotFound, SecretClient } from "./secret_client.ts";
+import { isUnchanged, liveRead, showed } from "./late_read.ts";
 import {
   changeFailed,
   type EffectEnv,
   type EffectFunction,
-  isManaged,
   present,
   readById,
-  stepError,
+  readObject,
   stillWanted,
   SupersededError,
 } from "./env.ts";
 
 /** Creates, mends or removes the connection Secret, as the newest CR asks. */
 export const bind: EffectFunction = async (env, { latest }, signal) => {
+  // A lagging watch can hide a deletion, which must not cause a new password.
+  const live = await readObject(env, latest().object, signal);
+  if (live === undefined) return { gone: true };
   const k = latest();
   const { object } = k;
-  if (!isHandled(k)) return { object };
+  if (!isHandled(k) || !isUnchanged(live, object)) return { object: live };
   const view = env.view(object.metadata.uid);
-  const asked = isSecretAsked(object, view);
-  const former = object.status?.binding?.name;
-  const secrets = secretsOf(env);
-  const name = asked === true ? secretName(object) : undefined;
-  const removeStrays = async (): Promise<Learned> => {
-    const strays = straySecrets(k, view);
-    const names = new Set([former, ...strays.map((s) => s.name)]);
-    for (const stray of names) {
-      if (stray !== undefined && stray !== name) await discard(env, secrets, object, stray, signal);
-    }
-    return { secretsRemoved: strays.map((s) => s.uid) };
-  };
-  if (asked === undefined) return { object };
-  if (asked === false) return { ...await removeStrays(), secret: { kind: "unasked" } };
-  if (name === undefined) return { object }; // the decision says so
+  const asked = isSecretAsked(k, view);
+  const name = asked ? secretName(object) : undefined;
+  if (asked !== false && name === undefined) return { object };
+  const client = new SecretClient(env, object.metadata.namespace, signal);
+  const context = { env, client, k, facts: wantedFacts(k, view), signal };
   const secretAt = env.clock.monotonic();
-  const facts = wantedFacts(k, view);
-  const secret = await write(env, secrets, { object, name, facts, former }, signal);
-  // What was moved, or left behind by a name that changed: only once the new one is there (K1).
-  return { ...await removeStrays(), secret: seenOf(secret), secretAt };
+  const former = await ownSecrets(env, client, object, name);
+  const secret = name === undefined ? undefined : await write(context, name, former[0]);
+  for (const stray of former) await discard(context, stray, secret);
+  return {
+    secretsRemoved: straySecrets(k, view).map((s) => s.uid),
+    secret: secret === undefined ? { kind: "unasked" } : seenOf(secret),
+    secretAt,
+  };
 };
 
 /** Nothing is written for a CR that is going, is not held by our finalizer, or is paused (D3). */
@@ -82,38 +88,41 @@ function isHandled({ object, gone }: Knowledge): boolean {
     specOf(object).paused !== true;
 }
 
-interface Wanted {
-  readonly object: ExternalDatabase;
-  readonly name: string;
+interface Context {
+  readonly env: EffectEnv;
+  readonly client: SecretClient;
+  readonly k: Knowledge;
   readonly facts: ConnectionFacts;
-  /** The name that the status tells. */
-  readonly former: string | undefined;
+  readonly signal: AbortSignal;
 }
 
+/** Writes the Secret `name`. `former` is the resource's Secret under a previous name. */
 async function write(
-  env: EffectEnv,
-  secrets: Secrets,
-  wanted: Wanted,
-  signal: AbortSignal,
+  context: Context,
+  name: string,
+  former: StoredSecret | undefined,
 ): Promise<StoredSecret> {
-  const { object, name, facts, former } = wanted;
-  const secret = await readSecret(secrets, object, name, signal);
-  if (secret !== undefined) {
-    requireOwn(object, secret);
-    const held = passwordOf(secret);
-    const kept = held !== undefined && !isRotationDue(object, held.rotation) ? held : undefined;
-    const operations = mend(secret, facts, kept ?? fresh(env, object));
-    if (operations.length === 0) return secret;
-    requireMutable(secret, operations);
-    return await writing(() => secrets.patch(secret.metadata, operations, { signal }));
+  const { env, client, k: { object }, facts } = context;
+  const existing = await client.get(name);
+  if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing);
+  // The resource's own Secret is more recent than a kept Secret.
+  const sources = existing && isOwn(object, existing) ? [existing, former] : [former, existing];
+  const source = sources.find((s) => s && isReusable(context, s)) ??
+    await findKept(context);
+  const credentials = advance(context, source === undefined ? {} : credentialsOf(source));
+  const desired = newSecret(object, name, facts, credentials);
+  if (existing !== undefined) {
+    const operations = mend(existing, object, facts, credentials);
+    requireMutable(object, existing, operations);
+    if (existing !== source && losesPassword(existing, credentials)) {
+      await archive(env, client, object, existing);
+    }
+    if (existing === source || existing.type === desired.type) {
+      return await client.patch(existing, operations);
+    }
+    await client.delete(existing); // The type of a Secret is immutable.
   }
-  const moved = former === undefined || former === name
-    ? undefined
-    : await readSecret(secrets, object, former, signal);
-  const held = moved !== undefined && isOwn(object, moved) ? passwordOf(moved) : undefined;
-  const kept = held !== undefined && !isRotationDue(object, held.rotation) ? held : undefined;
-  const made = newSecret(object, name, facts, kept ?? fresh(env, object));
-  const created = await writing(() => secrets.create(made, { signal }));
+  const created = await client.create(desired);
   emit(env, object, {
     type: "Normal",
     reason: "SecretWritten",
@@ -121,6 +130,59 @@ async function write(
     note: `Wrote the connection Secret ${quote(name)}`,
   });
   return created;
+}
+
+/** Returns whether a Secret belongs to this resource, or to a resource that no longer exists. */
+async function mayUse(
+  { env, k: { object }, facts, signal }: Context,
+  secret: StoredSecret,
+): Promise<boolean> {
+  const { name, uid } = ownerOf(secret);
+  if (uid === object.metadata.uid) return true;
+  if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
+  if (!name) {
+    // A Secret from an earlier release has no marker, and a restore removes its owner reference.
+    return !secret.metadata.ownerReferences?.length && credentialsOf(secret).published !== undefined &&
+      isForDatabase(secret, object.status?.providerId, facts);
+  }
+  if (name === object.metadata.name) return true;
+  // Any resource with that name counts, because a restored owner has a new UID.
+  const key = { namespace: object.metadata.namespace, name };
+  return await env.cluster.get(key, { signal }).catch(ignoreNotFound) === undefined;
+}
+
+/** Returns whether the Secret's passwords carry over. A replacement inherits them; another adopted database does not. */
+function isReusable({ k: { object }, facts }: Context, secret: StoredSecret): boolean {
+  const { providerId: id, adopted } = object.status ?? {};
+  return isForDatabase(secret, id, facts) ||
+    (isOwn(object, secret) && (!adopted || credentialsOf(secret).providerId === undefined));
+}
+
+/** Finds the credentials of a newly adopted database in a kept Secret with another name, or else in an archive. */
+async function findKept({ client, k: { object: { status } } }: Context): Promise<StoredSecret | undefined> {
+  if (!status?.adopted || status.binding?.id === status.providerId) return undefined;
+  const kept = (await client.list()).filter((s) => credentialsOf(s).providerId === status.providerId);
+  // Of several archives, any could hold a password that was rotated because it leaked.
+  return kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
+}
+
+/** Publishes a pending password that the provider has applied, and generates a pending password if one is needed. */
+function advance({ env, k }: Context, { published, pending }: Credentials): Credentials {
+  if (pending !== undefined && pending.revision === setRevision(k)) {
+    [published, pending] = [pending, undefined];
+  }
+  if (published === undefined || isRotationDue(k.object, published.rotation)) {
+    pending ??= fresh(env, k.object);
+  }
+  return { providerId: k.object.status?.providerId, published, pending };
+}
+
+/** Returns whether replacing a Secret with `next` would drop a password. */
+function losesPassword(secret: StoredSecret, next: Credentials): boolean {
+  const { published, pending } = credentialsOf(secret);
+  if (published === undefined && secret.data?.["password"] !== undefined) return true;
+  const kept = [next.published?.password, next.pending?.password];
+  return [published, pending].some((held) => held !== undefined && !kept.includes(held.password));
 }
 
 function fresh({ entropy }: EffectEnv, object: ExternalDatabase): Password {
@@ -131,22 +193,17 @@ function fresh({ entropy }: EffectEnv, object: ExternalDatabase): Password {
   };
 }
 
-/** Deletes a Secret that is not wanted any more, if it is ours. */
+/** Deletes a Secret that is no longer used. Passwords that `successor` does not hold are archived first. */
 async function discard(
-  env: EffectEnv,
-  secrets: Secrets,
-  object: ExternalDatabase,
-  name: string,
-  signal: AbortSignal,
+  { env, client, k: { object } }: Context,
+  secret: StoredSecret,
+  successor: StoredSecret | undefined,
 ): Promise<void> {
-  const secret = await readSecret(secrets, object, name, signal);
-  if (secret === undefined || !isOwn(object, secret)) return;
-  try {
-    await secrets.delete(secret.metadata, secret.metadata.uid, { signal });
-  } catch (error) {
-    if (error instanceof KubeError && error.kind === "notFound") return;
-    throw failed(error);
+  const { name } = secret.metadata;
+  if (losesPassword(secret, successor ? credentialsOf(successor) : {})) {
+    await archive(env, client, object, secret);
   }
+  await client.delete(secret);
   emit(env, object, {
     type: "Normal",
     reason: "SecretRemoved",
@@ -159,10 +216,9 @@ function isOwn(object: ExternalDatabase, secret: StoredSecret): boolean {
   return ownerUid(secret) === object.metadata.uid;
 }
 
-function requireOwn(object: ExternalDatabase, secret: StoredSecret): void {
-  if (isOwn(object, secret)) return;
+function conflict(secret: StoredSecret): StepError {
   const name = quote(secret.metadata.name);
-  throw new StepError(
+  return new StepError(
     "taken",
     `The Secret ${name} ${ownerWords(secret)} and is not touched; give another name in ` +
       "spec.connectionSecretRef.name, or remove that Secret",
@@ -171,8 +227,13 @@ function requireOwn(object: ExternalDatabase, secret: StoredSecret): void {
 }
 
 /** A person made it so, and it may be in use: it is not deleted over their head (K2). */
-function requireMutable(secret: StoredSecret, operations: readonly JsonPatchOperation[]): void {
+function requireMutable(
+  object: ExternalDatabase,
+  secret: StoredSecret,
+  operations: readonly JsonPatchOperation[],
+): void {
   if (secret.immutable !== true || !operations.some(({ path }) => path.startsWith("/data"))) return;
+  if (!isOwn(object, secret)) throw conflict(secret);
   throw new StepError(
     "taken",
     `The Secret ${
@@ -181,43 +242,6 @@ function requireMutable(secret: StoredSecret, operations: readonly JsonPatchOper
       "changed; delete it, and it is made anew with another password, or give another name in spec.connectionSecretRef.name",
     { learned: { secret: seenOf(secret) } },
   );
-}
-
-function secretsOf({ secrets }: EffectEnv): Secrets {
-  if (secrets === undefined) {
-    throw new StepError("kubernetes", "This operator was given no way to the cluster's Secrets");
-  }
-  return secrets;
-}
-
-/** A quorum read; `undefined` where there is none. */
-async function readSecret(
-  secrets: Secrets,
-  { metadata: { namespace } }: ExternalDatabase,
-  name: string,
-  signal: AbortSignal,
-): Promise<StoredSecret | undefined> {
-  try {
-    return await secrets.get({ namespace, name }, { signal });
-  } catch (error) {
-    if (error instanceof KubeError && error.kind === "notFound") return undefined;
-    throw failed(error);
-  }
-}
-
-/** What was there may be another by now: a refused guard is read again by the next try. */
-async function writing(write: () => Promise<StoredSecret>): Promise<StoredSecret> {
-  try {
-    return await write();
-  } catch (error) {
-    throw failed(error);
-  }
-}
-
-function failed(error: unknown): unknown {
-  if (!(error instanceof KubeError)) return error;
-  const again = error.kind === "conflict" || error.kind === "notFound";
-  return again ? new StepError("conflict", error.message, { cause: error }) : stepError(error);
 }
 
 /** What of a connection Secret is sent to the provider; nothing, with what was learned, where it is not as it was written. */
@@ -233,19 +257,18 @@ export async function readPassword(
 ): Promise<Held> {
   const name = secretName(object) ?? "";
   const secretAt = env.clock.monotonic();
-  const secret = await readSecret(secretsOf(env), object, name, signal);
+  const secret = await new SecretClient(env, object.metadata.namespace, signal).get(name);
   if (secret === undefined || !isOwn(object, secret)) return { learned: { secret: { kind: "absent" } } };
-  const password = passwordOf(secret);
+  const { published, pending } = credentialsOf(secret);
+  const password = pending ?? published;
   const learned = { secret: seenOf(secret), secretAt };
-  if (password === undefined || isRotationDue(object, password.rotation)) return { learned };
-  return { password, learned };
+  return password === undefined ? { learned } : { password, learned };
 }
 
 /** Makes the recorded database take the password that the Secret holds; setting it again changes nothing. */
 export const setPassword: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
   if (id === undefined) throw new StepError("bug", "There is no providerId to set a password at");
-  const readAt = env.clock.monotonic();
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
   const now = latest();
@@ -261,27 +284,22 @@ export const setPassword: EffectFunction = async (env, { knowledge, latest }, si
   const learned: Learned = { ...held.learned, observation };
   if (held.password === undefined) return learned;
   // One that the Secret says nothing new of is mended first: its facts may be those of another database.
-  const inOrder = held.learned.secret?.kind === "ours" &&
-    held.learned.secret.facts === factsText(wantedFacts(learn(now, learned, view.now), view));
-  if (!inOrder) return learned;
+  const current = learn(now, learned, view.now);
+  if (!isSecretInOrder(current, view)) return learned;
   const { password, revision } = held.password;
-  const again = new LateRead(env, { object, readAt }, signal, (read) => {
-    if (read?.metadata.generation !== object.metadata.generation || !isManaged(read)) {
-      throw new SupersededError("The password is no longer wanted");
-    }
-  });
+  const again = liveRead(env, object, signal);
   let sentAt = env.clock.monotonic();
   const wanted = () => {
     stillWanted(latest, "password")();
     sentAt = env.clock.monotonic();
-    if (isSecretAsked(latest().object, view) !== true) {
+    if (isSecretAsked(latest(), view) !== true) {
       throw new SupersededError("The password is no longer wanted");
     }
   };
   try {
     const prepare = () => again.whenLate();
     const answer = await env.gateway.modify(id, { password }, "urgent", signal, wanted, prepare);
-    announcePassword(env, object, id, revision);
+    if (soundSecret(current)?.pending === revision) announcePassword(env, object, id, revision);
     return {
       ...learned,
       observation: present(answer),
@@ -289,6 +307,7 @@ export const setPassword: EffectFunction = async (env, { knowledge, latest }, si
       passwordSet: {
         id,
         revision,
+        provisional: restartWindowMs(now, view) > 0,
         pendingSince: answer.value.state === "Available" ? undefined : answer.answeredAt,
       },
     };
@@ -300,7 +319,7 @@ export const setPassword: EffectFunction = async (env, { knowledge, latest }, si
 /** Says that a password took the place of another; the first one is no news. */
 function announcePassword(env: EffectEnv, object: ExternalDatabase, id: string, revision: string): void {
   const before = object.status?.binding;
-  if (before?.id !== id || before.revision === undefined || before.revision === revision) return;
+  if (before?.id !== id || before.revision === revision) return;
   emit(env, object, {
     type: "Normal",
     reason: "PasswordRotated",

@@ -28,7 +28,7 @@ import type { Learned } from "../../statechart/learned.ts";
 import { hasFinalizer } from "../../statechart/resource.ts";
 import { learn } from "../../statechart/learn.ts";
 import { statusOf } from "../../statechart/status.ts";
-import { isRotationDue, isSecretAsked, secretName } from "../../statechart/binding.ts";
+import { isSecretAsked, secretName } from "../../statechart/binding.ts";
 import { StepError } from "../../statechart/step_error.ts";
 import {
   createRequestOf,
@@ -45,7 +45,7 @@ import {
   SupersededError,
 } from "./env.ts";
 import { LateRead } from "./late_read.ts";
-import { type Held, readPassword } from "./bind.ts";
+import { readPassword } from "./bind.ts";
 import { accountOf, writeStatus } from "./writes.ts";
 
 /** A create that is queued or unanswered for this long, in milliseconds, is worth a status write (design.md). */
@@ -55,14 +55,14 @@ const SLOW_MS = 1_000;
 export const create: EffectFunction = async (env, { knowledge, decision, latest }, signal) => {
   let { object } = knowledge;
   // K1: the Secret holds it before the database does. Read first, so that nothing stands between the proof and the create.
-  const held = await passwordFor(env, object, signal);
+  const held = takesPassword(env, knowledge) ? await readPassword(env, object, signal) : undefined;
   if (held !== undefined && held.password === undefined) return held.learned;
   const password = held?.password;
   const proven = isProvenNew(knowledge, env.clock.monotonic());
   if (!proven) {
     const checked = await preflight(env, knowledge, signal);
     if (checked.stop !== undefined) return checked.stop;
-    if (!isHeldBy(env, checked.object, object, password)) return { object: checked.object };
+    if (!isHeldBy(env, checked.object, knowledge, password)) return { object: checked.object };
     object = checked.object;
   }
   const read = object;
@@ -127,29 +127,21 @@ export const create: EffectFunction = async (env, { knowledge, decision, latest 
   }
 };
 
-/** The password that the create is to carry, where there is to be a connection Secret. */
-async function passwordFor(
-  env: EffectEnv,
-  object: ExternalDatabase,
-  signal: AbortSignal,
-): Promise<Held | undefined> {
-  return takesPassword(env, object) ? await readPassword(env, object, signal) : undefined;
-}
-
-function takesPassword(env: EffectEnv, object: ExternalDatabase): boolean {
+function takesPassword(env: EffectEnv, k: Knowledge): boolean {
+  const { object } = k;
   const view = env.view(object.metadata.uid);
-  return view.provider?.passwords !== undefined && isSecretAsked(object, view) === true;
+  return view.provider?.passwords !== undefined && isSecretAsked(k, view) === true;
 }
 
 /** Whether what was read of the CR asks for the password that was read of the Secret that it named before. */
 function isHeldBy(
   env: EffectEnv,
   read: ExternalDatabase,
-  known: ExternalDatabase,
+  known: Knowledge,
   password: Password | undefined,
 ): boolean {
-  if (password === undefined) return !takesPassword(env, read);
-  return secretName(read) === secretName(known) && !isRotationDue(read, password.rotation);
+  if (password === undefined) return !takesPassword(env, { ...known, object: read });
+  return secretName(read) === secretName(known.object);
 }
 
 /** Whether no create was sent before this one. */

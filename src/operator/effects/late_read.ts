@@ -7,7 +7,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { PROOF_MS } from "../../statechart/facts.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
 import type { Learned } from "../../statechart/learned.ts";
-import { type EffectEnv, readObject } from "./env.ts";
+import { type EffectEnv, isManaged, readObject, SupersededError } from "./env.ts";
 
 /** A read of a CR, and when it was sent (monotonic milliseconds). */
 export interface Read {
@@ -36,6 +36,19 @@ export class LateRead {
     this.shown = { object };
     this.judge(object);
   }
+}
+
+/** Returns whether a live read shows a managed resource with the same spec and database as the cached copy. */
+export function isUnchanged(live: ExternalDatabase, cached: ExternalDatabase): boolean {
+  return isManaged(live) && live.metadata.generation === cached.metadata.generation &&
+    live.status?.providerId === cached.status?.providerId;
+}
+
+/** Returns a check that always reads the resource, for an irreversible change that was planned from the watch cache. */
+export function liveRead(env: EffectEnv, object: ExternalDatabase, signal: AbortSignal): LateRead {
+  return new LateRead(env, { object, readAt: Number.NEGATIVE_INFINITY }, signal, (live) => {
+    if (live === undefined || !isUnchanged(live, object)) throw new SupersededError("The resource changed");
+  });
 }
 
 /** What a late read of a CR that is not known to be gone showed; nothing where there was none. */

@@ -14,7 +14,6 @@ import {
   byClassOfNow,
   changeFailed,
   type EffectFunction,
-  isManaged,
   present,
   readById,
   stillAllowed,
@@ -23,13 +22,12 @@ import {
   timestamp,
 } from "./env.ts";
 import { emit } from "./announce.ts";
-import { LateRead, showed } from "./late_read.ts";
+import { liveRead, showed } from "./late_read.ts";
 
 /** Sends the one change that the newest CR and a fresh read ask for, or the part that is taken; nothing when they ask for none. */
 export const modify: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
   if (id === undefined) throw new StepError("bug", "There is no providerId to modify");
-  const readAt = env.clock.monotonic();
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
   const { database } = observation;
@@ -42,11 +40,7 @@ export const modify: EffectFunction = async (env, { knowledge, latest }, signal)
   if (notAllowed(object, view) !== undefined) return { observation };
   if (isEmpty(change) || policiesOf(object).drift === "Report") return { observation };
   const generation = object.metadata.generation;
-  const again = new LateRead(env, { object, readAt }, signal, (read) => {
-    if (read?.metadata.generation !== generation || !isManaged(read)) {
-      throw new SupersededError("The change is no longer wanted as it was");
-    }
-  });
+  const again = liveRead(env, object, signal);
   let sentAt = env.clock.monotonic();
   const send = async (part: Change): Promise<Learned> => {
     const wanted = () => {

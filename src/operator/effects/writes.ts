@@ -46,6 +46,7 @@ import {
   timestamp,
 } from "./env.ts";
 import { announceRecord, announceRelease, announceStatus, emit } from "./announce.ts";
+import { releaseSecrets } from "./archive_credentials.ts";
 
 /** Writes the finalizer, the intent record, under the CR's resourceVersion (rules 1 and 2). */
 export const finalize: EffectFunction = async (env, { latest }, signal) => {
@@ -255,6 +256,7 @@ export const release: EffectFunction = async (env, { decision, latest, knowledge
   const { object } = latest();
   const operations = removeFinalizer(object.metadata);
   if (operations === undefined) return { object };
+  await releaseSecrets(env, latest(), decision.cause, signal);
   const guarded = [...stillObserved(object), ...operations];
   const facts = await patching(
     env,

@@ -41,10 +41,10 @@ export async function modify(
     const fault = tagFault(key, value);
     if (fault !== undefined) throw rejected(fault, "InvalidTag");
   }
-  if (request.password !== undefined && parameters.managedMasterPassword) {
+  const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
+  if (request.password !== undefined && instance.MasterUserSecret !== undefined) {
     throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
-  const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   let shown = instance;
   const input = inputOf(identifier, instance, request, parameters);
   if (input !== undefined) {

@@ -71,7 +71,7 @@ export const rdsParametersSchema = z.strictObject({
     .default(MASTER_USERNAME),
   managedMasterPassword: flag.default(false)
     .describe(
-      "RDS keeps the master password in Secrets Manager and rotates it; the operator then sets none.",
+      "RDS keeps the master password of new instances in Secrets Manager. Existing instances are unchanged.",
     ),
   masterPasswordKmsKeyId: z.string().min(1).max(2048).optional(),
   iamAuthentication: flag.optional(),

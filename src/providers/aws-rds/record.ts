@@ -81,6 +81,7 @@ export function databaseOf(instance: DBInstance, now: number): Database {
     // RDS tells it once the instance is made.
     createdAt: (instance.InstanceCreateTime ?? new Date(now)).toISOString(),
     ...accessOf(instance, engine),
+    managedPassword: instance.MasterUserSecret !== undefined,
     deletionProtection: instance.DeletionProtection ?? false,
     ...pendingOf(instance),
   };
@@ -90,8 +91,8 @@ function accessOf(instance: DBInstance, engine: string): Pick<Database, "access"
   const known = engineOf(engine);
   const database = instance.DBName || known?.fallback;
   const username = instance.MasterUsername;
-  if (known === undefined || !database || !username) return {};
-  return { access: { type: known.type, database, username } };
+  if (known === undefined || !username) return {};
+  return { access: { type: known.type, ...(database ? { database } : {}), username } };
 }
 
 /** Accepted and not begun, or waiting for the maintenance window. */
