@@ -34,3 +34,10 @@ spec:
   defaults:
     deletionPolicy: Snapshot
     onMissing: Report
+  # For PostgreSQL servers, use this spec instead. They take no final snapshot, so Delete cannot be undone.
+  # provider: postgres
+  # credentialsSecretRef:
+  #   name: class-production
+  # defaults:
+  #   deletionPolicy: Retain
+  #   onMissing: Report

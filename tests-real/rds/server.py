@@ -52,6 +52,7 @@ PENDING = {
 Backend = models.RDSBackend
 Backend.SNAPSHOT_QUOTA = 1_000_000
 moto_create = Backend.create_db_instance
+moto_replica = Backend.create_db_instance_read_replica
 moto_describe = Backend.describe_db_instances
 moto_modify = Backend.modify_db_instance
 moto_delete = Backend.delete_db_instance
@@ -119,6 +120,18 @@ def check_size(size, engine):
         refuse("InvalidParameterValue", f"Invalid storage size for engine name {engine} and storage type gp2: {size}")
 
 
+def detach(instance):
+    """Gives an instance its own resource ID and tag list. In moto, a copy shares both with its source."""
+    instance.dbi_resource_id = "db-" + uuid.uuid4().hex[:26].upper()
+    instance.tags = copy.deepcopy(instance.tags)
+    return instance
+
+
+def replica(self, kw):
+    with LOCK:
+        return detach(moto_replica(self, kw))
+
+
 def create(self, kw):
     with LOCK:
         tick(self)
@@ -143,7 +156,7 @@ def create(self, kw):
             if engine in VERSIONS and kw.get("engine_version"):
                 kw["engine_version"] = pick_version(engine, kw["engine_version"])
         instance = moto_create(self, kw)
-        instance.dbi_resource_id = "db-" + uuid.uuid4().hex[:26].upper()
+        detach(instance)
         instance.status = "creating"
         instance._made = instance.instance_create_time
         instance.instance_create_time = None
@@ -162,7 +175,8 @@ def describe(self, *args, **kwargs):
         return moto_describe(self, *args, **kwargs)
 
 
-def modify(self, identifier, kw):
+def modify(self, db_instance_identifier, db_kwargs):
+    identifier, kw = db_instance_identifier, db_kwargs
     with LOCK:
         instance = describe(self, identifier)[0]
         if instance.status not in CHANGEABLE or getattr(instance, "_changing", False):
@@ -298,6 +312,7 @@ def remove_tags(self, arn, keys):
 
 
 Backend.create_db_instance = create
+Backend.create_db_instance_read_replica = replica
 Backend.describe_db_instances = describe
 Backend.modify_db_instance = modify
 Backend.delete_db_instance = delete

@@ -7,6 +7,7 @@
 import { backgroundPid, endBackground, guard, must, run, startBackground } from "./process.ts";
 
 const MOTO = "5.2.5";
+const AWS_CLI = "1.45.11";
 const INSTALL_MS = 600_000;
 const START_MS = 180_000;
 
@@ -46,7 +47,7 @@ export interface RdsServer {
 
 /** Starts a server. */
 export async function startRds(timing: Readonly<Record<string, number>> = {}): Promise<RdsServer> {
-  const python = await pythonWithMoto();
+  const python = await pythonWith("moto", MOTO, "[server]");
   const dir = await Deno.makeTempDir({ prefix: "rds-" });
   await guard(dir);
   try {
@@ -105,22 +106,28 @@ async function ready(dir: string): Promise<{ readonly api: number; readonly admi
   }
 }
 
-/** The path of a Python that has moto; installs it where it is missing. */
-async function pythonWithMoto(): Promise<string> {
+/** Writes an `aws` executable into `dir` that runs the AWS CLI. */
+export async function installAwsCli(dir: string): Promise<void> {
+  const python = await pythonWith("awscli", AWS_CLI);
+  await Deno.writeTextFile(`${dir}/aws`, `#!/bin/sh\nexec "${python}" -m awscli "$@"\n`, { mode: 0o755 });
+}
+
+/** Returns the path of a Python interpreter that has the package. Installs the package on first use. */
+async function pythonWith(name: string, wanted: string, extras = ""): Promise<string> {
   const home = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME") || "/tmp"}/.cache`;
   const parent = `${home}/externaldatabase-operator`;
-  const target = `${parent}/moto-${MOTO}`;
+  const target = `${parent}/${name}-${wanted}`;
   const works = async (dir: string) => {
-    const version = await run(`${dir}/bin/python`, ["-c", "import moto; print(moto.__version__)"], {
+    const version = await run(`${dir}/bin/python`, ["-c", `import ${name}; print(${name}.__version__)`], {
       timeoutMs: START_MS,
     })
       .catch(() => undefined);
-    return version?.stdout.trim() === MOTO;
+    return version?.stdout.trim() === wanted;
   };
   if (await works(target)) return `${target}/bin/python`;
   await Deno.mkdir(parent, { recursive: true });
   // Made beside and moved: whoever finds it there finds it whole.
-  const made = await Deno.makeTempDir({ dir: parent, prefix: "moto-" });
+  const made = await Deno.makeTempDir({ dir: parent, prefix: `${name}-` });
   try {
     await must("python3", ["-m", "venv", made], { timeoutMs: INSTALL_MS });
     const pip = [
@@ -130,7 +137,7 @@ async function pythonWithMoto(): Promise<string> {
       "--quiet",
       "--no-compile",
       "--disable-pip-version-check",
-      `moto[server]==${MOTO}`,
+      `${name}${extras}==${wanted}`,
     ];
     await must(`${made}/bin/python`, pip, { timeoutMs: INSTALL_MS });
     await Deno.rename(made, target).catch(async (error: unknown) => {
