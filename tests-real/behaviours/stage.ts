@@ -75,7 +75,7 @@ export class Stage {
       provider: stage.#counted(),
       recorder: { record: () => {} },
       ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: noMetrics },
-      ...{ pollIntervalMs: 1_000, cacheTtlMs: 500, callTimeoutMs: 20_000 },
+      ...{ pollIntervalMs: 1_000, cacheTtlMs: 500, callTimeoutMs: 20_000, missingGraceMs: 1_000 },
     });
     const running = operator.run(abort.signal);
     let failed: unknown;

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../src/api/constants.ts";
 import { AT, CALL, type Ground, SECRETS, Stage } from "./stage.ts";
 
@@ -167,7 +167,7 @@ export function behaviours(
     assertEquals(await stage.databases(), []);
   });
 
-  test("R4, R5, R6: a change is sent once, what the provider spells otherwise is no difference, another engine is refused, and a version that cannot be had holds up nothing else", async (stage) => {
+  test("R4, R5, R6: a change is sent once, what the provider spells otherwise is no difference, another engine is reported, and a version that cannot be had holds up nothing else", async (stage) => {
     await stage.create("orders", { engine: "Postgres", version: stage.ground.version.split(".")[0]! });
     await stage.ready("orders");
     stage.changes = [];
@@ -184,11 +184,14 @@ export function behaviours(
     await stage.ready("orders");
     await stage.quiet();
     assertEquals(stage.changes, ["modify sizeGb"]);
-    const refused = await stage.edit("orders", { engine: "mysql" }).then(
-      () => "",
-      (error: Error) => error.message,
+    await stage.edit("orders", { engine: "mysql" });
+    await stage.until(
+      "the engine change to be reported",
+      async () => (await stage.condition("orders", "Synced")).startsWith("False/"),
     );
-    assertStringIncludes(refused, "engine");
+    await stage.edit("orders", { engine: "Postgres" });
+    await stage.ready("orders");
+    assertEquals(stage.changes, ["modify sizeGb"]);
     // A version that cannot be had is told, and holds up no other field.
     const { version } = (await stage.get("orders"))!.spec;
     await stage.edit("orders", { version: "99", sizeGb: 60 });

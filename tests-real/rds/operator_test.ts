@@ -80,6 +80,7 @@ class Stage {
         "--listen=127.0.0.1:0",
         "--poll-interval=10s",
         "--cache-ttl=1s",
+        "--missing-grace-period=1s",
         "--call-timeout=8s",
         "--log-level=debug",
       ],
