@@ -78,6 +78,7 @@ Deno.test("A resource becomes a PostgreSQL database that answers; killed operato
         "--listen=127.0.0.1:0",
         "--poll-interval=10s",
         "--cache-ttl=1s",
+        "--missing-grace-period=1s",
         "--call-timeout=8s", // the effect bound follows it, and what must be waited out with it
         "--log-level=debug",
       ],

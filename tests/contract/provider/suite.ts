@@ -148,6 +148,12 @@ export function providerContract(name: string, make: () => Promise<ContractStage
     assert(info.account === undefined || info.account.length > 0);
   });
 
+  test("reports a database as original only if its tags describe the create that made it", async ({ provider }) => {
+    const { original } = await created(provider);
+    const copy = await created(provider, { clientToken: `another-${++count}` });
+    assertEquals([original, copy.original], original === undefined ? [undefined, undefined] : [true, false]);
+  });
+
   test("creates, shows, changes and deletes a database", async ({ provider }) => {
     const wanted = request();
     const made = await provider.create(wanted, CALL);
