@@ -126,13 +126,15 @@ export class TestCluster {
     });
   }
 
-  /** Waits for a condition with this reason whose message includes `mention`. */
-  async reports(name: string, reason: string, mention = ""): Promise<Status> {
+  /** Waits for a condition with one of these reasons whose message includes `mention`. */
+  async reports(name: string, reason: string | string[], mention = ""): Promise<Status> {
     return await this.#until(
       name,
-      reason,
+      String(reason),
       (resource) =>
-        resource?.status?.conditions?.some((c) => c.reason === reason && c.message.includes(mention)),
+        resource?.status?.conditions?.some((c) =>
+          [reason].flat().includes(c.reason) && c.message.includes(mention)
+        ),
     );
   }
 

@@ -54,7 +54,8 @@ Deno.test("every page of docs/how-to works as it is written", async (t) => {
     const pages = [...Deno.readDirSync(new URL("../../docs/how-to/", import.meta.url))].map(({ name }) =>
       name
     );
-    assertEquals(pages.toSorted(), HOW_TO.map((name) => `${name}.md`).toSorted());
+    // tests-real/rds/ownership_test.ts runs blue-green.md.
+    assertEquals(pages.toSorted(), [...HOW_TO, "blue-green"].map((name) => `${name}.md`).toSorted());
   } finally {
     await demo.end();
     await Deno.remove(directory, { recursive: true });
