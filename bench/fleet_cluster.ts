@@ -4,7 +4,7 @@
  *
  * @module
  */
-import jsonpatch from "fast-json-patch";
+import { applyPatch } from "../src/kube/apply_patch.ts";
 import { API_VERSION, KIND } from "../src/api/constants.ts";
 import type { ExternalDatabase, ObjectKey } from "../src/api/schema.ts";
 import {
@@ -104,7 +104,7 @@ export class FleetCluster implements Cluster {
   async #patched(key: ObjectKey, operations: readonly JsonPatchOperation[]): Promise<ExternalDatabase> {
     const copy = structuredClone(this.#must(key));
     try {
-      jsonpatch.applyPatch(copy, [...operations] as jsonpatch.Operation[], true);
+      applyPatch(copy, operations);
     } catch (error) {
       throw new KubeError("invalid", String(error), { status: 422 });
     }

@@ -83,7 +83,7 @@ class ClientNodeCluster implements Cluster {
   async get(key: ObjectKey, options: RequestOptions): Promise<ExternalDatabase> {
     // Without a resourceVersion a GET is a quorum read (rules 3 and 9).
     const call = { verb: "get", action: `Reading ${named(key)}`, signal: options.signal };
-    return await this.#run(
+    return await this.#runOnResource(
       call,
       async () =>
         toObject(
@@ -146,7 +146,7 @@ class ClientNodeCluster implements Cluster {
   ): Promise<ExternalDatabase> {
     const call = { verb: "patch", action: `Patching ${named(key)}`, signal: options.signal };
     const body = { ...RESOURCE, ...key, body: operations, fieldManager: OPERATOR_NAME };
-    return this.#run(
+    return this.#runOnResource(
       call,
       async () =>
         toObject(await this.#objects.patchNamespacedCustomObject(body, this.#per(call, JSON_PATCH)), call),
@@ -160,7 +160,7 @@ class ClientNodeCluster implements Cluster {
   ): Promise<ExternalDatabase> {
     const call = { verb: "patch", action: `Patching the status of ${named(key)}`, signal: options.signal };
     const body = { ...RESOURCE, ...key, body: operations, fieldManager: OPERATOR_NAME };
-    return this.#run(
+    return this.#runOnResource(
       call,
       async () =>
         toObject(
@@ -216,6 +216,17 @@ class ClientNodeCluster implements Cluster {
 
   #per(call: Call, contentType?: string) {
     return perCall(this.#transport, call, contentType);
+  }
+
+  /** Runs a request for one resource. A 404 that does not name the resource means gone only if the CRD is gone too. */
+  async #runOnResource<T>(call: Call, work: () => Promise<T>): Promise<T> {
+    try {
+      return await this.#run(call, work);
+    } catch (error) {
+      if (!(error instanceof KubeError) || error.status !== 404 || error.kind === "notFound") throw error;
+      if (await this.crdState(call).catch(() => undefined) !== "missing") throw error;
+      throw new KubeError("notFound", error.message, { status: 404, cause: error });
+    }
   }
 
   #run<T>(call: Call, work: () => Promise<T>): Promise<T> {

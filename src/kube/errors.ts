@@ -22,6 +22,8 @@ export interface FailedAnswer {
   readonly contentType?: string | undefined;
   /** The `Retry-After` header: seconds or an HTTP date. */
   readonly retryAfter?: string | undefined;
+  /** URL of the request. Omitted for lists and watches, which address no single object. */
+  readonly objectUrl?: string | undefined;
 }
 
 /** The part of a `metav1.Status` that is read. */
@@ -31,6 +33,8 @@ interface Status {
   readonly reason?: unknown;
   readonly code?: unknown;
   readonly details?: {
+    readonly kind?: unknown;
+    readonly name?: unknown;
     readonly causes?: readonly { readonly field?: unknown; readonly message?: unknown }[];
     readonly retryAfterSeconds?: unknown;
   };
@@ -40,7 +44,9 @@ interface Status {
 export function fromAnswer(action: string, answer: FailedAnswer, now: number): KubeError {
   const status = parseStatus(answer.body);
   const reason = text(status?.reason);
-  const kind = kindOf(answer.status, reason);
+  const kind = answer.status === 404 && !provesAbsence(answer, status)
+    ? "unavailable"
+    : kindOf(answer.status, reason);
   const retryAfterMs = retryAfter(answer.retryAfter, status, now);
   return new KubeError(kind, `${action}: ${describe(answer, status)}`, {
     status: answer.status,
@@ -76,6 +82,16 @@ export function fromThrown(action: string, error: unknown, now: number): KubeErr
 /** Whether a failed request met a certificate that it does not trust: the sign that the CA may have been rotated. */
 export function isTlsFault(error: unknown): boolean {
   return /certificate|UnknownIssuer|BadSignature|tls/i.test(networkMessage(error));
+}
+
+/** Returns whether a 404 is the API server's report that the target does not exist. Proxies also return 404. */
+function provesAbsence({ objectUrl, body }: FailedAnswer, status: Status | undefined): boolean {
+  const notFound = status?.kind === "Status" && status.reason === "NotFound";
+  // The API server responds in plain text if the CRD is not installed.
+  if (objectUrl === undefined) return notFound || body.trim() === "404 page not found";
+  // The Status must name the object or its namespace. Its `kind` is the plural that appears in the path.
+  const path = `${decodeURIComponent(new URL(objectUrl).pathname)}/`;
+  return notFound && path.includes(`/${status.details?.kind}/${status.details?.name}/`);
 }
 
 function kindOf(status: number, reason: string | undefined): KubeErrorKind {

@@ -21,36 +21,77 @@ export function testUid(uid: string): JsonPatchOperation {
   return { op: "test", path: "/metadata/uid", value: uid };
 }
 
+/** The parts of a resource that a patch can test. */
+type Resource = Pick<ExternalDatabase, "metadata" | "spec" | "status">;
+
 /**
- * Adds our finalizer under the object's `resourceVersion` (rule 2), keeping all others. `undefined` when it is there
- * already.
+ * The fields that determine which database a resource owns. Patches test these instead of the `resourceVersion`,
+ * which another controller can change faster than the operator can write.
  */
-export function addFinalizer(metadata: Metadata, finalizer = FINALIZER): JsonPatchOperation[] | undefined {
-  const present = metadata.finalizers ?? [];
+const OWNERSHIP_FIELDS = {
+  metadata: ["deletionTimestamp"],
+  spec: ["className", "providerId", "managementPolicy", "onMissing"],
+  status: ["providerId", "incarnation", "state", "removing", "repointingTo"],
+} as const;
+
+/** Tests that fields still have the values that `object` shows. A test for `null` matches an absent field. */
+function testFields(
+  object: Resource,
+  section: keyof Resource,
+  fields: readonly string[],
+): JsonPatchOperation[] {
+  const values = object[section] as Readonly<Record<string, unknown>> | undefined;
+  // The client replaces a missing spec with an empty one, and a test below a missing parent always fails.
+  const missing = values === undefined || (section === "spec" && Object.keys(values).length === 0);
+  if (fields.some((field) => missing || !isTestable(values[field]))) {
+    return [testVersion(object.metadata.resourceVersion)];
+  }
+  return fields.map((field) => ({
+    op: "test",
+    path: `/${section}/${field}`,
+    value: values?.[field] ?? null,
+  }));
+}
+
+function testOwnership(object: Resource): JsonPatchOperation[] {
+  return (["metadata", "spec", "status"] as const).flatMap((section) =>
+    testFields(object, section, OWNERSHIP_FIELDS[section])
+  );
+}
+
+/**
+ * Adds the operator's finalizer and keeps all others. The patch fails if the finalizers or the ownership fields have
+ * changed. Returns `undefined` if the finalizer is present.
+ */
+export function addFinalizer(object: Resource, finalizer = FINALIZER): JsonPatchOperation[] | undefined {
+  const present = object.metadata.finalizers ?? [];
   if (present.includes(finalizer)) return undefined;
   return [
-    testUid(metadata.uid),
-    testVersion(metadata.resourceVersion),
-    // Where there is no array, `/-` would be refused; the resourceVersion guards against one that came meanwhile.
-    present.length === 0
-      ? { op: "add", path: "/metadata/finalizers", value: [finalizer] }
-      : { op: "add", path: "/metadata/finalizers/-", value: finalizer },
+    testUid(object.metadata.uid),
+    ...testOwnership(object),
+    ...testFields(object, "metadata", ["finalizers"]),
+    { op: "add", path: "/metadata/finalizers", value: [...present, finalizer] },
   ];
 }
 
-/** Sets an annotation, or removes it where `value` is empty; to be sent under the object's `resourceVersion`. */
+/** Sets an annotation, or removes it if `value` is empty. The patch fails if that annotation has changed. */
 export function annotate(
-  { annotations }: Pick<ExternalDatabase["metadata"], "annotations">,
+  { annotations, resourceVersion }: Pick<ExternalDatabase["metadata"], "annotations" | "resourceVersion">,
   key: string,
   value: string,
 ): JsonPatchOperation[] {
-  const path = `/metadata/annotations/${key.replaceAll("~", "~0").replaceAll("/", "~1")}`;
-  const present = annotations?.[key];
-  if (value === "") return present === undefined ? [] : [{ op: "remove", path }];
-  if (present === value) return [];
-  return annotations === undefined
-    ? [{ op: "add", path: "/metadata/annotations", value: { [key]: value } }]
-    : [{ op: "add", path, value }];
+  const parent = "/metadata/annotations";
+  if (annotations === undefined) {
+    const test = { op: "test", path: parent, value: null } as const;
+    return value === "" ? [test] : [test, { op: "add", path: parent, value: { [key]: value } }];
+  }
+  const path = `${parent}/${escapePointer(key)}`;
+  const present = annotations[key] ?? null;
+  const test = isTestable(present)
+    ? { op: "test", path, value: present } as const
+    : testVersion(resourceVersion);
+  if (value !== "") return [test, { op: "add", path, value }];
+  return present === null ? [test] : [test, { op: "remove", path }];
 }
 
 /**
@@ -80,14 +121,11 @@ export type StatusChange = {
 
 /** What a status patch is guarded by, beside the UID. */
 export interface StatusGuard {
-  /**
-   * Test the `providerId` that was last seen (rule 6). The `resourceVersion` is tested too where an API server cannot
-   * compare it, and where another one is recorded than was seen, or a first one. @default true
-   */
+  /** Test the last seen `providerId`, and all ownership fields if the patch changes it or the incarnation. @default true */
   readonly providerId?: boolean;
   /** Test the `incarnation` that was last seen, where there was one (rule 6). @default true */
   readonly incarnation?: boolean;
-  /** Test the object's `resourceVersion` (rule 7: raising the incarnation). @default false */
+  /** Test the object's `resourceVersion` too. Any other write fails this test, so a retry must not use it. @default false */
   readonly resourceVersion?: boolean;
 }
 
@@ -97,7 +135,7 @@ export interface StatusGuard {
  * absent. An object without status works too, for the CRD gives `status` the default `{}`, also after `status: null`.
  */
 export function patchStatus(
-  object: Pick<ExternalDatabase, "metadata" | "status">,
+  object: Resource,
   change: StatusChange,
   guard: StatusGuard = {},
 ): JsonPatchOperation[] | undefined {
@@ -112,22 +150,14 @@ export function patchStatus(
     }
   }
   if (writes.length === 0) return undefined;
-  const tests: JsonPatchOperation[] = [];
-  // Rule 6: where no id was seen there is none to test, and one recorded since must not be written over. One in place of
-  // another may land late, when what it names is being deleted already (rule 7).
-  const named = change.providerId !== undefined && guard.providerId !== false &&
-    status.providerId !== change.providerId;
-  let version = guard.resourceVersion === true || named;
-  for (const field of ["providerId", "incarnation"] as const) {
-    const value = status[field];
-    if (guard[field] === false || value === undefined) continue;
-    if (isTestable(value)) tests.push({ op: "test", path: `/status/${field}`, value });
-    else version = true; // guards against more: at worst the patch is refused and made anew from a fresh read
-  }
+  const guarded = (["providerId", "incarnation"] as const).filter((field) => guard[field] !== false);
+  const changesOwnership = guarded.some((field) => field in change && change[field] !== status[field]);
   return [
     testUid(object.metadata.uid),
-    ...(version ? [testVersion(object.metadata.resourceVersion)] : []),
-    ...tests,
+    ...(guard.resourceVersion ? [testVersion(object.metadata.resourceVersion)] : []),
+    ...(changesOwnership
+      ? testOwnership(object)
+      : testFields(object, "status", guarded.filter((field) => status[field] !== undefined))),
     ...writes,
   ];
 }
@@ -138,6 +168,7 @@ export function patchStatus(
  * Control characters are left out too, as there are several ways to write them.
  */
 function isTestable(value: unknown): boolean {
+  if (typeof value === "object" && value !== null) return Object.values(value).every(isTestable);
   return typeof value !== "string" || !/[&<>\u2028\u2029\p{C}]/u.test(value);
 }
 

@@ -203,6 +203,7 @@ export class Transport {
           body,
           contentType: response.headers.get("content-type") ?? undefined,
           retryAfter: response.headers.get("retry-after") ?? undefined,
+          objectUrl: call.verb === "list" || call.verb === "watch" ? undefined : request.url,
         }, this.clock.now());
       } catch (error) {
         if (signal.aborted || error instanceof KubeError) throw error;

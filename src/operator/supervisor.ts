@@ -275,6 +275,10 @@ export class Supervisor {
     const keeper = new Keeper(this.#env, object, this.#former.delete(uid) || lost !== undefined);
     this.#keepers.set(uid, keeper);
     keeper.start();
+    // An actor with a recorded ID waits for a list. All actors that missed the last list share one more.
+    if (object.status?.providerId === undefined) return;
+    const { observer } = this.#o.siteOf(object);
+    if (Number.isFinite(observer.roundAt)) observer.requestRound();
   }
 
   #gone(object: ExternalDatabase): void {

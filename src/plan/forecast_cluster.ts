@@ -4,7 +4,7 @@
  *
  * @module
  */
-import jsonpatch from "fast-json-patch";
+import { applyPatch } from "../kube/apply_patch.ts";
 import { FINALIZER } from "../api/constants.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../api/schema.ts";
 import { type Cluster, type JsonPatchOperation, KubeError } from "../kube/port.ts";
@@ -38,7 +38,7 @@ function patched<T extends { readonly metadata: { readonly resourceVersion: stri
   let after: T;
   try {
     const document = structuredClone(before);
-    after = jsonpatch.applyPatch(document, structuredClone(operations) as never, true).newDocument as T;
+    after = applyPatch(document, structuredClone(operations));
   } catch (cause) {
     throw new KubeError("invalid", "a test of the patch failed", { status: 422, cause });
   }

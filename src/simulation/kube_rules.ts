@@ -4,7 +4,7 @@
  *
  * @module
  */
-import jsonpatch from "fast-json-patch";
+import { applyPatch } from "../kube/apply_patch.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec, ObjectMeta } from "../api/schema.ts";
 import { type JsonPatchOperation, KubeError } from "../kube/port.ts";
 
@@ -31,7 +31,7 @@ function copy<T>(value: T): T {
 /** An object after a patch. Throws `invalid` where a test fails or a path is not there. */
 export function apply<T>(before: T, operations: readonly JsonPatchOperation[]): T {
   try {
-    return jsonpatch.applyPatch(copy(before), copy(operations) as never, true).newDocument;
+    return applyPatch(copy(before), copy(operations));
   } catch (cause) {
     throw new KubeError("invalid", "the server rejected our request due to an error in our request", {
       status: 422,

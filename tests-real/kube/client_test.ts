@@ -30,9 +30,9 @@ Deno.test("Rules 2 and 6: guarded writes land on the object they were made for, 
     const options = { signal: never };
     const fresh = await cluster.get(key, options);
     assertEquals("managedFields" in fresh.metadata, false);
-    const finalized = await cluster.patch(key, addFinalizer(fresh.metadata) ?? [], options);
+    const finalized = await cluster.patch(key, addFinalizer(fresh) ?? [], options);
     assertEquals(finalized.metadata.finalizers, ["db.my.domain/finalizer"]);
-    const stale = await failure(cluster.patch(key, addFinalizer(fresh.metadata) ?? [], options));
+    const stale = await failure(cluster.patch(key, addFinalizer(fresh) ?? [], options));
     assertEquals(stale.kind, "invalid", "the resourceVersion has moved on");
 
     const first = patchStatus(finalized, {

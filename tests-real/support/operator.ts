@@ -11,7 +11,7 @@ import { createCluster } from "../../src/kube/client.ts";
 import { createSecrets } from "../../src/kube/secrets.ts";
 import { loadClusterConfig } from "../../src/kube/config.ts";
 import { createEventRecorder, createEventsPort } from "../../src/kube/events.ts";
-import { Transport } from "../../src/kube/transport.ts";
+import { type Fetch, Transport } from "../../src/kube/transport.ts";
 import { createOperator, type Operator, type OperatorDeps } from "../../src/operator/operator.ts";
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
@@ -41,6 +41,8 @@ export interface Rig {
 export interface RigOptions extends Partial<Omit<OperatorDeps, "cluster" | "provider">> {
   readonly cloud?: SimulatedCloud | Partial<SimulatedCloudOptions>;
   readonly kubeconfig?: string;
+  /** Intercepts requests to the API server. */
+  readonly fetch?: Fetch;
 }
 
 /** A fast cloud for tests. */
@@ -60,7 +62,7 @@ export function fastCloud(options: Partial<SimulatedCloudOptions> = {}): Simulat
 
 /** Starts the operator on `kube`. */
 export async function startRig(kube: Kube, options: RigOptions = {}): Promise<Rig> {
-  const { cloud: given, kubeconfig = kube.kubeconfig, ...rest } = options;
+  const { cloud: given, kubeconfig = kube.kubeconfig, fetch = globalThis.fetch, ...rest } = options;
   const cloud = given instanceof SimulatedCloud ? given : fastCloud(given);
   const lines: Line[] = [];
   const log: Logger = {
@@ -71,7 +73,7 @@ export async function startRig(kube: Kube, options: RigOptions = {}): Promise<Ri
   };
   const config = await loadClusterConfig({ kubeconfig, clock: systemClock });
   const clock = systemClock;
-  const transport = new Transport({ config, clock });
+  const transport = new Transport({ config, clock, fetch });
   const recorder = createEventRecorder({
     events: createEventsPort(transport),
     clock,

@@ -240,6 +240,7 @@ export class LoopbackApi {
         status: "Failure",
         message: `"${parts.at(-1)}" not found`,
         reason: "NotFound",
+        details: { kind: parts.at(-2), name: parts.at(-1) },
         code: 404,
       };
       return await respond(conn, 404, JSON.stringify(status));

@@ -7,6 +7,7 @@ import {
   assertNotMatch,
   assertRejects,
 } from "@std/assert";
+import { createSecrets } from "../../src/kube/secrets.ts";
 import { systemClock } from "../../src/core/clock.ts";
 import { fileToken, staticCredentials } from "../../src/kube/credentials.ts";
 import { KubeError, type KubeErrorKind } from "../../src/kube/port.ts";
@@ -94,7 +95,12 @@ Deno.test("W10: answers of every kind become one tagged error each, readable, wi
       "forbidden",
       /user x cannot get$/,
     ],
-    ["404", { status: 404, body: status(404, "NotFound", "a not found") }, "notFound", /a not found$/],
+    [
+      "404",
+      { status: 404, body: status(404, "NotFound", "a not found", { kind: "externaldatabases", name: "a" }) },
+      "notFound",
+      /a not found$/,
+    ],
     [
       "409",
       { status: 409, body: status(409, "Conflict", "the object has been modified") },
@@ -379,3 +385,27 @@ Deno.test("The CRD is missing, established or terminating", () =>
     api.misdeed = () => ({ status: 403 });
     assertEquals((await failure(cluster.crdState({ signal: never }))).kind, "forbidden");
   }));
+
+Deno.test("a 404 from a proxy does not mean that a resource, Secret or CRD is gone", async () => {
+  const options = { signal: never };
+  await withApi(async (_api, _cluster, { config, clock }) => {
+    for (const body of ["<html></html>", "404 page not found\n", '{"kind":"Status","reason":"NotFound"}']) {
+      const transport = new Transport({
+        config,
+        clock,
+        fetch: () => Promise.resolve(new Response(body, { status: 404 })),
+      });
+      const cluster = createCluster(transport);
+      for (
+        const request of [
+          () => cluster.get(key, options),
+          () => cluster.crdState(options),
+          () => createSecrets(transport).get(key, options),
+        ]
+      ) {
+        assertEquals((await assertRejects(request, KubeError)).kind, "unavailable");
+      }
+      transport.close();
+    }
+  });
+});

@@ -48,10 +48,10 @@ import {
 import { announceRecord, announceRelease, announceStatus, emit } from "./announce.ts";
 import { releaseSecrets } from "./archive_credentials.ts";
 
-/** Writes the finalizer, the intent record, under the CR's resourceVersion (rules 1 and 2). */
+/** Writes the finalizer, which records the intent to create, and pins the class. */
 export const finalize: EffectFunction = async (env, { latest }, signal) => {
   const { object } = latest();
-  const finalizer = addFinalizer(object.metadata);
+  const finalizer = addFinalizer(object);
   if (finalizer === undefined) return { object };
   const operations = [...finalizer, ...annotate(object.metadata, PINNED_CLASS, env.classOf(object))];
   const wasNew = isNew(object) && isYoung(env, object);
@@ -207,7 +207,7 @@ export const report: EffectFunction = async (env, { decision, latest }, signal) 
   };
 };
 
-/** Raises the incarnation and lets go of the lost database's id, under the CR's resourceVersion (rule 7). */
+/** Raises the incarnation and clears the ID of the lost database. */
 export const reincarnate: EffectFunction = async (env, { decision, latest }, signal) => {
   const k = latest();
   const { object } = k;
@@ -237,7 +237,7 @@ export const reincarnate: EffectFunction = async (env, { decision, latest }, sig
     env,
     object,
     signal,
-    patchStatus(object, change, { resourceVersion: true }),
+    patchStatus(object, change),
   );
   // That one failed was told before it was removed.
   if (facts.object !== undefined && lost !== undefined && !failed) {

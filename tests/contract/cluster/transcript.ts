@@ -113,7 +113,7 @@ class Transcript {
       case "list":
         return await this.#list(cluster, deed.limit, (o) => this.#told(o));
       case "add finalizer":
-        return await this.#patch(deed.name, deed.age, (o) => addFinalizer(o.metadata));
+        return await this.#patch(deed.name, deed.age, (o) => addFinalizer(o));
       case "remove finalizer":
         return await this.#patch(deed.name, deed.age, (o) => removeFinalizer(o.metadata));
       case "annotate patch":
