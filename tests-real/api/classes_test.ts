@@ -1,8 +1,8 @@
 /** What the API server itself makes of the classes' CRD: its rules, and what a person reads. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../tests/support/eventually.ts";
-import { applyResource, installCrd, requestResource } from "../support/crd.ts";
-import { freshNamespace, sharedKube } from "../support/kube.ts";
+import { installCrd } from "../support/crd.ts";
+import { sharedKube } from "../support/kube.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -77,28 +77,4 @@ Deno.test("a class's provider cannot change; its parameters can; what no class c
   } finally {
     await kube.kubectl("delete", "edbclass", "fixed");
   }
-});
-
-Deno.test("spec.className can be chosen until the database exists, and never after", async () => {
-  const ns = await freshNamespace(kube, "class-name");
-  const seed = { engine: "postgres", version: "14.2", sizeGb: 20 };
-  const set = (className: string | null) =>
-    requestResource(kube, ns, "orders", { patch: { spec: { className } } });
-  assertEquals((await applyResource(kube, ns, "orders", { ...seed, className: "gold" })).code, 0);
-  assertEquals((await set("silver")).status, 200);
-  assertEquals((await set(null)).status, 200);
-  const status = (patch: unknown) => requestResource(kube, ns, "orders", { subresource: "status", patch });
-  assertEquals((await status({ status: { providerId: "db-1" } })).status, 200);
-  const refused = await set("gold");
-  assertEquals(refused.status, 422);
-  assertStringIncludes(refused.body.message, "spec.className cannot change once the database exists");
-  assertEquals((await set("")).status, 200, "that is what it is: the account of the flags");
-  assertEquals(
-    (await status({ status: { className: "gold" } })).status,
-    200,
-    "the operator's own patch passes",
-  );
-  assertEquals((await set("gold")).status, 200, "what it is of may be said");
-  assertEquals((await set(null)).status, 422);
-  assertEquals((await requestResource(kube, ns, "orders", { patch: { spec: { sizeGb: 30 } } })).status, 200);
 });

@@ -95,7 +95,7 @@ Deno.test("kubectl explain describes every field", async () => {
     const [field, words] of [
       ["edb", "An external database"],
       ["edb.spec", "What the database is to be"],
-      ["edb.spec.sizeGb", "Size of the storage in GiB. Can grow, never shrink."],
+      ["edb.spec.sizeGb", "Minimum"],
       ["edb.spec.deletionPolicy", "Retain for an adopted one"],
       ["edb.status.state", "Where the resource is in its life"],
       ["edb.status.conditions.reason", "Why, in one CamelCase word"],

@@ -1,4 +1,4 @@
-/** What may be changed once a database exists (CEL at the root), and that no rule ever blocks the operator. */
+/** No rule refuses a valid spec on update, because `kubectl apply --force` deletes after a refusal. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER } from "../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../src/api/schema.ts";
@@ -40,8 +40,9 @@ const edits: ReadonlyArray<
   readonly [string, ExternalDatabaseStatus | undefined, Record<string, unknown>, string | undefined]
 > = [
   ["growing", created, { sizeGb: 50 }, undefined],
+  ["another class", created, { className: "gold" }, undefined],
   ["a new version", created, { version: "15.1" }, undefined],
-  ["shrinking below what the database has", created, { sizeGb: 19 }, "set it to 20 or more"],
+  ["shrinking below what the database has", created, { sizeGb: 19 }, undefined],
   ["shrinking before anything is known of it", undefined, { sizeGb: 10 }, undefined],
   ["shrinking while it is created", { state: "Creating", providerId: "db-1" }, { sizeGb: 10 }, undefined],
   [
@@ -51,13 +52,13 @@ const edits: ReadonlyArray<
     undefined,
   ],
   ["another engine before the database exists", undefined, { engine: "mysql" }, undefined],
-  ["R5: another engine", created, { engine: "mysql" }, 'keep "postgres" or create another ExternalDatabase'],
-  ["R5: another engine while it is created", { providerId: "db-1" }, { engine: "mysql" }, 'keep "postgres"'],
+  ["R5: another engine", created, { engine: "mysql" }, undefined],
+  ["R5: another engine while it is created", { providerId: "db-1" }, { engine: "mysql" }, undefined],
   ["R6: the engine as the cloud spells it", { ...created, observed: { engine: "Postgres" } }, {
     engine: "POSTGRES",
   }, undefined],
   ["an id that is its own", created, { providerId: "db-1" }, undefined],
-  ["another id than its own", created, { providerId: "db-2" }, "set it to that, or create another"],
+  ["another id than its own", created, { providerId: "db-2" }, undefined],
   ["an id before there is a database", undefined, { providerId: "db-2" }, undefined],
   ["D4: observe-only of its own database", created, {
     providerId: "db-1",
@@ -105,34 +106,6 @@ for (const [what, status, edit, refusal] of edits) {
     }
   });
 }
-
-Deno.test("A size typed wrongly can be taken back while the database has not followed", async () => {
-  const name = await resource(SEED_SPEC, created);
-  assertEquals(
-    (await requestResource(kube, namespace, name, { patch: { spec: { sizeGb: 2000 } } })).status,
-    200,
-  );
-  assertEquals(
-    (await requestResource(kube, namespace, name, { patch: { spec: { sizeGb: 19 } } })).status,
-    422,
-  );
-  assertEquals(
-    (await requestResource(kube, namespace, name, { patch: { spec: { sizeGb: 20 } } })).status,
-    200,
-  );
-});
-
-Deno.test("An engine that is not the database's can be put back, and to nothing else", async () => {
-  const name = await resource({ ...SEED_SPEC, engine: "postgers" });
-  await requestResource(kube, namespace, name, { subresource: "status", patch: { status: created } });
-  const other = await requestResource(kube, namespace, name, { patch: { spec: { engine: "mysql" } } });
-  assertEquals(other.status, 422);
-  assertStringIncludes(other.body.message, 'keep "postgres"');
-  assertEquals(
-    (await requestResource(kube, namespace, name, { patch: { spec: { engine: "postgres" } } })).status,
-    200,
-  );
-});
 
 Deno.test("Rule 6: a providerId is recorded whatever the spec says by now", async () => {
   const name = await resource(SEED_SPEC);

@@ -122,12 +122,6 @@ Deno.test("two classes side by side: each its account, its token read from the o
       );
       assertEquals(await classCondition(kube, name, "Accepted"), "True/Accepted");
     }
-    const moved = await kube.kubectl(
-      ...["patch", "edb", "b", "-n", ns, "--type=merge", "-p", '{"spec":{"className":"class-east"}}'],
-    );
-    assert(
-      moved.code !== 0 && moved.stderr.includes("spec.className cannot change once the database exists"),
-    );
 
     westToken = "west-2";
     await apply(kube, manifest(ns, "b", { className: "class-west", sizeGb: 40 }));

@@ -54,8 +54,12 @@ Deno.test("every page of docs/how-to works as it is written", async (t) => {
     const pages = [...Deno.readDirSync(new URL("../../docs/how-to/", import.meta.url))].map(({ name }) =>
       name
     );
-    // tests-real/rds/ownership_test.ts runs blue-green.md.
-    assertEquals(pages.toSorted(), [...HOW_TO, "blue-green"].map((name) => `${name}.md`).toSorted());
+    // tests-real runs the guides that need RDS or two clusters.
+    assertEquals(
+      pages.toSorted(),
+      [...HOW_TO, "blue-green", "migrate-cluster", "restore-cluster-backup"].map((name) => `${name}.md`)
+        .toSorted(),
+    );
   } finally {
     await demo.end();
     await Deno.remove(directory, { recursive: true });

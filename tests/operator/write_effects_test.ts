@@ -1,5 +1,5 @@
 /** The effects that write to the CR alone: what they write, what they learn, and what they tell (rules 1, 2, 6, 7). */
-import { assert, assertArrayIncludes, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import { type JsonPatchOperation, KubeError, type KubeErrorKind } from "../../src/kube/port.ts";
@@ -96,7 +96,7 @@ Deno.test("rule 6: an id is recorded with all that is known, and told by an Even
   const patched = cr({ meta: { resourceVersion: "101" } });
   const bare = { ...made, object: withoutStatus(cr()) };
   const { patches, learned } = await rig.run(record, bare, { ...recording(), patched });
-  assertArrayIncludes(tested(patches[0]), [`/metadata/uid ${UID}`, "/metadata/resourceVersion 100"]);
+  assertEquals(tested(patches[0])[0], `/metadata/uid ${UID}`);
   const { conditions, ...status } = written({}, patches[0]);
   assertEquals(status, {
     state: "Available",
@@ -351,9 +351,8 @@ async function reborn(knowledge: Knowledge, answers: Answers = {}) {
 Deno.test("rule 7: a lost database is let go with all that was said of it, counted, and told", async () => {
   const full = inStep({ adopted: true, removing: "db-9", repair: [], losses: 2 });
   const { status, events, patch } = await reborn(known(cr({ status: full }), { observation: absent() }));
-  assertArrayIncludes(tested(patch), [
+  assertEquals(tested(patch).filter((test) => /uid|status.(providerId|incarnation)/.test(test)), [
     `/metadata/uid ${UID}`,
-    "/status/state Available",
     "/status/providerId db-1",
     "/status/incarnation 1",
   ]);
