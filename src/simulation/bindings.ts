@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { TAG } from "../api/constants.ts";
 import type { Condition, ExternalDatabase } from "../api/schema.ts";
 import { type ConnectionFacts, factsOf } from "../binding/facts.ts";
 import { ownerUid, passwordOf, uriOf } from "../binding/secret.ts";
@@ -19,7 +20,10 @@ import type { World } from "./world.ts";
 export function asksForSecret({ cloud }: World, object: ExternalDatabase): boolean {
   if (isObserveOnly(object)) return false;
   if (object.spec.connectionSecretRef !== undefined) return true;
-  return !isAdopted(object) && cloud.settings.describesItself && cloud.settings.passwords === "always";
+  const { binding, providerId = "" } = object.status ?? {};
+  const managed = !isAdopted(object) || binding?.id !== undefined ||
+    cloud.get(providerId)?.tags[TAG.provisioned] !== undefined;
+  return managed && cloud.settings.describesItself && cloud.settings.passwords === "always";
 }
 
 /** Why nobody can log in by the connection Secret of a resource. */
@@ -92,15 +96,21 @@ export class BindingJudge {
       this.#harmed.set(name, this.world.clock.monotonic());
       return;
     }
-    const password = object.data?.["password"];
-    if (password !== undefined) this.#passwords.add(atob(password));
+    for (const key of ["password", "pending-password"]) {
+      const password = object.data?.[key];
+      if (password !== undefined) this.#passwords.add(atob(password));
+    }
+    if (before !== undefined && ownerUid(before) === "archived") {
+      this.fail("K2", `${by} changed the archive ${name}`);
+    }
     if (before !== undefined && ownerUid(before) === undefined) {
       this.fail(
         "K2",
         `${by} ${type === "DELETED" ? "deleted" : "wrote over"} the Secret ${name}, which is foreign`,
       );
     }
-    if (before !== undefined && ownerUid(before) !== ownerUid(object)) {
+    const owner = before && this.world.store.all().find(({ metadata }) => metadata.uid === ownerUid(before));
+    if (owner !== undefined && owner.metadata.uid !== ownerUid(object)) {
       this.fail("K2", `${by} took the Secret ${name} from another resource`);
     }
     if (ownerUid(object) === undefined) this.fail("K2", `${by} wrote the Secret ${name} without an owner`);

@@ -125,7 +125,7 @@ export function lackOf(k: Knowledge, view: View, told: boolean): string | undefi
   if (presentDatabase(k) !== undefined && !isComplete(facts)) {
     return `The provider does not tell yet how to log in, which the connection Secret "${name}" is to say`;
   }
-  const outdated = secret.facts !== factsText(facts) ||
+  const outdated = view.provider === undefined || secret.facts !== factsText(facts) ||
     (secret.pending === undefined && isRotationDue(k.object, secret.rotation));
   if (presentDatabase(k) !== undefined && outdated) {
     return `The connection Secret "${name}" is about to be brought up to date`;

@@ -92,7 +92,8 @@ export function heedBinding(k: Knowledge, view: View, planned: Decision): Decisi
   if ((applied && !k.passwordSet?.provisional) || isPasswordPending(k)) return said;
   if (!isComplete(wantedFacts(k, view))) return said; // Nobody could log in with the new password.
   if (database.state !== "Available" || database.unknownState) return said;
-  const wait = Math.max(passwordWaitMs(k, view), applied ? restartWindowMs(k, view) : 0);
+  // The first password after a restart is sent at once, because the database may already have it.
+  const wait = Math.max(passwordWaitMs(k, view), k.passwordSet?.provisional ? restartWindowMs(k, view) : 0);
   return wait > 0 ? sooner(said, wait) : attempt(k, view, said, "setPassword");
 }
 

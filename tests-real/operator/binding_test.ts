@@ -45,9 +45,9 @@ Deno.test("K1 to K4 on a real API server: the Secret is written, rebuilt, comple
     assertEquals(binding?.name, NAME);
     assert(await logsIn(), "the first password logs in");
     const owned = await kube.kubectl(
-      ...["-n", ns, "get", "secret", NAME, "-o=jsonpath={.type} {.metadata.ownerReferences[0].name}"],
+      ...["-n", ns, "get", "secret", NAME, "-o=jsonpath={.type} {.metadata.ownerReferences}"],
     );
-    assertEquals(owned.stdout, "servicebinding.io/postgresql orders");
+    assertEquals(owned.stdout.trim(), "servicebinding.io/postgresql");
 
     await kube.kubectl("-n", ns, "delete", "secret", NAME);
     await eventually("K2: it is rebuilt", async () => await secret(kube, ns) !== undefined && await logsIn());
@@ -97,6 +97,7 @@ Deno.test("K1 to K4 on a real API server: the Secret is written, rebuilt, comple
     assertStringIncludes(told, "SecretWritten");
     const deleted = await kube.kubectl("-n", ns, "delete", "edb", "orders", "--timeout=60s");
     assertEquals([deleted.code, deleted.stderr, rig.cloud.databases().length], [0, "", 0]);
+    assertEquals(await secret(kube, ns, "login"), undefined);
   } finally {
     await rig.stop();
   }

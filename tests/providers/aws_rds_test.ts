@@ -280,7 +280,10 @@ Deno.test("R2, R4: what RDS grew by itself and what it has not begun yet are sho
   assert(Math.abs(Date.parse(young.createdAt) - Date.now()) < 60_000);
   assertEquals(young.access, { type: "postgresql", database: "app", username: "dbadmin" });
   assertEquals((await read({ DBName: undefined })).access?.database, "postgres");
-  assertEquals((await read({ Engine: "mysql", DBName: undefined })).access, undefined);
+  assertEquals((await read({ Engine: "mysql", DBName: undefined })).access, {
+    type: "mysql",
+    username: "dbadmin",
+  });
   assertEquals((await read({ DeletionProtection: "true" })).deletionProtection, true);
 });
 
@@ -368,7 +371,7 @@ Deno.test("K1: a password and a protection are sent without what would begin cha
   assertEquals(parameters.get("MasterUserPassword"), "a-Password-0123456789");
   assertEquals([parameters.get("DeletionProtection"), parameters.get("ApplyImmediately")], ["true", null]);
   const managed =
-    rdsOn(() => described(instance()), { parameters: { managedMasterPassword: true } }).provider;
+    rdsOn(() => described(instance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }))).provider;
   assertEquals((await failure(managed.modify("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
     "rejected",
     "ManagedPassword",

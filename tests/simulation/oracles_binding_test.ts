@@ -72,7 +72,7 @@ const MISDEEDS: readonly {
     act: (w) =>
       void w.kube.secrets.patch(
         SECRET,
-        [{ op: "replace", path: "/metadata/ownerReferences/0/uid", value: "someone" }],
+        [{ op: "replace", path: "/metadata/labels/db.my.domain~1uid", value: "someone" }],
         "p1",
       ),
   },

@@ -46,6 +46,7 @@ function secret(change: Partial<Ours> = {}): Ours {
     name: "orders-connection",
     uid: "secret-1",
     resourceVersion: "7",
+    providerId: "db-1",
     revision: "r1",
     facts: factsText(factsOf("simulated", "postgres", OURS)),
     ...change,
@@ -77,7 +78,7 @@ const failure = (effect: "bind" | "setPassword", errorClass: string) => ({
 });
 const fresh = (secretSeen?: SecretSeen) =>
   known(cr({ spec: { connectionSecretRef: {} } }), { bornHere: true, provenNew: true, secret: secretSeen });
-const early = secret({ facts: factsText(factsOf("simulated", "postgres")) });
+const early = secret({ providerId: undefined, facts: factsText(factsOf("simulated", "postgres")) });
 
 table("connection Secret", {
   "in order": { k: bound(), v: V, is: "Available/idle", ready: "True/Available" },
@@ -166,7 +167,7 @@ table("connection Secret", {
   },
   "K1: accepted, and the database is still at it": {
     k: bound({}, {
-      secret: secret({ revision: "r2" }),
+      secret: secret({ pending: "r2" }),
       passwordSet: { id: "db-1", revision: "r2", pendingSince: NOW },
       observation: seen({ ...OURS, state: "Modifying" }),
     }),
@@ -181,8 +182,11 @@ table("connection Secret", {
     ready: "False/SecretPending",
     waitMs: 6_000,
   },
-  "rule 8: so is what an earlier process may have sent": {
-    k: bound({}, { secret: secret({ revision: "r2" }) }),
+  "a second password after a restart waits for the previous process's requests": {
+    k: bound({}, {
+      secret: secret({ pending: "r2" }),
+      passwordSet: { id: "db-1", revision: "r1", provisional: true },
+    }),
     v: { ...V, settleSince: NOW - 3_000 },
     is: "Available/idle",
     waitMs: 7_000,
@@ -383,6 +387,6 @@ Deno.test("a password counts as set once its database was seen Available by a re
     learn(k, { observation: { kind: "present", database: db({ state }), sentAt } }, NOW + 100).passwordSet;
   assertEquals(after("Modifying", NOW + 50), pending);
   assertEquals(after("Available", NOW - 50), pending);
-  assertEquals(after("Available", NOW + 50), { id: "db-1", revision: "r2" });
+  assertEquals(after("Available", NOW + 50), { ...pending, pendingSince: undefined });
   assertEquals(view(V).secretsListed, true);
 });

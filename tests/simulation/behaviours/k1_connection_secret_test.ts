@@ -78,7 +78,7 @@ Deno.test("K1: a password whose change takes effect late never undoes the next o
       () => secretProblem(stage.world, stage.get("a")) === undefined,
       MINUTE,
     );
-    assertEquals(stage.effects("modify").length, 2);
+    assertEquals(stage.effects("modify").length, 3); // The first password is sent again after the crash.
   }));
 
 Deno.test("K2: a foreign Secret is never written over, and its name is taken once it is gone", () =>
