@@ -46,7 +46,7 @@ export interface HostOptions {
   /** Unique to this process: holder of the lease, reporter of Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
-  /** Who may see metrics and the page. @default none: everybody */
+  /** Authentication for metrics and the dashboard. @default none */
   readonly httpAuth?: HttpOptions["httpAuth"];
   /** Files of the HTTP server's certificate and key. @default plain HTTP */
   readonly tls?: HttpOptions["tls"];

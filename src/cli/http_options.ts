@@ -11,7 +11,7 @@ import { type ListenAddress, listenAddress } from "./values.ts";
 export interface HttpOptions {
   /** Where it listens. */
   readonly listen: ListenAddress;
-  /** Who is let in: everybody, or whom the API server lets in. */
+  /** How requests are authenticated. With `none`, the dashboard accepts only local connections. */
   readonly httpAuth: "none" | "kubernetes";
   /** Absent: plain HTTP. */
   readonly tls?: PairFiles | undefined;
@@ -34,7 +34,7 @@ export const HTTP_FLAGS: readonly Flag[] = [
     value: "name",
     choices: ["none", "kubernetes"],
     default: "none",
-    description: "who may see metrics and the page: all, or whose token the API server lets get the path",
+    description: "none: metrics are open and the dashboard is local only; kubernetes: both need a token",
   },
   {
     name: "tls-cert-file",

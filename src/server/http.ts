@@ -2,8 +2,10 @@
  * The operator's own HTTP server: health, metrics, the page, and a read-only view of the fleet.
  *
  * Promises: it answers GET and HEAD alone, changes nothing, holds no secret, escapes all it shows, makes at most
- * {@linkcode MAX_ANSWERS} large answers at once, and ends within {@linkcode CLOSE_LIMIT_MS}. Without a gate whoever can reach the address may see the fleet; so over loopback
- * it answers only to loopback names (a web page that re-points its own name at 127.0.0.1 gets 421).
+ * {@linkcode MAX_ANSWERS} large answers at once, and ends within {@linkcode CLOSE_LIMIT_MS}.
+ *
+ * Without authentication, only local peers (including `kubectl port-forward`) can read the dashboard and its API.
+ * They must use a loopback host name, which prevents DNS rebinding.
  *
  * @module
  */
@@ -54,7 +56,7 @@ export interface ServeOperatorOptions {
   readonly chart?: (() => Promise<ChartAnswer>) | undefined;
   /** Folder of the built page; where nothing was built there the plain table stands in for it. @default none */
   readonly pageFolder?: string | undefined;
-  /** Stands before all that it answers. @default whoever can reach it may see it */
+  /** Authenticates and authorizes requests. @default remote peers can read only probes and metrics */
   readonly gate?: Pick<AccessGate, "guard"> | undefined;
   /** Certificate and key; absent: plain HTTP. */
   readonly pair?: Pair | undefined;
@@ -91,8 +93,10 @@ export async function serveOperator(options: ServeOperatorOptions): Promise<Oper
   const { clock } = options;
   const shares = { views: new Share(clock), metrics: new Share(clock) };
   const served = { ...options, api, assets, answering: { count: 0 }, shares };
-  const open = (request: Request) => handle(request, served);
-  const guarded = gate === undefined ? open : gate.guard(open);
+  const guarded = (request: Request, local: boolean) => {
+    const open = (request: Request) => handle(request, local, served);
+    return gate === undefined ? open(request) : gate.guard(open)(request);
+  };
   const listener = await openListener({
     ...options,
     handle: async (request, remote) =>
@@ -101,7 +105,7 @@ export async function serveOperator(options: ServeOperatorOptions): Promise<Oper
           ? answer(400, "text/plain; charset=utf-8", "Bad request\n", { connection: "close" })
           : isMisdirected(request, remote, options)
           ? answer(421, "text/plain; charset=utf-8", "This address answers to loopback names only\n")
-          : await guarded(request),
+          : await guarded(request, LOCAL_PEERS.has(remote)),
       ),
     failed(error) {
       onError?.(error);
@@ -142,26 +146,27 @@ function isMisdirected(
   { listen, gate, pair }: ServeOperatorOptions,
 ): boolean {
   if (isLoopback(new URL(request.url).hostname)) return false;
-  return isLoopback(listen.hostname) || (gate === undefined && pair === undefined && THIS_END.has(remote));
+  return isLoopback(listen.hostname) || (gate === undefined && pair === undefined && LOCAL_PEERS.has(remote));
 }
 
 /** Where a port-forward comes from, in the pod; the proxies of a service mesh come from other loopback addresses. */
-const THIS_END: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
+const LOCAL_PEERS: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
 
 /** Answers one request. */
-async function handle(request: Request, options: Served): Promise<Response> {
+async function handle(request: Request, local: boolean, options: Served): Promise<Response> {
   const url = new URL(request.url);
   if (request.method !== "GET" && request.method !== "HEAD") {
     return answer(405, "text/plain; charset=utf-8", "Only GET and HEAD\n", { allow: "GET, HEAD" });
   }
+  // Probes are unauthenticated, and their reasons can quote errors that contain endpoints.
   switch (url.pathname) {
     case "/healthz": {
       const { healthy, reasons } = options.health();
-      return report(healthy, reasons);
+      return report(healthy, local ? reasons : []);
     }
     case "/readyz": {
       const { ready, reasons } = options.ready();
-      return report(ready, reasons);
+      return report(ready, local ? reasons : []);
     }
     case "/metrics":
       return answer(
@@ -169,6 +174,11 @@ async function handle(request: Request, options: Served): Promise<Response> {
         options.metrics.contentType,
         await options.shares.metrics.run(() => options.metrics.render()),
       );
+  }
+  if (!local && options.gate === undefined) {
+    const message =
+      "The dashboard accepts only local connections. Use kubectl port-forward or --http-auth=kubernetes.\n";
+    return answer(403, "text/plain; charset=utf-8", message);
   }
   if (!UNCOUNTED.has(url.pathname)) {
     const { answering } = options;

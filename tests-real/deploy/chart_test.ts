@@ -36,6 +36,8 @@ function comparable(object: Manifest): Manifest {
     }
   };
   strip(copy.metadata);
+  // Only Helm can name the ServiceAccount exactly. security_test.ts checks both conditions.
+  if (copy.kind === "ValidatingAdmissionPolicy") delete copy.spec.matchConditions;
   if (copy.kind === "ConfigMap") {
     copy.metadata.name = unhashed(copy.metadata.name);
     copy.data = Object.fromEntries(
@@ -141,6 +143,7 @@ Deno.test("every value reaches its object", async () => {
     Object.fromEntries(Object.entries(variables).filter(([name]) => /^(EDB|AWS)_/.test(name))),
     {
       AWS_CA_BUNDLE: "/etc/more/ca.pem",
+      EDB_ALLOW_ADOPTION: "true",
       EDB_AWS_CREDENTIALS_FILE: "/etc/externaldatabase/credentials",
       EDB_AWS_PARAMETERS_FILE: "/etc/externaldatabase/parameters.json",
       EDB_AWS_REGION: "eu-west-1",
@@ -151,6 +154,7 @@ Deno.test("every value reaches its object", async () => {
       EDB_HTTP_AUTH: "kubernetes",
       EDB_LOG_FORMAT: "text",
       EDB_LOG_LEVEL: "debug",
+      EDB_MISSING_GRACE_PERIOD: "15m",
       EDB_POLL_INTERVAL: "1m",
       EDB_PROVIDER: "aws-rds",
       EDB_RATE: "12.5",

@@ -67,6 +67,10 @@ operator:
   rate: null
   callTimeout: null
   clusterId: null
+  # How long a database must be missing before the operator replaces it with an empty one.
+  missingGracePeriod: null
+  # Lets every namespace adopt any ownerless database in the account of `provider`. Single-tenant clusters only.
+  allowAdoption: null
   logFormat: null
   logLevel: null
 
@@ -74,7 +78,8 @@ operator:
 tls:
   secretName: ""
 
-# Metrics and page only for those whom the API server lets in. Use it with tls: tokens ought not to travel in clear text.
+# Requires a Kubernetes token for the dashboard and metrics. Use it with tls.
+# When disabled, metrics are open and the dashboard is reachable only by port-forward.
 httpAuth:
   enabled: false
 
@@ -91,6 +96,12 @@ crds:
 # Roles by which people who may view or edit a namespace may view or edit its databases.
 access:
   create: true
+
+admissionPolicies:
+  # Limits the operator's Secret writes to connection Secrets.
+  secrets: true
+  # Refuses to delete a resource that has spec.deletionProtection: true.
+  deletionProtection: true
 
 serviceAccount:
   create: true

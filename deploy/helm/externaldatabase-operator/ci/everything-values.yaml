@@ -22,6 +22,8 @@ operator:
   rate: 12.5
   callTimeout: 45s
   clusterId: production
+  missingGracePeriod: 15m
+  allowAdoption: true
   logFormat: text
   logLevel: debug
 tls: { secretName: externaldatabase-operator-tls }
