@@ -97,6 +97,14 @@ groups:
           description: >-
             Far more often a wrong account, region or credential than a loss. Nothing is created anew meanwhile. Check these; if the
             databases are truly gone, annotate their resources with db.my.domain/confirm-absence.
+      - alert: ExternalDatabaseReplaced
+        expr: externaldatabase_replaced > 0 and time() - externaldatabase_last_replacement_timestamp_seconds < 86400
+        labels: { severity: critical }
+        annotations:
+          summary: A missing database was replaced by an empty one in the last 24 hours
+          description: >-
+            The data is gone. The dashboard lists the affected resources, and status.lostProviderId names the lost database.
+            Restore a backup, grant the namespace access to it, and set spec.providerId to the restored database.
       - alert: ExternalDatabaseOrphans
         expr: externaldatabase_orphans > 0
         for: 15m

@@ -28,6 +28,7 @@ export function detailOf(keeper: ShownKeeper, history: HistoryAnswer, clock: Clo
     observedGeneration: object.status?.observedGeneration,
     deletionRequestedAt: object.metadata.deletionTimestamp,
     policies: policyWords(keeper),
+    copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,
     nextTryAt: nextTryAt(keeper, clock),
     failures: Object.values(knowledge?.failures ?? {}).map((f) => ({
       effect: f.effect,

@@ -36,6 +36,7 @@ export function toRow(keeper: ShownKeeper, clock: Clock): FleetRow {
   const { metadata, spec, status } = object;
   const ready = verdictOf(keeper, "Ready");
   const synced = verdictOf(keeper, "Synced");
+  const replaced = replacementOf(keeper);
   const attention = wantsAttention(ready, synced, snapshot?.context.knowledge);
   return {
     namespace: metadata.namespace,
@@ -54,9 +55,17 @@ export function toRow(keeper: ShownKeeper, clock: Clock): FleetRow {
     message: ready?.message ?? "",
     endpoint: textIf(status?.endpoint),
     providerId: textIf(status?.providerId),
+    ...(replaced && { replaced }),
     createdAt: metadata.creationTimestamp,
     nextTryAt: nextTryAt(keeper, clock),
   };
+}
+
+/** Returns the last replacement that the status records. */
+export function replacementOf({ object: { status } }: Pick<ShownKeeper, "object">): FleetRow["replaced"] {
+  const providerId = textIf(status?.lostProviderId);
+  const at = textIf(status?.lastLossTime);
+  return providerId && at ? { providerId, at } : undefined;
 }
 
 /** The top-level state: what the actor is in, or what was written before its first decision. */

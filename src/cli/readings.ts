@@ -10,7 +10,7 @@ import type { ProviderSite } from "../operator/site.ts";
 import type { Phase } from "../operator/tenure.ts";
 import type { AccountReading, ActorReading, Readings } from "../server/readings.ts";
 import { sayingMost, waitsForPerson } from "../statechart/attention.ts";
-import { stateOf, verdictOf } from "./fleet_rows.ts";
+import { replacementOf, stateOf, verdictOf } from "./fleet_rows.ts";
 
 /** The operator as it is now. */
 export function readOperator(
@@ -65,6 +65,13 @@ function* readActors(keepers: Iterable<Keeper>, now: number): Iterable<ActorRead
     const waits = (state === "Pending" || state === "Creating") && status?.losses === undefined &&
       metadata.deletionTimestamp === undefined && reason !== "Paused" && !waitsForPerson(reason);
     const age = waits ? (now - Date.parse(metadata.creationTimestamp ?? "")) / 1_000 : NaN;
-    yield { state, reason, asleep: hibernating, ...(age > 0 ? { newForSeconds: age } : {}) };
+    const replaced = replacementOf(keeper);
+    yield {
+      state,
+      reason,
+      asleep: hibernating,
+      ...(age > 0 ? { newForSeconds: age } : {}),
+      ...(replaced && { replacedAt: Date.parse(replaced.at) }),
+    };
   }
 }

@@ -30,6 +30,8 @@ export interface FleetRow {
   readonly message: string;
   readonly endpoint?: string | undefined;
   readonly providerId?: string | undefined;
+  /** The last database that went missing and was replaced by an empty one. */
+  readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
   /** `metadata.creationTimestamp`. */
   readonly createdAt?: string | undefined;
   /** When the actor does something by itself next (L4); absent when nothing is planned. */

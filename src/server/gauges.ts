@@ -70,16 +70,28 @@ function fleetReader(
     "externaldatabase_oldest_unready_seconds",
     "Age of the oldest resource that was never Ready, waits for no person and is not paused.",
   );
+  const replaced = make.gauge(
+    "externaldatabase_replaced",
+    "Resources whose database went missing and was replaced by an empty one.",
+  );
+  const lastReplacement = make.gauge(
+    "externaldatabase_last_replacement_timestamp_seconds",
+    "Time of the latest replacement in any resource's status, or 0 if there is none.",
+  );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
     let sleepers = 0;
     let age = 0;
+    let replacements = 0;
+    let replacedAt = 0;
     for (const actor of all) {
       let reasons = byStateAndReason.get(actor.state);
       if (!reasons) byStateAndReason.set(actor.state, reasons = new Map());
       reasons.set(actor.reason, (reasons.get(actor.reason) ?? 0) + 1);
       if (actor.asleep) sleepers++;
       age = Math.max(age, actor.newForSeconds ?? 0);
+      if (actor.replacedAt !== undefined) replacements++;
+      replacedAt = Math.max(replacedAt, finite(actor.replacedAt ?? 0));
     }
     actors.reset();
     attention.reset();
@@ -91,6 +103,8 @@ function fleetReader(
     }
     asleep.set(sleepers);
     oldest.set(finite(age));
+    replaced.set(replacements);
+    lastReplacement.set(replacedAt / 1_000);
   };
 }
 

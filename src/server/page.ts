@@ -120,7 +120,9 @@ function tableRow(row: FleetRow, now: number): string {
     `<td class="number">${escapeHtml(String(row.sizeGb))} GiB</td>` +
     `<td>${escapeHtml(row.state)}${detail}</td>` +
     `<td class="${READY_CLASS[row.ready] ?? "Unknown"}">${escapeHtml(row.ready)}</td>` +
-    `<td>${escapeHtml(row.reason)}</td><td class="message">${escapeHtml(row.message)}</td>` +
+    `<td>${escapeHtml(row.reason)}${row.replaced ? " · Replaced" : ""}</td><td class="message">${
+      escapeHtml(row.message)
+    }</td>` +
     `<td>${code(row.endpoint)}</td><td>${code(row.providerId)}</td>` +
     `<td>${timeCell(row.createdAt, now)}</td><td>${timeCell(row.nextTryAt, now)}</td></tr>`;
 }

@@ -13,6 +13,8 @@ export interface ActorReading {
   readonly asleep: boolean;
   /** Age of a resource that was never Ready and waits neither for a person nor paused, in seconds. */
   readonly newForSeconds?: number | undefined;
+  /** When the database was last replaced by an empty one, in Unix milliseconds. */
+  readonly replacedAt?: number | undefined;
 }
 
 /** One account of a provider. Times are Unix milliseconds. */

@@ -3,7 +3,7 @@ import { renderToString } from "preact-render-to-string";
 import { App } from "../../src/page/app.tsx";
 import * as model from "../../src/page/live/model.ts";
 import { commandsFor } from "../../src/page/reasons/meaning.tsx";
-import { parseRoute } from "../../src/page/route.ts";
+import { databasePath, parseRoute } from "../../src/page/route.ts";
 import { databaseChart } from "../../src/server/api/database_chart.ts";
 import type { DatabaseDetail } from "../../src/server/api/types.ts";
 import { REASON_MEANINGS } from "../../src/statechart/reasons.ts";
@@ -179,4 +179,15 @@ Deno.test("a lost connection is told with since when", () => {
   model.connection.value = { state: "lost", since: NOW - 75_000 };
   assertStringIncludes(show("/"), "for 75 s; what is shown may be old");
   model.connection.value = { state: "live" };
+});
+
+Deno.test("the dashboard shows a replaced database and its copies", () => {
+  const row = sampleRow({ replaced: { providerId: "db-lost", at: new Date(NOW).toISOString() } });
+  fleet([row]);
+  assertStringIncludes(show("/"), "Replaced");
+  const html = show(databasePath(row.namespace, row.name), {
+    ...sampleDetail(row, NOW),
+    copies: ["db-copy"],
+  });
+  for (const id of ["db-lost", "db-copy"]) assertStringIncludes(html, id);
 });

@@ -29,6 +29,20 @@ export function Failures({ failures }: Pick<DatabaseDetail, "failures">): JSX.El
   );
 }
 
+/** Warns that the database was replaced by an empty one. */
+export function Replacement({ row: { replaced } }: Pick<DatabaseDetail, "row">): JSX.Element | null {
+  if (replaced === undefined) return null;
+  return (
+    <section class="panel failures" aria-labelledby="replacement-heading">
+      <h2 id="replacement-heading">Database replaced</h2>
+      <p>
+        <code>{shown(replaced.providerId)}</code> went missing and was replaced by an empty database{" "}
+        <When at={replaced.at} />. Its data can be recovered only from a backup.
+      </p>
+    </section>
+  );
+}
+
 /** How old the last observation is. */
 export function Cache({ cache }: Pick<DatabaseDetail, "cache">): JSX.Element {
   const age = cache.readAt === undefined ? cache.ageMs : now.value - Date.parse(cache.readAt);
@@ -53,6 +67,7 @@ export function Facts({ detail }: { readonly detail: DatabaseDetail }): JSX.Elem
   const facts: readonly (readonly [string, string | undefined])[] = [
     ["Endpoint", row.endpoint],
     ["Provider id", row.providerId],
+    ["Unmanaged copies", detail.copies?.join(", ") || undefined],
     ["Class", row.className],
     ["UID", row.uid],
     ...Object.entries(policies),

@@ -11,7 +11,7 @@ import { announcement, chart, database, now } from "../live/model.ts";
 import { shown } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
-import { Cache, Facts, Failures } from "./facts.tsx";
+import { Cache, Facts, Failures, Replacement } from "./facts.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
 import { activeOf, detailText, indexAt, presentFrame, stepFrame, walk } from "./steps.ts";
@@ -115,6 +115,7 @@ export function Known({ detail, gone, chart }: {
             </span>
             {detail.asleep && <span class="flag">asleep</span>}
             {row.attention && <span class="flag bad">needs a person</span>}
+            {row.replaced && <span class="flag bad">replaced</span>}
             {gone && <span class="flag">gone</span>}
             {detail.deletionRequestedAt && (
               <span class="flag">
@@ -145,6 +146,7 @@ export function Known({ detail, gone, chart }: {
           <History history={history} at={entry?.n} onGo={setAt} />
         </div>
         <div class="right">
+          <Replacement row={row} />
           <Fields fields={detail.fields} generation={detail.generation} acted={detail.observedGeneration} />
           <Failures failures={detail.failures} />
           <Cache cache={detail.cache} />

@@ -8,6 +8,7 @@ import { meaningOf } from "../reasons/meaning.tsx";
 import { databasePath, reasonPath } from "../route.ts";
 import { shown } from "../text/safe.ts";
 import { plural } from "../text/time.ts";
+import { When } from "../when.tsx";
 import { formatFilter, tellingReason } from "./query.ts";
 
 /** Resources shown of each reason, and reasons. */
@@ -27,7 +28,8 @@ export function Attention({ rows, orphans, known }: AttentionProps): JSX.Element
   const reasons = [...Map.groupBy(waiting, tellingReason)].sort(([, a], [, b]) => b.length - a.length);
   const total = waiting.length;
   const lost = Math.max(orphans.length, known.orphans);
-  if (total === 0 && lost === 0) {
+  const replaced = rows.filter((row) => row.replaced);
+  if (total === 0 && lost === 0 && replaced.length === 0) {
     return (
       <section class="panel attention calm" aria-labelledby="attention-heading">
         <h2 id="attention-heading">
@@ -44,9 +46,12 @@ export function Attention({ rows, orphans, known }: AttentionProps): JSX.Element
         <Icon name="hand" />
         {total > 0
           ? `${plural(total, "database")} ${total === 1 ? "needs" : "need"} a person`
+          : replaced.length > 0
+          ? `${plural(replaced.length, "database")} replaced`
           : "Orphans need a person"}
       </h2>
       <div class="causes">
+        {replaced.length > 0 && <Replaced rows={replaced} />}
         {reasons.slice(0, REASONS).map(([reason, of]) => (
           <article key={reason}>
             <h3>
@@ -82,6 +87,32 @@ export function Attention({ rows, orphans, known }: AttentionProps): JSX.Element
         {lost > 0 && <Orphans orphans={orphans} total={lost} />}
       </div>
     </section>
+  );
+}
+
+function Replaced({ rows }: Pick<AttentionProps, "rows">): JSX.Element {
+  const newestFirst = rows.toSorted((a, b) => b.replaced!.at.localeCompare(a.replaced!.at));
+  return (
+    <article>
+      <h3>
+        <span class="titled">Replaced</span>
+        <span class="number">{rows.length}</span>
+      </h3>
+      <p class="soft">These databases went missing and were replaced by empty ones.</p>
+      <details open={rows.length <= MOST}>
+        <summary>Resources</summary>
+        <ul>
+          {newestFirst.slice(0, 200).map(({ uid, namespace, name, replaced }) => (
+            <li key={uid}>
+              <Link href={databasePath(namespace, name)}>{shown(namespace)}/{shown(name)}</Link>
+              <p class="soft">
+                <When at={replaced!.at} />
+              </p>
+            </li>
+          ))}
+        </ul>
+      </details>
+    </article>
   );
 }
 

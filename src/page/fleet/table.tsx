@@ -154,7 +154,7 @@ function Row({ row, index, height, stop, onFocus }: {
   const path = databasePath(row.namespace, row.name);
   const inner = row.detail?.startsWith(`${row.state}.`) ? row.detail.slice(row.state.length + 1) : row.detail;
   const telling = tellingReason(row);
-  const health = row.attention
+  const health = row.attention || row.replaced
     ? "bad"
     : row.ready === "True"
     ? "good"
@@ -189,6 +189,7 @@ function Row({ row, index, height, stop, onFocus }: {
         <b class={health}>
           {row.ready === "True" ? "Ready" : row.ready === "False" ? "Not ready" : "Unknown"}
           {telling !== "Available" && ` · ${shown(telling)}`}
+          {row.replaced && " · Replaced"}
         </b>
         <span class="soft clip">{shown(row.message)}</span>
       </span>

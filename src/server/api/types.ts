@@ -119,6 +119,8 @@ export interface DatabaseDetail {
   readonly observedGeneration?: number | undefined;
   readonly deletionRequestedAt?: string | undefined;
   readonly policies: Readonly<Record<string, string>>;
+  /** IDs of other databases that carry this resource's tags. */
+  readonly copies?: readonly string[] | undefined;
   readonly nextTryAt?: string | undefined;
   /** Effects that failed and are to be tried again. */
   readonly failures: readonly {

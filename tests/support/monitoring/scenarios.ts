@@ -101,7 +101,6 @@ export const SCENARIOS: readonly Scenario[] = [
       if (minute === 1) await fleet(20);
       if (minute === 20) world.cluster.edit("default", "db-1", { sizeGb: 40 });
       if (minute === 30) world.cloud.edit(world.cloud.databases()[3]!.id, { sizeGb: 5 });
-      if (minute === 40) world.cloud.remove(world.get("db-5")!.status!.providerId!);
       if (minute === 50) {
         world.cloud.faults.add({ fault: { answer: REFUSALS.unavailable }, forMs: 4 * MINUTE });
       }
@@ -212,6 +211,15 @@ export const SCENARIOS: readonly Scenario[] = [
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(10);
       if (minute === 20) { for (const { id } of world.cloud.databases()) world.cloud.remove(id); }
+    },
+  },
+  {
+    name: "a missing database is replaced",
+    fires: ["ExternalDatabaseReplaced"],
+    minutes: 60,
+    async minute({ world, fleet }, minute) {
+      if (minute === 1) await fleet(10);
+      if (minute === 10) world.cloud.remove(world.get("db-5")!.status!.providerId!);
     },
   },
   {
