@@ -12,6 +12,7 @@ import {
   type JsonPatchOperation,
   KubeError,
   type ListPage,
+  type NamespaceInfo,
   type WatchEvent,
   type WatchRequest,
 } from "../src/kube/port.ts";
@@ -94,6 +95,10 @@ export class FleetCluster implements Cluster {
 
   crdState(): Promise<"established"> {
     return Promise.resolve("established");
+  }
+
+  namespace(name: string): Promise<NamespaceInfo> {
+    return Promise.resolve({ uid: name, labels: {} });
   }
 
   clusterId(): Promise<string> {

@@ -26,8 +26,6 @@ export const ANNOTATION = {
   reconcile: "db.my.domain/reconcile",
   /** The CR's own UID: release without touching the cloud (rule 16). */
   abandon: "db.my.domain/abandon",
-  /** The former owner's UID: consent to adopt its database (rule 18). */
-  adoptFrom: "db.my.domain/adopt-from",
   /** Any new value confirms a mass absence as real (rule 12). */
   confirmAbsence: "db.my.domain/confirm-absence",
   /** Any new value asks for a new password in the connection Secret. */

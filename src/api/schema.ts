@@ -232,6 +232,9 @@ export interface ExternalDatabase {
   readonly class?:
     | {
       readonly name: string;
+      readonly providerDeletionPolicy?: "Snapshot" | undefined;
+      /** The deletion policies that the class allows. Absent if it allows all. */
+      readonly deletionPolicies?: readonly string[] | undefined;
       readonly defaults?:
         | Pick<ExternalDatabaseSpec, "deletionPolicy" | "driftPolicy" | "onMissing" | "ifExists">
         | undefined;

@@ -105,6 +105,8 @@ export async function runDemo(options: DemoOptions, environment: DemoEnvironment
       namespaces: [],
       pollIntervalMs: options.pollIntervalMs,
       cacheTtlMs: options.pollIntervalMs,
+      missingGraceMs: 3_000,
+      allowAdoption: true,
       concurrency: 64,
       rate: 0,
       callTimeoutMs: CALL_TIMEOUT_MS,

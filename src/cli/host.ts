@@ -53,6 +53,10 @@ export interface HostOptions {
   readonly namespaces: readonly string[];
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
+  /** How long a database must be missing before it counts as gone, in milliseconds. */
+  readonly missingGraceMs?: number;
+  /** Whether every namespace may adopt databases in the account configured by flags. */
+  readonly allowAdoption?: boolean;
   readonly concurrency: number;
   readonly rate: number;
   readonly callTimeoutMs: number;
@@ -117,6 +121,8 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         namespaces: options.namespaces,
         pollIntervalMs: options.pollIntervalMs,
         cacheTtlMs: options.cacheTtlMs,
+        missingGraceMs: options.missingGraceMs,
+        allowAdoption: options.allowAdoption,
         concurrency: options.concurrency,
         ratePerSecond: options.rate,
         callTimeoutMs: options.callTimeoutMs,

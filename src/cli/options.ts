@@ -54,6 +54,10 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly namespaces: readonly string[];
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
+  /** How long a database must be missing before it counts as gone, in milliseconds. */
+  readonly missingGraceMs: number;
+  /** Whether every namespace may adopt databases in the account configured by flags. */
+  readonly allowAdoption: boolean;
   /** Provider calls in flight, per account. */
   readonly concurrency: number;
   /** Provider calls a second; 0: no limit. */
@@ -177,6 +181,18 @@ export const START_FLAGS: readonly Flag[] = [
     default: "5m",
     parse: durationBetween("1s", "24h"),
     description: "how long the last look at a database counts as known",
+  },
+  {
+    name: "missing-grace-period",
+    value: "duration",
+    default: "5m",
+    parse: durationBetween("0s", "168h"),
+    description: "how long a database must be missing before it is recreated or its finalizer is removed",
+  },
+  {
+    name: "allow-adoption",
+    description:
+      "let every namespace adopt any ownerless database in the account of --provider (single-tenant clusters only)",
   },
   {
     name: "concurrency",
@@ -334,6 +350,8 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     namespaces: [...new Set((values["namespace"] ?? []) as string[])],
     pollIntervalMs: values["poll-interval"] as number,
     cacheTtlMs: values["cache-ttl"] as number,
+    missingGraceMs: values["missing-grace-period"] as number,
+    allowAdoption: values["allow-adoption"] === true,
     concurrency: values["concurrency"] as number,
     rate: values["rate"] as number,
     ...toHttpOptions(values),

@@ -108,7 +108,6 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
       callTimeoutMs: start.callTimeoutMs,
       concurrency: start.concurrency,
       ratePerSecond: start.rate,
-      clusterId,
       tell,
       signal,
     });
@@ -119,6 +118,7 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
         : [];
       const { asked, invalid } = await applied(manifests, inCluster, cluster, environment);
       forecast = new Forecast({
+        allowAdoption: start.allowAdoption,
         clock,
         random,
         log: { log: () => {} },

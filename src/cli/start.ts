@@ -93,6 +93,8 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
     namespaces: options.namespaces,
     pollIntervalMs: options.pollIntervalMs,
     cacheTtlMs: options.cacheTtlMs,
+    missingGraceMs: options.missingGraceMs,
+    allowAdoption: options.allowAdoption,
     concurrency: options.concurrency,
     rate: options.rate,
     callTimeoutMs: options.callTimeoutMs,

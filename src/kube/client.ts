@@ -23,6 +23,7 @@ import {
   KubeError,
   type ListPage,
   type ListRequest,
+  type NamespaceInfo,
   type RequestOptions,
   type WatchEvent,
   type WatchRequest,
@@ -187,13 +188,17 @@ class ClientNodeCluster implements Cluster {
     }
   }
 
-  clusterId(options: RequestOptions): Promise<string> {
-    const call = { verb: "get", action: "Reading the namespace kube-system", signal: options.signal };
+  async clusterId(options: RequestOptions): Promise<string> {
+    return (await this.namespace("kube-system", options)).uid;
+  }
+
+  namespace(name: string, options: RequestOptions): Promise<NamespaceInfo> {
+    const call = { verb: "get", action: `Reading the namespace ${name}`, signal: options.signal };
     return this.#run(call, async () => {
-      const namespace = await this.#core.readNamespace({ name: "kube-system" }, this.#per(call));
+      const namespace = await this.#core.readNamespace({ name }, this.#per(call));
       const uid = namespace.metadata?.uid;
       if (!uid) throw new KubeError("server", `${call.action}: the answer holds no UID`);
-      return uid;
+      return { uid, labels: namespace.metadata?.labels ?? {} };
     });
   }
 

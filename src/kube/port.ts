@@ -82,6 +82,12 @@ export interface EventRecord {
   readonly note: string;
 }
 
+/** The fields of a namespace that identify and authorize a tenant. */
+export interface NamespaceInfo {
+  readonly uid: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
 /** The requests that the operator makes. Each rejects with {@linkcode KubeError} only, or the signal's reason. */
 export interface Cluster extends Source {
   /** JSON patch on the object. Every caller tests `/metadata/uid` (rule 6). */
@@ -100,6 +106,8 @@ export interface Cluster extends Source {
   crdState(options: RequestOptions): Promise<CrdState>;
   /** UID of the namespace kube-system, the cluster's identity (S3). */
   clusterId(options: RequestOptions): Promise<string>;
+  /** Reads a namespace. */
+  namespace(name: string, options: RequestOptions): Promise<NamespaceInfo>;
 }
 
 /** Records Events: best effort, deduplicated, never awaited, never throws. */

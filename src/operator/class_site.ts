@@ -59,6 +59,8 @@ interface SecretWatch {
 export class ClassSite {
   readonly name: string;
   readonly site: ProviderSite;
+  /** When the spec last changed, in monotonic milliseconds. */
+  changedAt: number = Number.NEGATIVE_INFINITY;
   readonly #o: ClassSiteOptions;
   #object: ExternalDatabaseClass | undefined;
   #check: ClassCheck = {};
@@ -131,6 +133,7 @@ export class ClassSite {
     const remade = object !== undefined && before?.metadata.uid !== object.metadata.uid;
     // Only its status changed, most often by our own word, or a label: that is nothing to its resources (S5).
     if (before !== undefined && object !== undefined && !remade && equal(before.spec, object.spec)) return;
+    this.changedAt = this.#o.clock.monotonic();
     const { spec: was, pollMs } = this.#check;
     this.#check = object === undefined ? {} : checkClass(object.spec);
     const { spec, problem } = this.#check;

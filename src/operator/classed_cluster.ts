@@ -7,13 +7,13 @@
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Cluster } from "../kube/port.ts";
 import { withClass } from "../statechart/class_view.ts";
-import type { ClassDirectory } from "./classes.ts";
+import type { View } from "../statechart/view.ts";
 
 /** Adds the class to every single resource that is answered; lists and watches pass as they are. */
-export function classedCluster(cluster: Cluster, classes: Pick<ClassDirectory, "view">): Cluster {
+export function classedCluster(cluster: Cluster, viewOf: (object: ExternalDatabase) => View): Cluster {
   const told = async (answer: Promise<ExternalDatabase>) => {
     const object = await answer;
-    return withClass(object, { class: classes.view(object) });
+    return withClass(object, viewOf(object));
   };
   return {
     get: (key, options) => told(cluster.get(key, options)),
@@ -23,5 +23,6 @@ export function classedCluster(cluster: Cluster, classes: Pick<ClassDirectory, "
     watch: (request) => cluster.watch(request),
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
+    namespace: (name, options) => cluster.namespace(name, options),
   };
 }

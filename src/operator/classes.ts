@@ -145,14 +145,19 @@ export class ClassDirectory {
 
   /** The class of a resource, as it is now; `undefined` where the flags hold. */
   view(object: ExternalDatabase): ClassView | undefined {
+    // A tenant can set the finalizer and so select the account of the flags, but cannot write the status.
+    const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#heard) {
       const probe = "?"; // no name of a class
       const name = this.#nameOf(object, probe);
-      if (name === "") return undefined;
+      if (name === "" && established) return undefined;
       return { name: name === probe ? "" : name, unheard: true, missing: this.#problem };
     }
     const name = this.#nameOf(object, this.#default);
-    if (name === "") return this.#o.flags.gateway.name === NO_PROVIDER ? NO_CLASS : undefined;
+    if (name === "") {
+      if (this.#o.flags.gateway.name === NO_PROVIDER) return NO_CLASS;
+      return established || this.#default === undefined ? undefined : { name, closed: true };
+    }
     if (this.#o.classes === undefined) {
       return { name, missing: `classes are not served here, and the resource names "${name}"` };
     }
@@ -163,6 +168,8 @@ export class ClassDirectory {
       missing,
       allowed: spec?.allowed,
       defaults: spec?.defaults,
+      adoption: spec?.adoption,
+      changedAt: known.changedAt,
       credentialsAt: known.credentialsAt,
     };
   }

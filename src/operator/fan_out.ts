@@ -6,6 +6,7 @@
 import { type AbsenceLedger, isExpected } from "./absences.ts";
 import type { Keeper } from "./keeper.ts";
 import { type Round, unreadableAs } from "./observer.ts";
+import { copiesOf, isSuccessor } from "../statechart/ownership.ts";
 
 /** Keepers told of a list before the event loop gets its turn. */
 const SLICE = 500;
@@ -42,10 +43,11 @@ export async function fanOut(
       else keeper.send({ type: "external.unreadable", errorClass: "retryable", message }); // not absent (S6)
       continue;
     }
-    const duplicates = (round.byUid.get(uid) ?? [])
-      .filter((l) => l.database.id !== id && l.database.state !== "Deleting")
-      .map((l) => l.database.id);
-    keeper.listed({ type: "external.listed", ...listed, duplicates });
+    const tagged = (round.byUid.get(uid) ?? []).map((l) => l.database);
+    keeper.listed({ type: "external.listed", ...listed, copies: copiesOf(id, tagged) });
+    if (tagged.some((d) => isSuccessor(keeper.object, d))) {
+      keeper.send({ type: "external.found", found: tagged, sentAt: round.sentAt });
+    }
   }
   for (const keeper of missing) keeper.send({ type: "external.unlisted", sentAt: round.sentAt });
 }

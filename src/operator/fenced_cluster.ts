@@ -17,6 +17,7 @@ export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined)
     watch: (request) => cluster.watch(request),
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
+    namespace: (name, options) => cluster.namespace(name, options),
     // deno-lint-ignore require-await -- what the check throws is to be a rejection
     patch: async (key, operations, options) => {
       check();

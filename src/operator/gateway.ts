@@ -26,6 +26,7 @@ import { type ChangeKind, Changes, type Turn } from "./changes.ts";
 import type { CloudCall } from "./history/calls.ts";
 import { type Lane, QueueFullError, type Scheduler } from "./scheduler.ts";
 import { withoutPassword } from "./without_password.ts";
+import { Inventory } from "./inventory.ts";
 
 /** An answer with the monotonic times, in milliseconds, at which its request was sent and it came. */
 export interface Answer<T> {
@@ -58,6 +59,8 @@ export interface GatewayOptions {
   readonly mayChange?: ((readAt?: number) => void) | undefined;
   /** Told when a call's credentials are refused. */
   readonly onUnauthorised?: (() => void) | undefined;
+  /** Updated with every response about a single database. */
+  readonly inventory?: Inventory | undefined;
   /** Told of every call that ended. */
   readonly onCall?: ((call: CloudCall) => void) | undefined;
   /** The account asks to wait, and goes on to: a pause brought nothing but the next. Told of the error at each. */
@@ -91,6 +94,8 @@ export class ProviderGateway {
   readonly #o: GatewayOptions;
   #provider: DatabaseProvider;
   readonly #changes: Changes;
+  /** Identifiers by database ID, as each operation last read them. They are preconditions of its mutations. */
+  readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   /** Mutating calls that were sent and not answered. */
   #mutations = 0;
 
@@ -135,10 +140,14 @@ export class ProviderGateway {
     signal: AbortSignal,
     onSend: (sentAt: number) => void = () => {},
   ): Promise<Answer<Database>> {
-    const call = (o: CallOptions) => {
+    const call = async (o: CallOptions) => {
       this.#changes.read(id, signal);
       onSend(this.#o.clock.monotonic());
-      return this.#provider.get(id, o);
+      const database = await this.#indexed(this.#provider.get(id, o));
+      if (database.identifier !== undefined) {
+        this.#identifiers.set(signal, new Map(this.#identifiers.get(signal)).set(id, database.identifier));
+      }
+      return database;
     };
     return this.#traced({ verb: "get", lane, signal, call });
   }
@@ -194,7 +203,7 @@ export class ProviderGateway {
     wanted: () => void,
     prepare?: () => Promise<void>,
   ): Promise<Answer<Database>> {
-    const call = (o: CallOptions) => this.#provider.create(request, o);
+    const call = (o: CallOptions) => this.#indexed(this.#provider.create(request, o));
     return this.#traced({ verb: "create", lane, signal, wanted, call, request, prepare });
   }
 
@@ -211,7 +220,8 @@ export class ProviderGateway {
       tags: request.tags !== undefined,
       reader: signal,
     });
-    const call = (o: CallOptions) => this.#provider.modify(id, request, o);
+    const identifier = this.#identifiers.get(signal)?.get(id);
+    const call = (o: CallOptions) => this.#indexed(this.#provider.modify(id, request, { ...o, identifier }));
     return this.#change({ verb: "modify", lane, signal, wanted, call, request, prepare }, turn);
   }
 
@@ -226,8 +236,17 @@ export class ProviderGateway {
   ): Promise<Answer<void>> {
     const more = finalSnapshot === undefined ? {} : { finalSnapshot };
     const turn = this.#changes.turn(id, "delete", { reader: signal });
-    const call = (o: CallOptions) => this.#provider.delete(id, { ...o, ...more });
+    const call = async (o: CallOptions) => {
+      await this.#provider.delete(id, { ...o, ...more, identifier: this.#identifiers.get(signal)?.get(id) });
+      this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
+    };
     return this.#change({ verb: "delete", lane, signal, wanted, call, prepare }, turn);
+  }
+
+  async #indexed(response: Promise<Database>): Promise<Database> {
+    const database = await response;
+    this.#o.inventory?.update(database.id, database, this.#o.clock.monotonic());
+    return database;
   }
 
   async #change<T>(sending: Sending<T>, turn: Turn): Promise<Answer<T>> {

@@ -176,7 +176,10 @@ export class Keeper {
   /** The list showed the database: news for the actor, or nothing new to a sleeping one. */
   listed(event: DatabaseEvent & { readonly type: "external.listed" }): void {
     const seen = this.#kept?.observation;
-    if (seen?.kind === "present" && event.duplicates.length === 0 && equal(seen.database, event.database)) {
+    if (
+      seen?.kind === "present" && equal(event.copies, this.#object.status?.copies ?? []) &&
+      equal(seen.database, event.database)
+    ) {
       this.#kept = {
         ...this.#kept,
         observation: { ...seen, sentAt: event.sentAt },
@@ -196,7 +199,6 @@ export class Keeper {
     const ownTimer = specOf(this.#object).pollInterval !== undefined;
     const now = this.env.clock.monotonic();
     const pending = Object.values(k.failures).some((f) => f.until > now) || k.unreadable !== undefined ||
-      k.duplicates.length > 0 ||
       k.modifyUnknownSince !== undefined || decision.synced.status !== "True" ||
       decision.ready.status !== "True" || ownTimer ||
       mustReport(k, decision); // a write that failed waits for the rest, which is longer than its back-off

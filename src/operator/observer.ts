@@ -44,6 +44,8 @@ export function unreadableAs({ unreadable, unidentified }: Round, id: string): s
 
 /** Who is told. */
 export interface ObserverSink {
+  /** Receives the databases of all clusters in the account. A {@linkcode Round} holds only those of this cluster. */
+  onListed?(databases: readonly Database[], sentAt: number): void;
   /** A list is complete. */
   onRound(round: Round): Promise<void> | void;
   /** A list failed twice in a row or more. */
@@ -167,8 +169,9 @@ export class Observer {
   async #list(signal: AbortSignal): Promise<Round> {
     const { gateway, clusterId, clock } = this.#o;
     const begunAt = clock.monotonic();
-    const tags = { [TAG.cluster]: clusterId(), [TAG.managedBy]: OPERATOR_NAME };
+    const tags = { [TAG.managedBy]: OPERATOR_NAME };
     const byId = new Map<string, Listed>();
+    const all: Database[] = [];
     const unreadable = new Map<string, string>();
     let unidentified: string | undefined;
     let sentAt = Number.POSITIVE_INFINITY;
@@ -176,7 +179,12 @@ export class Observer {
     const broken = () => new ProviderError("retryable", "The provider's list does not end");
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);
-      for (const database of page.value.items) byId.set(database.id, { database, sentAt: page.sentAt });
+      for (const database of page.value.items) {
+        all.push(database);
+        if (database.tags[TAG.cluster] === clusterId()) {
+          byId.set(database.id, { database, sentAt: page.sentAt });
+        }
+      }
       for (const { id, message } of page.value.unreadable ?? []) {
         if (id === undefined) unidentified ??= message;
         else unreadable.set(id, message);
@@ -184,6 +192,7 @@ export class Observer {
       this.#roundMs = Math.max(this.#roundMs, clock.monotonic() - begunAt);
     }
     this.#roundMs = clock.monotonic() - begunAt;
+    this.#o.sink.onListed?.(all, sentAt);
     return { sentAt, byId, byUid: groupByUid(byId), unreadable, unidentified };
   }
 }

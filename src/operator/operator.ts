@@ -27,6 +27,7 @@ import { recordedCluster, recordedSecrets } from "./history/calls.ts";
 import { Passes } from "./passes.ts";
 import { ProviderSite, type SiteFleet, type SiteTuning } from "./site.ts";
 import { Supervisor } from "./supervisor.ts";
+import { hasRecorded } from "../statechart/ownership.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
@@ -98,7 +99,7 @@ export class Operator {
       onChange: (site) => this.supervisor.onWorldChanged(site, true),
     });
     const common: Omit<EffectEnv, keyof SiteEnv> = {
-      cluster: deps.classes === undefined ? cluster : classedCluster(cluster, this.classes),
+      cluster: classedCluster(cluster, (object) => this.view(object)),
       secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.book), deps.fence),
       entropy: deps.entropy ?? systemEntropy,
       crd: new CrdWord(cluster, clock, this.#stop.signal),
@@ -233,7 +234,7 @@ export class Operator {
   }
 
   #viewOf(uid: string, object: ExternalDatabase | undefined, site: ProviderSite): View {
-    const { clock, cacheTtlMs = 5 * MINUTES } = this.#deps;
+    const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     return {
       ...site.view(uid),
@@ -242,6 +243,11 @@ export class Operator {
       settleSince: this.#settleSince,
       clusterId: this.clusterId,
       cacheTtlMs,
+      missingGraceMs,
+      allowAdoption,
+      predecessors: object !== undefined && site.listed
+        ? site.inventory.predecessors(object.metadata)
+        : undefined,
       secrets: object === undefined ? [] : this.bindings.of(object.metadata),
       secretsListed: this.bindings.listed,
       ...(of === undefined ? {} : { class: of }),
@@ -257,6 +263,11 @@ export class Operator {
       accountHeard: (since, signal) => site.account.heard(since, signal),
       noteAbsent: (uid) => site.absences.absent(uid),
       notePresent: (uid) => site.absences.present(uid),
+      noteDeleted: (id) => site.inventory.update(id, undefined, this.#deps.clock.monotonic()),
+      recordedBy: (id) =>
+        [...this.supervisor.keepers].map((keeper) => keeper.newest).filter((object) =>
+          hasRecorded(object, id, site.account.info?.account)
+        ),
     };
   }
 

@@ -23,6 +23,7 @@ import type { History } from "./history/history.ts";
 import { Observer, type Round } from "./observer.ts";
 import { OrphanWatch } from "./orphans.ts";
 import { Scheduler } from "./scheduler.ts";
+import { Inventory } from "./inventory.ts";
 
 /** What a site tells the resources that are its own, and asks of them. */
 export interface SiteFleet {
@@ -75,7 +76,10 @@ export interface SiteOptions extends SiteTuning {
 }
 
 /** The part of a {@linkcode View} that comes from a site. */
-export type SiteView = Omit<View, "now" | "wallNow" | "settleSince" | "clusterId" | "cacheTtlMs">;
+export type SiteView = Omit<
+  View,
+  "now" | "wallNow" | "settleSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors"
+>;
 
 /** One provider account at work. */
 export class ProviderSite {
@@ -87,10 +91,12 @@ export class ProviderSite {
   readonly absences: AbsenceLedger;
   readonly observer: Observer;
   readonly orphans: OrphanWatch;
+  readonly inventory: Inventory = new Inventory();
   /** Why nothing may be changed there, though what is known stays. */
   barred: string | undefined;
   readonly #o: SiteOptions;
   #periodMs: number;
+  #listError: ProviderError | undefined;
 
   constructor(options: SiteOptions) {
     this.#o = options;
@@ -109,6 +115,7 @@ export class ProviderSite {
       provider,
       databaseClass: options.name,
       scheduler: this.scheduler,
+      inventory: this.inventory,
       clock,
       metrics,
       tracing: options.tracing,
@@ -130,7 +137,10 @@ export class ProviderSite {
       clock,
       random,
       log,
-      onChange: () => fleet.onWorldChanged(this, true),
+      onChange: () => {
+        if (this.observer.roundAt < this.account.since) this.observer.requestRound();
+        fleet.onWorldChanged(this, true);
+      },
     });
     this.absences = new AbsenceLedger({
       clock,
@@ -158,11 +168,19 @@ export class ProviderSite {
       clusterId: options.clusterId,
       hurried: () => fleet.isCrowded(this),
       sink: {
+        onListed: (databases, sentAt) => {
+          this.#listError = undefined;
+          this.inventory.replace(databases, sentAt - (this.account.info?.readLagSeconds ?? 0) * 1_000);
+        },
         onRound: async (round) => {
           await fleet.onRound(round, this);
           await this.orphans.judge(round, options.stopped);
         },
-        onUnreadable: (error) => fleet.onUnreadable(error, this),
+        onUnreadable: (error) => {
+          this.#listError = error;
+          fleet.onUnreadable(error, this);
+          if (!this.listed) fleet.onWorldChanged(this);
+        },
       },
     });
     this.orphans = new OrphanWatch({
@@ -177,6 +195,12 @@ export class ProviderSite {
   /** Period of the list, in milliseconds. */
   get periodMs(): number {
     return this.#periodMs;
+  }
+
+  /** Whether a complete list of the current account exists. */
+  get listed(): boolean {
+    const { roundAt } = this.observer;
+    return Number.isFinite(roundAt) && roundAt >= Math.max(this.account.since, this.account.replacedAt);
   }
 
   /** Watches the account and observes until the signal aborts. */
@@ -225,6 +249,7 @@ export class ProviderSite {
         name: this.gateway.name,
         passwords: passwordsOf(info),
         snapshots: info.snapshots,
+        defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
       accountAt: account.infoAt,
@@ -240,6 +265,7 @@ export class ProviderSite {
       massAbsence: absences.active,
       massAbsenceOverAt: absences.overAt,
       roundAt: observer.roundAt,
+      listError: this.#listError,
     };
   }
 }

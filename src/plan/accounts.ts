@@ -21,13 +21,15 @@ import { type DatabaseProvider, ProviderError, type ProviderInfo } from "../prov
 import { classNameOf, type ClassView } from "../statechart/class_view.ts";
 import { ForecastProvider } from "./forecast_provider.ts";
 import type { PlannedAction } from "./types.ts";
+import { Inventory } from "../operator/inventory.ts";
 
 /** One account. */
 export interface Account {
   readonly provider: ForecastProvider;
   readonly gateway: ProviderGateway;
   readonly absences: AbsenceLedger;
-  /** What it said of itself, or why it did not. */
+  readonly inventory: Inventory;
+  /** The description of the account, and why describing or listing it failed. */
   readonly info: ProviderInfo | undefined;
   readonly error: ProviderError | undefined;
   /** Databases that ought to be there, of the resources that are planned (rule 12). */
@@ -49,7 +51,6 @@ export interface AccountsOptions {
   readonly callTimeoutMs: number;
   readonly concurrency: number;
   readonly ratePerSecond: number;
-  readonly clusterId: string;
   readonly tell: (action: PlannedAction) => void;
   readonly signal: AbortSignal;
 }
@@ -112,11 +113,17 @@ export class Accounts {
     const unusable = (why: string) => `the ExternalDatabaseClass "${name}" cannot be used: ${why}`;
     if (spec === undefined) return { account: flags, class: { name, missing: unusable(problem ?? "") } };
     const made = await this.#account(name, () => this.#providerOf(spec));
-    const { allowed, defaults } = spec;
+    const { allowed, defaults, adoption } = spec;
     if (typeof made === "string") {
-      return { account: flags, class: { name, missing: unusable(problem ?? made), allowed, defaults } };
+      return {
+        account: flags,
+        class: { name, missing: unusable(problem ?? made), allowed, defaults, adoption },
+      };
     }
-    return { account: made, class: { name, missing: problem && unusable(problem), allowed, defaults } };
+    return {
+      account: made,
+      class: { name, missing: problem && unusable(problem), allowed, defaults, adoption },
+    };
   }
 
   /** The account of the flags. */
@@ -141,7 +148,7 @@ export class Accounts {
   }
 
   async #make(provide: () => DatabaseProvider): Promise<Account | string> {
-    const { clock, tell, signal, callTimeoutMs, concurrency, ratePerSecond, clusterId } = this.#o;
+    const { clock, tell, signal, callTimeoutMs, concurrency, ratePerSecond } = this.#o;
     let real: DatabaseProvider;
     try {
       real = provide();
@@ -149,7 +156,9 @@ export class Accounts {
       return messageOf(error);
     }
     const provider = new ForecastProvider(real, tell);
+    const inventory = new Inventory();
     const gateway = new ProviderGateway({
+      inventory,
       provider,
       scheduler: new Scheduler({ clock, concurrency, ratePerSecond }),
       clock,
@@ -161,7 +170,7 @@ export class Accounts {
     let error: ProviderError | undefined;
     try {
       info = await gateway.info(signal);
-      await provider.readAhead(clusterId, { signal });
+      inventory.replace(await provider.readAhead({ signal }), clock.monotonic());
     } catch (cause) {
       signal.throwIfAborted();
       error = cause instanceof ProviderError
@@ -172,7 +181,8 @@ export class Accounts {
       provider,
       gateway,
       info,
-      error: info === undefined ? error : undefined,
+      error,
+      inventory,
       known: 0,
       absences: new AbsenceLedger({
         clock,

@@ -33,6 +33,7 @@ import type { Effect } from "../statechart/vocabulary.ts";
 import type { Account, Accounts } from "./accounts.ts";
 import type { ForecastCluster } from "./forecast_cluster.ts";
 import type { PlannedAction, PlannedResource } from "./types.ts";
+import { hasRecorded } from "../statechart/ownership.ts";
 
 /** What a {@linkcode Forecast} takes. */
 export interface ForecastOptions {
@@ -42,6 +43,7 @@ export interface ForecastOptions {
   readonly cluster: ForecastCluster;
   readonly accounts: Accounts;
   readonly clusterId: string;
+  readonly allowAdoption: boolean;
   readonly pollIntervalMs: number;
   readonly signal: AbortSignal;
 }
@@ -80,6 +82,7 @@ interface Place {
 export class Forecast {
   readonly #o: ForecastOptions;
   #actions: PlannedAction[] = [];
+  #objects: readonly ExternalDatabase[] = [];
   #why: (action: PlannedAction) => string = () => "";
 
   constructor(options: ForecastOptions) {
@@ -93,6 +96,7 @@ export class Forecast {
 
   /** Plans all of them, each in the light of those before it. */
   async plan(asked: readonly Asked[]): Promise<PlannedResource[]> {
+    this.#objects = asked.map(({ object }) => object);
     const places = new Map<Asked, Place>();
     const looks = new Map<Asked, Learned>();
     for (const each of asked) {
@@ -134,7 +138,7 @@ export class Forecast {
 
   async #one(asked: Asked, place: Place, look: Learned): Promise<PlannedResource> {
     const { clock } = this.#o;
-    const object = withClass(asked.object, place.class === undefined ? {} : { class: place.class });
+    const object = withClass(asked.object, this.#view(asked.object, place));
     const env = this.#env(place, () => k.object);
     let k: Knowledge = learn(initialKnowledge(object, clock.monotonic()), look, clock.monotonic());
     this.#actions = [];
@@ -171,7 +175,7 @@ export class Forecast {
     const { clock, log, cluster, clusterId } = this.#o;
     const { account } = place;
     return {
-      cluster: classedCluster(cluster.cluster, { view: () => place.class }),
+      cluster: classedCluster(cluster.cluster, (read) => this.#view(read, place)),
       secrets: cluster.secrets,
       crd: new CrdWord(cluster.cluster, clock),
       entropy: systemEntropy,
@@ -189,6 +193,8 @@ export class Forecast {
       accountHeard: () => Promise.resolve(),
       noteAbsent: (uid) => account.absences.absent(uid),
       notePresent: (uid) => account.absences.present(uid),
+      noteDeleted: () => {},
+      recordedBy: (id) => this.#objects.filter((each) => hasRecorded(each, id, account.info?.account)),
     };
   }
 
@@ -207,6 +213,7 @@ export class Forecast {
         name: gateway.name,
         passwords: passwordsOf(info),
         snapshots: info.snapshots,
+        defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
       // It is the one account all along: the plan reads within moments.
@@ -219,6 +226,10 @@ export class Forecast {
       clusterId,
       pollMs: pollIntervalMs,
       cacheTtlMs: Number.MAX_SAFE_INTEGER,
+      missingGraceMs: 0,
+      allowAdoption: this.#o.allowAdoption,
+      predecessors: error === undefined ? place.account.inventory.predecessors(metadata) : undefined,
+      listError: error,
       crowded: false,
       massAbsent: absences.isHeld(metadata.uid),
       massAbsence: absences.active,
@@ -248,15 +259,14 @@ function whyOf(
         return `the database ${JSON.stringify(lost)} is gone, or failed before it was ever available`;
       }
       case "adopt":
-        return "spec.providerId names it";
+        return object.spec.providerId === undefined ? "ifExists is Adopt" : "spec.providerId names it";
       case "modify":
         return edited ? "the spec was changed" : "the database has drifted from the spec";
       case "delete":
         if (metadata.deletionTimestamp === undefined) return "it failed before it was ever available";
-        return action.id === status?.providerId
-          ? `the resource is being deleted, and deletionPolicy is ${policiesOf(object).deletion}`
-          : "it carries the resource's UID too";
+        return `the resource is being deleted, and deletionPolicy is ${policiesOf(object).deletion}`;
       case "retain":
+        if (decision.step === "repoint") return "spec.providerId names another database";
         return k.crdTerminating
           ? "the CustomResourceDefinition is being deleted"
           : "the resource is being deleted, and deletionPolicy is Retain";

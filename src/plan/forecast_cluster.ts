@@ -73,6 +73,13 @@ export class ForecastCluster {
         if (options.clusterId !== undefined) return Promise.resolve(options.clusterId);
         return this.#real?.clusterId(o) ?? Promise.resolve("no cluster");
       },
+      namespace: async (name, o) => {
+        // The manifests may belong to a namespace that does not exist yet.
+        const found = await this.#real?.namespace(name, o).catch((error: unknown) => {
+          if (!(error instanceof KubeError) || error.kind !== "notFound") throw error;
+        });
+        return found ?? { uid: "planned", labels: {} };
+      },
       patch: (key, operations, { signal }) => this.#patch(key, operations, signal, false),
       patchStatus: (key, operations, { signal }) => this.#patch(key, operations, signal, true),
     };

@@ -47,9 +47,9 @@ export class ForecastProvider implements DatabaseProvider {
     this.#tell = tell;
   }
 
-  /** Reads all databases of a cluster at once, as the operator's own list does, so that not each need be read alone. */
-  async readAhead(clusterId: string, options: CallOptions): Promise<void> {
-    const tags = { [TAG.cluster]: clusterId, [TAG.managedBy]: OPERATOR_NAME };
+  /** Reads all databases at once, as the operator's own list does, so that not each need be read alone. */
+  async readAhead(options: CallOptions): Promise<Database[]> {
+    const tags = { [TAG.managedBy]: OPERATOR_NAME };
     let pageToken: string | undefined;
     for (let n = 0; n < MAX_PAGES; n++) {
       const page = await this.#real.list({
@@ -59,8 +59,9 @@ export class ForecastProvider implements DatabaseProvider {
       });
       for (const database of page.items) this.#said.set(database.id, Promise.resolve(database));
       pageToken = page.nextPageToken;
-      if (pageToken === undefined) return;
+      if (pageToken === undefined) break;
     }
+    return await Promise.all(this.#said.values());
   }
 
   info(options: CallOptions): Promise<ProviderInfo> {

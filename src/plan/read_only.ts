@@ -37,6 +37,7 @@ export function readOnlyCluster(cluster: Cluster): Cluster {
     watch: () => refuse("watch"),
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
+    namespace: (name, options) => cluster.namespace(name, options),
     patch: () => refuse("patch a resource"),
     patchStatus: () => refuse("patch a status"),
   };

@@ -81,6 +81,7 @@ export class Hearing {
       },
       crdState: (o) => gate.call("kube crdState", () => inner.crdState(o)),
       clusterId: (o) => gate.call("kube clusterId", () => inner.clusterId(o)),
+      namespace: (name, o) => gate.call("kube namespace", () => inner.namespace(name, o)),
     };
   }
 

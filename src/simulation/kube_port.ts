@@ -69,6 +69,7 @@ export type KubeVerb =
   | "patchStatus"
   | "crdState"
   | "clusterId"
+  | "namespace"
   | "lease";
 
 /** A cluster that does what it is asked. */
@@ -151,6 +152,8 @@ export class SimulatedKube {
         call("patchStatus", signal, () => store.patchStatus(key, operations, by)),
       crdState: ({ signal }: RequestOptions): Promise<CrdState> => call("crdState", signal, () => store.crd),
       clusterId: ({ signal }: RequestOptions): Promise<string> => call("clusterId", signal, () => CLUSTER_ID),
+      namespace: (name, { signal }) =>
+        call("namespace", signal, () => ({ uid: `uid-of-${name}`, labels: {} })),
     };
   }
 

@@ -1,11 +1,11 @@
 /**
- * What the simulated Kubernetes API does with one object: JSON patches, metadata without what is empty, and the CRD's
- * transition rules. Pure; held to a real API server by `tests/contract/cluster/`.
+ * What the simulated Kubernetes API does with one object: JSON patches and metadata without what is empty.
+ * Pure; held to a real API server by `tests/contract/cluster/`.
  *
  * @module
  */
 import { applyPatch } from "../kube/apply_patch.ts";
-import type { ExternalDatabase, ExternalDatabaseSpec, ObjectMeta } from "../api/schema.ts";
+import type { ObjectMeta } from "../api/schema.ts";
 import { type JsonPatchOperation, KubeError } from "../kube/port.ts";
 
 /** As an API server writes metadata: an empty list or map is left out. */
@@ -38,23 +38,4 @@ export function apply<T>(before: T, operations: readonly JsonPatchOperation[]): 
       cause,
     });
   }
-}
-
-/** The CRD's transition rules (`src/api/rules.ts`), as far as the scripts' edits meet them. Throws `invalid`. */
-export function checkTransition({ spec: was, status }: ExternalDatabase, is: ExternalDatabaseSpec): void {
-  const refuse = (field: string) => {
-    throw new KubeError("invalid", `spec.${field} cannot change so`, { status: 422 });
-  };
-  const observed = status?.observed;
-  if (is.sizeGb < was.sizeGb && observed?.sizeGb !== undefined && is.sizeGb < observed.sizeGb) {
-    refuse("sizeGb");
-  }
-  if (
-    is.engine !== was.engine && status?.providerId !== undefined &&
-    is.engine.toLowerCase() !== observed?.engine?.toLowerCase()
-  ) refuse("engine");
-  if (
-    is.providerId !== undefined && is.providerId !== was.providerId && status?.providerId !== undefined &&
-    is.providerId !== status.providerId
-  ) refuse("providerId");
 }

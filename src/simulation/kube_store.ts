@@ -19,7 +19,7 @@ import {
 import { type Clock, rfc3339 } from "../core/clock.ts";
 import { equal } from "../core/equal.ts";
 import { type CrdState, type JsonPatchOperation, KubeError } from "../kube/port.ts";
-import { apply, checkTransition, withoutEmpty } from "./kube_rules.ts";
+import { apply, withoutEmpty } from "./kube_rules.ts";
 
 /** One change of one object. */
 export interface Change {
@@ -159,7 +159,6 @@ export class KubeStore {
     const spec = Object.fromEntries(
       Object.entries({ ...before.spec, ...change }).filter(([, v]) => v !== undefined),
     ) as unknown as ExternalDatabaseSpec;
-    checkTransition(before, spec);
     return this.#update(before, { ...before, spec }, USER);
   }
 

@@ -5,7 +5,7 @@
  * @module
  */
 import { ANNOTATION, PINNED_CLASS } from "../api/constants.ts";
-import type { ClassBounds, ClassDefaults } from "../api/class_schema.ts";
+import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
 import { isSameEngine } from "../api/engines.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Decision, isEffect, type Verdict } from "./decision.ts";
@@ -15,6 +15,7 @@ import type { Failure, Knowledge } from "./knowledge.ts";
 import { hasFinalizer, isNew, isUnbegun } from "./resource.ts";
 import { no, unknown } from "./verdicts.ts";
 import type { View } from "./view.ts";
+import { equal } from "../core/equal.ts";
 
 /** The class of one CR, as it is now. */
 export interface ClassView {
@@ -26,6 +27,11 @@ export interface ClassView {
   readonly unheard?: boolean | undefined;
   readonly allowed?: ClassBounds | undefined;
   readonly defaults?: ClassDefaults | undefined;
+  readonly adoption?: readonly AdoptionGrant[] | undefined;
+  /** When its spec last changed, in monotonic milliseconds. */
+  readonly changedAt?: number | undefined;
+  /** The account configured by flags accepts no new databases, because that would bypass the default class. */
+  readonly closed?: boolean | undefined;
   /** When its credentials changed last, monotonic milliseconds. */
   readonly credentialsAt?: number | undefined;
 }
@@ -46,21 +52,26 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
     if (pinned !== undefined) return pinned;
     if (hasFinalizer(object)) return "";
   }
-  const free = isNew(object) || isUnbegun(object) || isObserveOnly(object);
-  return classAsked(object) ?? (free ? defaultClass : undefined) ?? "";
+  return classAsked(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
 }
 
-/** The object with what its class says, as decisions and effects read it. */
-export function withClass(object: ExternalDatabase, view: Pick<View, "class">): ExternalDatabase {
-  const { name, defaults } = view.class ?? { name: "" };
-  const known = object.class;
-  if (known === undefined ? name === "" : known.name === name && known.defaults === defaults) return object;
+/** Returns the resource with the policies that it inherits from its class and provider. */
+export function withClass(
+  object: ExternalDatabase,
+  view: Partial<Pick<View, "class" | "provider">>,
+): ExternalDatabase {
+  const { name = "", defaults, allowed } = view.class ?? {};
+  const providerDeletionPolicy = view.provider?.defaultDeletionPolicy;
+  const inherited = name === "" && providerDeletionPolicy === undefined
+    ? undefined
+    : { name, defaults, providerDeletionPolicy, deletionPolicies: allowed?.deletionPolicies };
+  if (equal(object.class, inherited)) return object;
   const { class: _, ...rest } = object;
-  return name === "" ? rest : { ...rest, class: { name, defaults } };
+  return inherited === undefined ? rest : { ...rest, class: inherited };
 }
 
 /** What is known, with what the CR's class says. */
-export function inheriting(k: Knowledge, view: Pick<View, "class">): Knowledge {
+export function inheriting(k: Knowledge, view: Partial<Pick<View, "class" | "provider">>): Knowledge {
   const object = withClass(k.object, view);
   return object === k.object ? k : { ...k, object };
 }
@@ -78,7 +89,7 @@ export function classVerdict(object: ExternalDatabase, view: View): Verdict | un
   return no(
     "Conflict",
     `spec.className is ${quote(wanted)}, but what was begun for this resource was begun in ${begun}; ` +
-      "nothing is changed until they agree: set it back, or delete the resource and apply it again",
+      "nothing is changed until they agree. Set spec.className back",
   );
 }
 
@@ -102,9 +113,29 @@ export function classlessDeletion(object: ExternalDatabase, view: View): Verdict
   );
 }
 
-/** Whether the credentials of the CR's class have changed since something failed. */
-export function isRotatedSince({ at = Number.POSITIVE_INFINITY }: Failure, view: View): boolean {
-  return (view.class?.credentialsAt ?? Number.NEGATIVE_INFINITY) >= at;
+/** Returns whether the class changed since a failure in a way that may resolve it: new credentials or new access rules. */
+export function mayBeResolved(
+  { at = Number.POSITIVE_INFINITY, errorClass, code }: Failure,
+  view: View,
+): boolean {
+  const { credentialsAt = Number.NEGATIVE_INFINITY, changedAt = Number.NEGATIVE_INFINITY } = view.class ?? {};
+  if (errorClass === "unauthorised") return credentialsAt >= at;
+  return (errorClass === "taken" || code === "NotAllowed") && changedAt > at;
+}
+
+/** Returns why the class forbids the deletion that the resource asks for, if it does. */
+export function forbiddenDeletion(object: ExternalDatabase): string | undefined {
+  const { name = "", deletionPolicies } = object.class ?? {};
+  if (deletionPolicies === undefined) return undefined;
+  const { metadata, status } = object;
+  const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
+  if (keeps && (status?.providerId === undefined || status.observeOnly)) return undefined;
+  const policy = keeps ? "Retain" : specOf(object).deletionPolicy;
+  if (policy === undefined || deletionPolicies.includes(policy)) return undefined;
+  const fix = keeps
+    ? `Remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
+    : `Set spec.deletionPolicy to ${deletionPolicies.join(" or ")}`;
+  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. ${fix}.`;
 }
 
 /** What helps against what a class does not allow. */
@@ -112,7 +143,10 @@ const MEND = "edit the spec, or have the class changed";
 
 /** Why the class does not let a CR have what its spec asks for. */
 export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">): string | undefined {
-  const { name = "", allowed } = view.class ?? {};
+  const { name = "", allowed, closed } = view.class ?? {};
+  if (closed) {
+    return "This resource has the operator's finalizer but no class, and new databases must use a class. Delete the resource and apply it again without metadata.finalizers.";
+  }
   if (allowed === undefined) return undefined;
   const { engine = "", version = "", sizeGb = 0 } = specOf(object);
   const { engines, versions, sizeGb: size } = allowed;
@@ -131,7 +165,7 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   if (size?.max !== undefined && sizeGb > size.max) {
     return `spec.sizeGb is ${sizeGb}, but databases ${of} have ${size.max} at most; ${MEND}`;
   }
-  return undefined;
+  return forbiddenDeletion(withClass(object, view));
 }
 
 /** Whether a version is a prefix or begins with it, part by part: 16 stands for 16.2 and not for 160. */
@@ -147,6 +181,6 @@ export function heedClass(k: Knowledge, view: View, next: Decision): Decision {
   if (next.step === "create" || next.step === "adopt") {
     return { state: "Pending", step: "idle", ready: verdict, synced: verdict };
   }
-  if (next.step === "modify") return { ...next, step: "idle", synced: verdict };
+  if (next.step === "modify" || next.step === "repoint") return { ...next, step: "idle", synced: verdict };
   return !isEffect(next.step) && next.synced.status === "True" ? { ...next, synced: verdict } : next;
 }

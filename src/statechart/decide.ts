@@ -7,7 +7,7 @@
  * @module
  */
 import { boundReadiness, heedBinding } from "./decide_binding.ts";
-import { classVerdict, heedClass, inheriting, isRotatedSince, mayBegin, notAllowed } from "./class_view.ts";
+import { classVerdict, heedClass, inheriting, mayBegin, mayBeResolved, notAllowed } from "./class_view.ts";
 import { decideCreation } from "./decide_creation.ts";
 import { decideDeletion } from "./decide_deletion.ts";
 import { decideObserved } from "./decide_observed.ts";
@@ -31,6 +31,7 @@ import { hasFinalizer, isNew } from "./resource.ts";
 import { statusChange, statusDiffers, statusOf } from "./status.ts";
 import {
   failureVerdict,
+  isRefusal,
   listedReadiness,
   no,
   readiness,
@@ -42,6 +43,8 @@ import type { View } from "./view.ts";
 import { quote } from "./drift.ts";
 import { vanished, withoutResource } from "./vanished.ts";
 import type { TopState } from "./vocabulary.ts";
+import { decideSwitchover } from "./decide_switchover.ts";
+import { repointTarget } from "./ownership.ts";
 
 /** The next thing to do. A failed effect is not tried again before its time, and a rest first says what it is about. */
 export function decide(known: Knowledge, view: View): Decision {
@@ -139,9 +142,26 @@ export function plan(k: Knowledge, view: View): Decision {
       synced: verdict,
     };
   }
-  if (observes) return decideObserveOnly(k, view);
-  const next = object.status?.providerId === undefined ? decideCreation(k, view) : decideObserved(k, view);
-  return heedBinding(k, view, heedClass(k, view, next));
+  if (observes) {
+    const closed = view.class?.closed ? notAllowed(object, view) : undefined;
+    return closed === undefined ? decideObserveOnly(k, view) : holding(k, view, no("NotAllowed", closed));
+  }
+  if (object.status?.providerId === undefined) {
+    return heedBinding(k, view, heedClass(k, view, decideCreation(k, view)));
+  }
+  if (object.status.repointingTo !== undefined) return heedClass(k, view, repoint(k, view));
+  const switchover = decideSwitchover(k, view);
+  if (repointTarget(object) !== undefined && (switchover === undefined || !isEffect(switchover.step))) {
+    // While the target is refused, the Secret is maintained but the spec is not applied to the current database.
+    return heedBinding(k, view, heedFailure(k, view, heedClass(k, view, repoint(k, view))));
+  }
+  return switchover ?? heedBinding(k, view, heedClass(k, view, decideObserved(k, view)));
+}
+
+function repoint(k: Knowledge, view: View): Decision {
+  const synced = no("Pending", "Repointing the resource to the database that spec.providerId names.");
+  const step = isReadDue(k) ? "observe" : "repoint";
+  return { state: "Drifted", step, ready: listedReadiness(k, view, synced), synced };
 }
 
 /** Rule 6: the id of a created database is recorded before anything else; a dying one starts over (rule 7). */
@@ -199,13 +219,15 @@ function heedFailure(k: Knowledge, view: View, planned: Decision): Decision {
   if (!isEffect(planned.step)) return planned;
   const failure = k.failures[planned.step];
   if (failure === undefined || view.now >= failure.until) return planned;
-  if (failure.errorClass === "unauthorised" && isRotatedSince(failure, view)) return planned; // F5: used at once
+  if (mayBeResolved(failure, view)) return planned;
   const verdict = failureVerdict(failure);
   return {
     ...planned,
     step: "backOff",
     waitMs: failure.until - view.now,
-    ready: planned.state === "Deleting" ? verdict : boundReadiness(k, view, readiness(k, view, verdict)),
+    ready: planned.state === "Deleting" || (planned.step === "observe" && isRefusal(failure))
+      ? verdict
+      : boundReadiness(k, view, readiness(k, view, verdict)),
     synced: verdict,
   };
 }

@@ -4,29 +4,32 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
-import type { Decision } from "./decision.ts";
-import { quote } from "./drift.ts";
+import type { Decision, Verdict } from "./decision.ts";
+import { quote, quoteAll } from "./drift.ts";
 import {
+  ifExistsOf,
   incarnationOf,
   isAboutToken,
   isCreatedElsewhere,
   isProvenNew,
   LOOKUP_FIRST_MS,
   lookUpAgainMs,
-  ownFound,
   settledAt,
   transitionalPollMs,
 } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
-import { failureVerdict, no, unknown } from "./verdicts.ts";
+import { failureVerdict, no, silenceReason, unknown, unknownAsTold } from "./verdicts.ts";
 import type { View } from "./view.ts";
+import { isOriginal, ownedAmong, taggedDatabases } from "./ownership.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
 
 /** Pending or Creating. */
 export function decideCreation(k: Knowledge, view: View): Decision {
   const { spec } = k.object;
   const creating = unknown("Creating", "The database is about to be created");
-  const create: Decision = {
+  const predecessors = predecessorsOf(k.object, view);
+  const create: Decision = predecessors === undefined ? awaitFirstList(view) : {
     state: "Creating",
     step: "create",
     ready: no("Creating", creating.message),
@@ -35,17 +38,23 @@ export function decideCreation(k: Knowledge, view: View): Decision {
   const named = spec.providerId;
   const proven = isProvenNew(k, view.now);
   if (named !== undefined && (proven || k.adopting === named)) return adopt(named);
-  if (proven) return create; // rule 3: the finalizer write just made is the proof
-  const own = ownFound(k, view);
-  if (named !== undefined && own.some((d) => d.id === named)) return adopt(named);
-  const live = own.find((d) => d.state !== "Deleting");
-  if (live !== undefined) {
-    const verdict = no("Creating", `The database ${quote(live.id)} was found by its tags`);
-    return recordFound(k, view, live, { state: "Pending", ready: verdict, synced: verdict });
+  if (proven) return decideIfExists(k, view, predecessors) ?? create;
+
+  const owned = ownedAmong(k.object, taggedDatabases(k, view));
+  if (owned !== undefined) {
+    if (owned.state === "Deleting") return afterDying(k, view, owned);
+    const verdict = no("Creating", `The database ${quote(owned.id)} was found by its tags`);
+    return recordFound(k, view, owned, { state: "Pending", ready: verdict, synced: verdict });
   }
-  const dying = own[0];
-  if (dying !== undefined) return afterDying(k, view, dying);
   if (named !== undefined) return adoptOnceSettled(k, view, named);
+  const blocking = blockingDatabases(k, view);
+  if (blocking.some((d) => d.state !== "Deleting")) {
+    return lookUpEvery(k, view, view.pollMs, unprovenOwnership(blocking));
+  }
+  if (blocking[0] !== undefined) return afterDying(k, view, blocking[0]);
+  const existing = decideIfExists(k, view, predecessors);
+  if (existing !== undefined) return existing;
+
   const account = view.provider?.account;
   if (account !== undefined && isCreatedElsewhere(k, view)) {
     return underAnother(k.seenUnder ?? k.unknownUnder ?? "", account);
@@ -62,6 +71,58 @@ export function decideCreation(k: Knowledge, view: View): Decision {
   return lookUpUntil(k, view, settled, verdict);
 }
 
+/** Returns the tagged databases that prevent a create: all except copies that are being deleted. */
+export function blockingDatabases(k: Knowledge, view: View): readonly ExternalState[] {
+  return taggedDatabases(k, view).filter((d) => d.state !== "Deleting" || isOriginal(d) !== false);
+}
+
+/** Returns the condition for tagged databases of which none provably belongs to the resource. */
+export function unprovenOwnership(databases: readonly ExternalState[]): Verdict {
+  return no(
+    "Duplicate",
+    `Cannot prove that this resource owns any of the databases with its tags: ${
+      quoteAll(databases.map((d) => d.id))
+    }. Set spec.providerId to select one.`,
+  );
+}
+
+/** Returns the IDs that `ifExists` applies to, or `undefined` while the account has not been listed. */
+export function predecessorsOf(object: ExternalDatabase, view: View): readonly string[] | undefined {
+  return ifExistsOf(object) === "Create" ? [] : view.predecessors;
+}
+
+function awaitFirstList({ listError }: View): Decision {
+  const message = "Waiting for the first list of the account's databases";
+  const verdict = listError === undefined
+    ? unknown("Pending", message)
+    : unknownAsTold(silenceReason({ providerErrorClass: listError.errorClass }), message, listError.message);
+  return { state: "Pending", step: "idle", ready: verdict, synced: verdict, quiet: listError === undefined };
+}
+
+/** Applies `ifExists`. Returns `undefined` if no earlier resource with this namespace and name left a database. */
+function decideIfExists(
+  k: Knowledge,
+  view: View,
+  predecessors: readonly string[] = [],
+): Decision | undefined {
+  const [id, ...others] = predecessors;
+  if (id === undefined) return undefined;
+  if (others.length === 0 && ifExistsOf(k.object) === "Adopt") {
+    return isProvenNew(k, view.now) || k.adopting === id ? adopt(id) : adoptOnceSettled(k, view, id);
+  }
+  const reuse = others.length === 0
+    ? "Set spec.ifExists to Adopt to use it"
+    : "Set spec.providerId to adopt one";
+  const verdict = no(
+    "DatabaseExists",
+    `A database for this namespace and name already exists: ${
+      quoteAll(predecessors)
+    }. ${reuse}, or set spec.ifExists to Create for a new, empty database.`,
+  );
+  // The timer makes no provider call. It detects that another actor deleted or adopted the database.
+  return { state: "Pending", step: "wait", waitMs: 5_000, ready: verdict, synced: verdict };
+}
+
 /** What a create of unknown outcome brought is in the account that it was sent to: another's lookups say nothing (A2). */
 function underAnother(under: string, account: string): Decision {
   const verdict = no(
@@ -76,14 +137,14 @@ function underAnother(under: string, account: string): Decision {
 
 function adopt(id: string): Decision {
   const verdict = unknown("Pending", `About to adopt the database ${quote(id)}`);
-  return { state: "Pending", step: "adopt", ready: verdict, synced: verdict };
+  return { state: "Pending", step: "adopt", target: id, ready: verdict, synced: verdict };
 }
 
 /**
  * The spec may have named the database after a create was sent: what that brings is this CR's one database (S1), so it
  * is looked for through the settle window before another is adopted.
  */
-export function adoptOnceSettled(k: Knowledge, view: View, id: string): Decision {
+function adoptOnceSettled(k: Knowledge, view: View, id: string): Decision {
   const settled = settledAt(k, view);
   const looked = k.lookup !== undefined && k.lookup.sentAt >= settled;
   if (settled === Number.NEGATIVE_INFINITY || looked) return adopt(id);
@@ -130,7 +191,9 @@ function afterExists(k: Knowledge, view: View, code: string): Decision {
     return { state: "Pending", step: "reincarnate", ready: verdict, synced: verdict };
   }
   // Not about ours, as it seems: a namesake may have been in the way and be gone (C8, L1).
-  if (unseen && view.now >= settledAt(k, view) + EXISTS_AGAIN_MS) {
+  if (
+    unseen && predecessorsOf(k.object, view) !== undefined && view.now >= settledAt(k, view) + EXISTS_AGAIN_MS
+  ) {
     return { state: "Creating", step: "create", ready: verdict, synced: verdict };
   }
   const quick = view.now < settledAt(k, view) + LOOKUP_FIRST_MS * 2;

@@ -4,11 +4,10 @@
  * @module
  */
 import { ANNOTATION, TAG } from "../api/constants.ts";
-import { classlessDeletion } from "./class_view.ts";
+import { classlessDeletion, forbiddenDeletion } from "./class_view.ts";
 import { boundReadiness } from "./decide_binding.ts";
 import type { Decision, ReleaseCause, Verdict } from "./decision.ts";
-import { isOwnUnsought, otherOwner, ownInstead, strayOf, strayRereadMs } from "./decide_conflict.ts";
-import { isLeftAlone } from "./decide_unadopted.ts";
+import { strayOf, strayRereadMs } from "./decide_conflict.ts";
 import { every, removeOne, type Said } from "./decide_removal.ts";
 import { quote } from "./drift.ts";
 import {
@@ -26,22 +25,26 @@ import {
   isUnseen,
   lookUpAgainMs,
   ownership,
-  ownFound,
   policiesOf,
+  POLL_CAP_MS,
   presentDatabase,
   settledAt,
   specOf,
   transitionalPollMs,
   unrecordedDatabase,
-  wasAdopted,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
 import { hasFinalizer } from "./resource.ts";
 import { listedReadiness, no, silenceReason, unknownAsTold } from "./verdicts.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
+import { decideSwitchover } from "./decide_switchover.ts";
+import { candidates, taggedDatabases } from "./ownership.ts";
+import { unprovenOwnership } from "./decide_creation.ts";
+import { lookAgain } from "./decide_account.ts";
+import { awaitGracePeriod } from "./decide_missing.ts";
 
-/** Deleting, until nothing is left that carries the UID; then Finalized. */
+/** Deleting, until the owned database is gone or retained; then Finalized. */
 export function decideDeletion(k: Knowledge, view: View): Decision {
   const { object } = k;
   const deleting = no("Deleting", "The database is being deleted");
@@ -55,6 +58,11 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
     cause,
     database: presentDatabase(k),
   });
+  const forbidden = forbiddenDeletion(object);
+  if (forbidden !== undefined && object.status?.providerId !== undefined) {
+    const verdict = no("NotAllowed", `Deletion is blocked. ${forbidden}`);
+    return { ...said, step: "idle", ready: verdict, synced: verdict };
+  }
   // Rule 16: the documented way out, whatever the cloud says.
   if (object.metadata.annotations?.[ANNOTATION.abandon] === object.metadata.uid) return release("abandon");
   // D4: what only observes leaves everything as it is. A pause holds it as it holds all others.
@@ -88,35 +96,51 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
   }
   if (accountDiffers(k, view)) return underAnother(k, view, said, "the database");
   if (object.status?.providerId === undefined) {
-    // Whether it was created or adopted says what becomes of it (rule 19), and only the record says that.
-    const { providerId: named } = specOf(object);
-    const live = ownFound(k, view).filter((d) => d.state !== "Deleting");
-    const own = live.find((d) => d.id === named) ?? live.find((d) => wasAdopted(object, d)) ??
-      (named === undefined ? undefined : live[0]);
-    if (own !== undefined) return recordFound(k, view, own, said, "Deleting");
+    const unresolved = resolveOwnership(k, view, said);
+    if (unresolved !== undefined) return unresolved;
   }
   if (isUnseen(k)) return { ...said, step: "confirm" };
   if (strayOf(k, view) !== undefined) {
-    if (isReadDue(k)) return { ...said, step: "confirm" }; // its tags may have been mended (F3)
-    // A status that names another's database by mistake must not hide the CR's own one (S2).
-    if (isOwnUnsought(k, view)) return { ...said, step: "lookup" };
-    const own = ownInstead(k, view);
-    if (own !== undefined) return recordFound(k, view, own, said, "Deleting");
-    if (isLeftAlone(k, view)) return release("observeOnly"); // it was never this resource's
-    if (object.status?.observeOnly) {
-      return every(
-        k.lookup?.sentAt,
-        lookUpAgainMs(view, settledAt(k, view)),
-        settledAt(k, view),
-        view,
-        said,
-        "lookup",
-      );
+    if (isReadDue(k)) return { ...said, step: "confirm" };
+    if (object.status?.observeOnly && object.status.repointingTo === undefined) {
+      // An adoption with an unknown outcome can still write its tags.
+      const settled = settledAt(k, view);
+      const readAt = k.observation?.sentAt ?? view.now;
+      return readAt >= settled
+        ? release("observeOnly")
+        : every(readAt, POLL_CAP_MS, settled, view, said, "confirm");
     }
   }
+  const switchover = decideSwitchover(k, view);
+  if (switchover !== undefined) return switchover;
   return policiesOf(object).deletion === "Retain" || k.crdTerminating
     ? retain(k, view, said, release)
     : remove(k, view, said, release);
+}
+
+/** Records the owned database, because only a recorded database is deleted or retained. Returns `undefined` if there is none. */
+function resolveOwnership(k: Knowledge, view: View, said: Said): Decision | undefined {
+  const found = candidates(k.object, taggedDatabases(k, view));
+  const live = found.find((d) => d.state !== "Deleting");
+  const lookedAt = k.lookup?.sentAt ?? view.now;
+  if (found.length === 0) return undefined;
+  if (live === undefined) {
+    return every(lookedAt, transitionalPollMs(k, view), undefined, view, said, "lookup");
+  }
+  if (found.length > 1) {
+    const verdict = unprovenOwnership(found);
+    return every(
+      lookedAt,
+      view.pollMs,
+      undefined,
+      view,
+      { ...said, ready: verdict, synced: verdict },
+      "lookup",
+    );
+  }
+  // Another account can hold a copy with the same tags.
+  if (!isAccountConfirmed(k, view, lookedAt)) return lookAgain(k, view, lookedAt, said, "lookup");
+  return recordFound(k, view, live, said, "Deleting");
 }
 
 /** Deletion waits for a person, or for the account: another's words say nothing of what is in it (A2). */
@@ -188,7 +212,7 @@ function retain(k: Knowledge, view: View, said: Said, release: Release): Decisio
     }
   }
   if (k.retained) return release(k.crdTerminating ? "crdDeleted" : "retain");
-  if (id === undefined && ownFound(k, view).length === 0) {
+  if (id === undefined) {
     const settled = settledAt(k, view);
     if (k.lookup !== undefined && k.lookup.sentAt >= settled) {
       return heldByCreate(k, view, said, k.lookup.sentAt) ??
@@ -210,7 +234,9 @@ function remove(k: Knowledge, view: View, said: Said, release: Release): Decisio
     if (ownership(k, recorded, view) !== "ours") {
       const verdict = no(
         "Conflict",
-        `The database ${quote(recorded.id)} ${otherOwner(k, recorded)}, and is not touched; if it is this ` +
+        `The database ${
+          quote(recorded.id)
+        } does not carry this resource's tags, and is not touched; if it is this ` +
           `resource's, write its tag ${TAG.uid} again; to let the resource go, annotate it with ${ANNOTATION.abandon}=${k.object.metadata.uid}`,
       );
       // Its tags may be mended, or it is gone, and then the deletion goes on (L2).
@@ -235,16 +261,14 @@ function remove(k: Knowledge, view: View, said: Said, release: Release): Decisio
   // What was absent among many says nothing once they are back: that one may be back too (rule 12).
   const among = id !== undefined && !asked && absentAt < view.massAbsenceOverAt;
   if (lookup === undefined || lookup.sentAt < absentAt || elsewhere || among) return { ...said, step: again };
-  const left = ownFound(k, view)[0];
-  if (left !== undefined) return removeOne(k, view, said, left, lookup.sentAt);
-  if (lookup.found.some((d) => isBeingRemoved(k, d.id, view))) {
+  if (lookup.found.some((d) => d.id === id || isBeingRemoved(k, d.id, view))) {
     return every(lookup.sentAt, transitionalPollMs(k, view), undefined, view, said, again);
   }
   const settled = absenceSettledAt(k, view, id);
   if (lookup.sentAt < settled) {
     const verdict = no(
       "Deleting",
-      "Nothing carries this resource's UID; waiting until no earlier create can take effect any more",
+      "The database was not found. Waiting until no earlier request can still take effect.",
     );
     return every(
       lookup.sentAt,
@@ -278,6 +302,16 @@ function heldBack(
       return { ...said, step: "idle", ready: verdict, synced: verdict };
     }
     if (view.roundAt < absentAt) return { ...said, step: "wait", waitMs: 5_000 };
+  }
+  if (id !== undefined && !isRemovalAsked(k, id)) {
+    const verdict = no(
+      "Deleting",
+      `Database ${
+        quote(id)
+      } is missing, but the operator did not delete it. Waiting for the grace period in case it returns.`,
+    );
+    const grace = awaitGracePeriod(k, view, { ...said, ready: verdict, synced: verdict });
+    if (grace !== undefined) return grace;
   }
   // S4: the absence counts only under the account that holds the database, as it said after the absence was seen (A2);
   // also where we asked for it, for a delete that answers "not found" proves nothing under another account.

@@ -5,7 +5,7 @@
  */
 import { lookAgain } from "./decide_account.ts";
 import type { Decision } from "./decision.ts";
-import { quote } from "./drift.ts";
+import { quote, quoteAll } from "./drift.ts";
 import {
   absenceConfirmed,
   absenceSettledAt,
@@ -14,7 +14,7 @@ import {
   isOfAnotherAccount,
   isRefreshDue,
   isRemovalAsked,
-  ownFound,
+  LOOKUP_FIRST_MS,
   policiesOf,
   specOf,
   transitionalPollMs,
@@ -23,6 +23,8 @@ import type { Knowledge } from "./knowledge.ts";
 import { lossesInARow, recreationWaitMs } from "./losses.ts";
 import { no } from "./verdicts.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
+import { blockingDatabases } from "./decide_creation.ts";
+import { every, type Said } from "./decide_removal.ts";
 
 /** An absence whose lookup is older than this, in milliseconds, is read again before it decides anything (S6). */
 const ABSENCE_AGE_MS = 60_000;
@@ -51,20 +53,25 @@ export function decideMissing(k: Knowledge, view: View): Decision {
   if (lookup === undefined || lookup.sentAt < absentAt || elsewhere || among || isRefreshDue(k)) {
     return { ...said, step: "confirm" };
   }
-  const other = ownFound(k, view).find((d) => d.state !== "Deleting" && d.id !== id);
-  if (other !== undefined) {
-    // A2: another account may hold a copy of this one, UIDs and all.
-    if (isAccountConfirmed(k, view, lookup.sentAt)) {
-      // Another resource may have adopted it since (S3). The account's word comes at once after an absence alone.
-      if (view.now - lookup.sentAt > ABSENCE_AGE_MS) return { ...said, step: "confirm" };
-      return { ...said, state: "Creating", step: "record", database: other };
-    }
-    return lookAgain(k, view, lookup.sentAt, said);
+  const copies = blockingDatabases(k, view).map((d) => d.id).filter((each) => each !== id);
+  if (copies.length > 0) {
+    const verdict = no(
+      "ExternalMissing",
+      `Database ${
+        quote(id)
+      } is missing. Nothing is created because other databases carry this resource's tags: ${
+        quoteAll(copies)
+      }. ` +
+        "To adopt one, set spec.providerId to its ID. A copy needs an administrator's grant in the class's spec.adoption.",
+    );
+    const reported = { ...said, ready: verdict, synced: verdict };
+    return awaitGracePeriod(k, view, reported) ??
+      every(absentAt, view.pollMs, undefined, view, reported, "confirm");
   }
   const settled = absenceSettledAt(k, view, id);
   if (lookup.sentAt < settled) {
-    const every = Math.min(Math.max(transitionalPollMs(k, view), 2_000), Math.max(settled - view.now, 0));
-    return age >= every ? { ...said, step: "confirm" } : { ...said, step: "wait", waitMs: every - age };
+    const everyMs = Math.min(Math.max(transitionalPollMs(k, view), 2_000), Math.max(settled - view.now, 0));
+    return age >= everyMs ? { ...said, step: "confirm" } : { ...said, step: "wait", waitMs: everyMs - age };
   }
   const confirmed = absenceConfirmed(k.object);
   if (view.massAbsent && !confirmed) {
@@ -77,6 +84,8 @@ export function decideMissing(k: Knowledge, view: View): Decision {
     );
     return { ...said, step: "idle", ready: verdict, synced: verdict };
   }
+  const grace = awaitGracePeriod(k, view, said);
+  if (grace !== undefined) return grace;
   if (policiesOf(k.object).missing === "Report") return { ...said, step: "idle" };
   // Rule 12 counts over a whole list: one that began after the absence was seen must have ended.
   if (view.roundAt < absentAt && !confirmed) return { ...said, step: "wait", waitMs: 5_000 };
@@ -101,9 +110,25 @@ export function decideMissing(k: Knowledge, view: View): Decision {
 
 /** What follows from the loss, or has to be done by a person. */
 function whatNext({ object }: Knowledge): string {
-  if (policiesOf(object).missing === "Recreate") return "another is created once that is certain";
+  if (policiesOf(object).missing === "Recreate") {
+    return "an empty replacement is created after the grace period, unless you set spec.onMissing to Report";
+  }
   const { providerId } = specOf(object);
-  return providerId !== undefined && providerId === object.status?.providerId
+  return providerId !== undefined
     ? "restore it there: a database that spec.providerId names is never created anew"
     : "restore it there, or set spec.onMissing to Recreate to have a new, empty one";
+}
+
+/**
+ * Rereads a missing database at growing intervals. Returns `undefined` once a read sent after the grace period found
+ * it missing. The period starts again after an operator restart, because the database may have returned in between.
+ */
+export function awaitGracePeriod(k: Knowledge, view: View, said: Said): Decision | undefined {
+  const readAt = k.observation?.sentAt ?? view.now;
+  const since = Math.max(k.missingSince ?? readAt, view.accountSince);
+  const end = since + view.missingGraceMs;
+  if (readAt >= end) return undefined;
+  const intervalMs = Math.min(Math.max(readAt - since, LOOKUP_FIRST_MS), view.pollMs);
+  const waitMs = Math.min(readAt + intervalMs, end) - view.now;
+  return waitMs > 0 ? { ...said, step: "wait", waitMs } : { ...said, step: "confirm" };
 }

@@ -14,12 +14,12 @@ import { idle, inStep, observe, poll, staleSpec, top, unobserved } from "./decid
 import { describeChange, driftOf, isEmpty, quote } from "./drift.ts";
 import { everAvailable, isRefreshDue, mayBeShown, observedId, pollMs, presentDatabase } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { no, readiness, unknown } from "./verdicts.ts";
+import { isRefusal, no, readiness, unknown } from "./verdicts.ts";
 import type { View } from "./view.ts";
 
 /** Pending until the database was seen; then Creating, Available or Drifted. */
 export function decideObserveOnly(k: Knowledge, view: View): Decision {
-  return k.object.status?.providerId === undefined ? firstLook(k, view) : look(k, view);
+  return k.object.status?.providerId === observedId(k.object) ? look(k, view) : firstLook(k, view);
 }
 
 /** The id is recorded once the database was seen: a mistaken one can be put right until then. */
@@ -29,7 +29,9 @@ function firstLook(k: Knowledge, view: View): Decision {
   const seen = observation?.kind === "present" ? observation.database.id : observation?.id;
   const everyMs = pollMs(k, view);
   const age = view.now - (observation?.sentAt ?? Number.NEGATIVE_INFINITY);
-  if (observation === undefined || seen !== id || age >= everyMs || isRefreshDue(k)) {
+  if (
+    observation === undefined || seen !== id || age >= everyMs || isRefreshDue(k) || needsAuthorization(k)
+  ) {
     const verdict = unknown("Pending", `Looking at the database ${quote(id)}`);
     return { state: "Pending", step: "observe", ready: verdict, synced: verdict };
   }
@@ -45,16 +47,16 @@ function firstLook(k: Knowledge, view: View): Decision {
     return wait(no("ExternalMissing", what));
   }
   const { database } = observation;
-  if (!mayBeShown(k.object, database)) return wait(hidden(id));
+
   const verdict = no("Pending", `The database ${quote(id)} was found and is only observed`);
   return { state: "Pending", step: "record", database, ready: verdict, synced: verdict };
 }
 
-function hidden(id: string): Decision["synced"] {
-  return no(
-    "Conflict",
-    `The database ${quote(id)} belongs to a resource of another namespace, and is not shown here`,
-  );
+/** Returns whether the last read was refused, or the observation came from a list, which is not authorized per resource. */
+function needsAuthorization(k: Knowledge): boolean {
+  const failure = k.failures.observe;
+  return (failure !== undefined && isRefusal(failure)) ||
+    (k.observation?.kind === "present" && !mayBeShown(k));
 }
 
 function look(k: Knowledge, view: View): Decision {
@@ -62,7 +64,10 @@ function look(k: Knowledge, view: View): Decision {
   const { observation } = k;
   const sentAt = observation?.sentAt ?? Number.NEGATIVE_INFINITY;
   const unlisted = k.unlistedAt !== undefined && k.unlistedAt > sentAt;
-  if (observation !== undefined && (staleSpec(k, view) || isRefreshDue(k) || unlisted)) {
+  if (
+    needsAuthorization(k) ||
+    (observation !== undefined && (staleSpec(k, view) || isRefreshDue(k) || unlisted))
+  ) {
     return observe(k, view, top(k));
   }
   if (observation?.kind === "absent" && observation.id === id) {
@@ -77,10 +82,6 @@ function look(k: Knowledge, view: View): Decision {
   }
   const database = presentDatabase(k);
   if (database === undefined) return unobserved(k, view);
-  if (!mayBeShown(k.object, database)) {
-    const verdict = hidden(id);
-    return idle(k, view, "Drifted", { ready: verdict, synced: verdict });
-  }
   return judged(k, view, database);
 }
 

@@ -13,7 +13,6 @@ import {
   isRefreshDue,
   isRemovalAsked,
   isUnseen,
-  otherNamed,
   ownership,
   policiesOf,
   pollMs,
@@ -37,6 +36,7 @@ import {
 } from "./verdicts.ts";
 import type { View } from "./view.ts";
 import type { Reason, TopState } from "./vocabulary.ts";
+import { repointTarget } from "./ownership.ts";
 
 /** Databases in a row that may fail before they were ever available (rule 7). */
 export const MAX_PROVISIONING_FAILURES = 3;
@@ -56,7 +56,7 @@ export function decideObserved(k: Knowledge, view: View): Decision {
   const unlisted = k.unlistedAt !== undefined && k.unlistedAt > sentAt;
   if (stale || isRefreshDue(k) || unlisted) return observe(k, view, top(k));
   const stray = strayOf(k, view);
-  if (stray !== undefined) return decideStray(k, view, stray);
+  if (stray !== undefined) return decideStray(k, stray);
   if (ownership(k, database, view) !== "ours") {
     const verdict = no(
       "Conflict",
@@ -246,25 +246,15 @@ function settled(k: Knowledge, view: View, drift: Drift, database: ExternalState
   return idle(k, view, "Available", { ready, synced: inStep(k, view) });
 }
 
-/** `Synced` of a database in step: true, unless it cannot be read (C5) or is not the only one (S1). */
+/** `Synced` of a database in step: true, unless it cannot be read or the spec names another database. */
 export function inStep(k: Knowledge, view: View): Decision["synced"] {
   const bad = unreadable(k, view);
   if (bad !== undefined) return bad;
   if (isUnread(k, view)) return UNREAD; // not in step for all that anybody knows, though no list has failed yet
-  const named = otherNamed(k.object);
-  if (named !== undefined) {
-    const has = quote(k.object.status?.providerId ?? "");
+  if (repointTarget(k.object) !== undefined) {
     return no(
       "Conflict",
-      `spec.providerId names the database ${quote(named)}, but this resource has ${has} already; remove ` +
-        `spec.providerId or set it to ${has}, and adopt the other one by another resource`,
-    );
-  }
-  if (k.duplicates.length > 0) {
-    return no(
-      "Duplicate",
-      `More databases carry this resource's UID: ${k.duplicates.map(quote).join(", ")}; the one in ` +
-        "status.providerId is kept: compare them, and remove the others at the provider",
+      "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
     );
   }
   const alone = k.object.spec.deletionProtection === true &&

@@ -5,10 +5,9 @@
  * @module
  */
 import { type BackoffPolicy, growingMs } from "../core/backoff.ts";
-import { lookAgain } from "./decide_account.ts";
 import type { Decision } from "./decision.ts";
 import { quote } from "./drift.ts";
-import { isAccountConfirmed, isRemovalAsked, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
+import { isRemovalAsked, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { isRemovalSaid, isSnapshotSaid, snapshotOf } from "./snapshot.ts";
 import { no } from "./verdicts.ts";
@@ -21,9 +20,6 @@ export type Said = Pick<Decision, "state" | "ready" | "synced">;
 const FUTILE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 /** Accepted deletes without effect after which the status says so (as R6 for repairs). */
 const FUTILE_TOLD = 3;
-
-/** Time between two looks at a database beside the recorded one that the spec keeps from being deleted, in milliseconds. */
-const HELD_MS = 300_000;
 
 /** How long a state with an unknown name keeps a database from being deleted, in milliseconds. */
 const STUCK_MS = 300_000;
@@ -60,7 +56,6 @@ export function removeOne(
   database: ExternalState,
   seenAt: number | undefined,
 ): Decision {
-  const recorded = database.id === k.object.status?.providerId;
   const { state } = database;
   if (
     state === "Deleting" || state === "Provisioning" || state === "Modifying" && !isStuck(k, view, database)
@@ -73,28 +68,22 @@ export function removeOne(
       ...said,
       ready: verdict,
       synced: verdict,
-    }, recorded ? "confirm" : "lookup");
+    }, "confirm");
   }
   // Nothing is done, whoever holds it: it is said whatever the account says meanwhile (L4).
   const snapshot = snapshotOf(k.object, database);
-  const held = heldBySpec(k, view, said, database, seenAt, snapshot);
+  const held = heldBySpec(k, view, said, database, snapshot);
   if (held !== undefined) return held;
-  // A2: another account may hold a copy, UIDs and all; only a recorded id is surely none of its.
-  if (!recorded && seenAt !== undefined && !isAccountConfirmed(k, view, seenAt)) {
-    const look = k.object.status?.providerId === undefined ? "lookup" : "confirm";
-    return lookAgain(k, view, seenAt, said, look);
-  }
-  const futile = afterFutile(k, view, said, database, seenAt, recorded ? "confirm" : "lookup");
+  const futile = afterFutile(k, view, said, database, seenAt, "confirm");
   if (futile !== undefined) return futile;
   // Said before it is sent, so that a restart takes the absence that follows for one that we asked for (rule 12).
   // A status that cannot be written holds no deletion up for long (L2).
-  const unsaid = recorded && !isRemovalSaid(k, k.object, database.id) &&
+  const unsaid = !isRemovalSaid(k, k.object, database.id) &&
     (k.attempts.report ?? 0) < MAX_UNSAID;
   // Rule 17: a snapshot that nobody can find again is none, so that its name must be written, however long that takes.
   const unnamed = snapshot !== undefined && !isSnapshotSaid(k, k.object, snapshot);
   if (unsaid || unnamed) {
-    const removing = recorded ? database.id : undefined;
-    return { ...said, step: "report", removing, finalSnapshot: snapshot };
+    return { ...said, step: "report", removing: database.id, finalSnapshot: snapshot };
   }
   return { ...said, step: "remove", database, finalSnapshot: snapshot };
 }
@@ -105,7 +94,6 @@ function heldBySpec(
   view: View,
   said: Said,
   database: ExternalState,
-  seenAt: number | undefined,
   snapshot: string | undefined,
 ): Decision | undefined {
   const verdict = specOf(k.object).deletionProtection === true
@@ -125,11 +113,7 @@ function heldBySpec(
         "snapshots: set it to Delete or Retain",
     )
     : undefined;
-  if (verdict === undefined) return undefined;
-  const rest = { ...said, ready: verdict, synced: verdict };
-  // The list tells when the recorded one is gone; of others only a lookup does.
-  if (database.id === k.object.status?.providerId) return { ...rest, step: "idle" };
-  return every(seenAt, HELD_MS, undefined, view, rest, "lookup");
+  return verdict && { ...said, step: "idle", ready: verdict, synced: verdict };
 }
 
 /**
@@ -142,7 +126,7 @@ export function afterFutile(
   said: Said,
   database: ExternalState,
   seenAt: number | undefined,
-  look: "lookup" | "confirm" | "observe",
+  look: "confirm" | "observe",
 ): Decision | undefined {
   const tries = k.removalTries[database.id] ?? 0;
   const askedAt = k.removals[database.id];

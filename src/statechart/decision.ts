@@ -35,6 +35,8 @@ export interface Decision {
   readonly settling?: boolean | undefined;
   /** The rest will be over in a moment, and nothing is said of it. */
   readonly quiet?: boolean | undefined;
+  /** For `adopt`: the ID of the database. Defaults to `spec.providerId`. */
+  readonly target?: string | undefined;
   /** For `modify`. */
   readonly change?: Change | undefined;
   /** For `record`: the database to record; for `remove`, `discard` and `retain`: the one to act on, when known. */

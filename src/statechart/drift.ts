@@ -64,6 +64,11 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const { deletionProtection: wanted } = spec;
   const { deletionProtection: has } = database;
   if (wanted !== undefined && has !== undefined && wanted !== has) change.deletionProtection = wanted;
+  // A spec for another engine does not describe this database, so its version and size must not be applied.
+  if (engine) {
+    delete change.version;
+    delete change.sizeGb;
+  }
   return { change, pending, irreparable, engine, newerMajor: match === "newerMajor" };
 }
 
@@ -87,4 +92,10 @@ export function describeChange(change: Change, database: ExternalState): string 
 /** A value for people, quoted, and cut where it is long. */
 export function quote(value: string): string {
   return escapeUnsafe(JSON.stringify(value.length > 80 ? `${beginningOf(value, 80)}…` : value));
+}
+
+/** Formats a list of IDs for a message. Shows at most three. */
+export function quoteAll(ids: readonly string[]): string {
+  const shown = ids.toSorted().slice(0, 3).map(quote).join(", ");
+  return ids.length > 3 ? `${shown} and ${ids.length - 3} more` : shown;
 }

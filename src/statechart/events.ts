@@ -13,12 +13,12 @@ export type DatabaseEvent =
   | { readonly type: "object.changed"; readonly object: ExternalDatabase; readonly rewound?: string }
   /** The CR is gone from the cluster, or its name belongs to another UID. */
   | { readonly type: "object.gone" }
-  /** The bulk list showed the database; `duplicates` are ids of others with the same UID. */
+  /** The bulk list showed the database; `copies` are ids of others with the same UID. */
   | {
     readonly type: "external.listed";
     readonly database: ExternalState;
     readonly sentAt: number;
-    readonly duplicates: readonly string[];
+    readonly copies: readonly string[];
   }
   /** The bulk list showed databases of a CR that has none recorded: a lookup's word that came by itself. */
   | { readonly type: "external.found"; readonly found: readonly ExternalState[]; readonly sentAt: number }

@@ -26,7 +26,7 @@ export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> 
 /** The class that a CR names; what an older schema let in beside text names none. */
 export function classAsked(object: ExternalDatabase): string | undefined {
   const { className } = specOf(object);
-  return typeof className === "string" ? className : undefined;
+  return typeof className === "string" && className !== "" ? className : undefined;
 }
 
 /** The connection Secret that a CR asks for; what an older schema let in beside an object asks for none. */
@@ -62,19 +62,28 @@ export function isManagementKnown(object: ExternalDatabase): boolean {
   return management === undefined || management === "Full" || management === "ObserveOnly";
 }
 
-/** The database that a CR which only observes looks at: the recorded one, else the one that its spec names. */
+/** Returns the ID that an ObserveOnly resource reads: the database that it owns, else the one that its spec names. */
 export function observedId(object: ExternalDatabase): string | undefined {
-  return object.status?.providerId ?? specOf(object).providerId;
+  const { providerId, observeOnly } = object.status ?? {};
+  const named = specOf(object).providerId;
+  return observeOnly ? named ?? providerId : providerId ?? named;
 }
 
-/**
- * Whether a database may be shown on this CR: nobody's, its own, kept after its owner's end, or one of its own namespace.
- * Else a user of one namespace could look at the databases of another (D8).
- */
-export function mayBeShown(object: ExternalDatabase, { tags }: ExternalState): boolean {
-  const owner = tags[TAG.uid];
-  return owner === undefined || owner === object.metadata.uid || isRetained({ tags }) ||
-    tags[TAG.namespace] === object.metadata.namespace;
+/** Returns whether the status may describe the observed database: the resource owns it or was authorized to observe it. */
+export function mayBeShown({ object, observation }: Knowledge): boolean {
+  if (observation?.kind !== "present") return false;
+  if (observation.onlyObserved && isObserveOnly(object)) return true;
+  return observation.database.tags[TAG.uid] === object.metadata.uid &&
+    !isRenamed(object, observation.database);
+}
+
+/** Returns whether the recorded database no longer has the recorded identifier. */
+export function isRenamed(
+  { metadata, status }: ExternalDatabase,
+  { id, identifier, tags }: ExternalState,
+): boolean {
+  return id === status?.providerId && tags[TAG.uid] === metadata.uid &&
+    (status.identifier ?? identifier) !== identifier;
 }
 
 /**
@@ -92,9 +101,11 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   const adopted = isAdopted(object, id);
   const inherited = adopted ? undefined : object.class?.defaults; // what was adopted is never given up by default
   return {
-    deletion: spec.deletionPolicy ?? inherited?.deletionPolicy ?? (adopted ? "Retain" : "Delete"),
+    deletion: status?.repointingTo !== undefined
+      ? "Retain"
+      : spec.deletionPolicy ?? (adopted ? "Retain" : defaultDeletionPolicy(object)),
     drift: spec.driftPolicy ?? inherited?.driftPolicy ?? (adopted ? "Report" : "Repair"),
-    missing: spec.providerId !== undefined && spec.providerId === status?.providerId
+    missing: spec.providerId !== undefined
       ? "Report"
       : spec.onMissing ?? inherited?.onMissing ?? (adopted ? "Report" : "Recreate"),
   };
@@ -124,11 +135,19 @@ export function wasAdopted(
     (id !== object.status?.providerId && tags[TAG.adopted] === object.metadata.uid);
 }
 
-/** The database that the spec names though the CR has another; only an id set during a create gets this far (rule 18). */
-export function otherNamed(object: ExternalDatabase): string | undefined {
-  const { providerId } = specOf(object);
-  const has = object.status?.providerId;
-  return has === undefined || providerId === has ? undefined : providerId;
+/** Deletion policies, from the one that keeps the least data to the one that keeps the most. */
+const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
+
+/** Returns the default policy of a created database, or the next safer policy if the class does not allow the default. */
+function defaultDeletionPolicy({ class: inherited }: ExternalDatabase): Policies["deletion"] {
+  const policy = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";
+  const asSafe = DELETION_POLICIES.slice(DELETION_POLICIES.indexOf(policy));
+  return asSafe.find((each) => inherited?.deletionPolicies?.includes(each)) ?? policy;
+}
+
+/** Returns the `ifExists` policy in force. */
+export function ifExistsOf(object: ExternalDatabase): NonNullable<ExternalDatabaseSpec["ifExists"]> {
+  return specOf(object).ifExists ?? object.class?.defaults?.ifExists ?? "Report";
 }
 
 /** The largest number that a counter of the status can hold. */
@@ -172,15 +191,18 @@ export function isUnseen(k: Knowledge): boolean {
   return id !== (observation.kind === "present" ? observation.database.id : observation.id);
 }
 
-/** Whose a database is, by its tags (S3, rule 20). */
+/**
+ * Compares a database's tags and identifier with the resource. Only `ours` permits a mutation, and only of the recorded
+ * database: copies carry the same tags.
+ */
 export function ownership(
-  k: Knowledge,
+  { object }: Pick<Knowledge, "object">,
   database: ExternalState,
   view: View,
-): "ours" | "otherCluster" | "foreign" {
-  if (database.tags[TAG.uid] !== k.object.metadata.uid) return "foreign";
-  const cluster = database.tags[TAG.cluster];
-  return cluster === undefined || cluster === view.clusterId ? "ours" : "otherCluster";
+): "ours" | "renamed" | "otherCluster" | "foreign" {
+  if (database.tags[TAG.uid] !== object.metadata.uid) return "foreign";
+  if ((database.tags[TAG.cluster] ?? view.clusterId) !== view.clusterId) return "otherCluster";
+  return isRenamed(object, database) ? "renamed" : "ours";
 }
 
 /** Whether a database names another owner: it is nothing of ours, whatever brought it here (S3). */
@@ -214,21 +236,6 @@ export function isBeingRemoved(k: Knowledge, id: string, view: View): boolean {
   return at !== undefined && view.now - at <= settleMs(view);
 }
 
-/** Databases of a lookup that are this CR's, oldest first (S1). */
-export function ownFound(k: Knowledge, view: View): readonly ExternalState[] {
-  return (k.lookup?.found ?? [])
-    .filter((d) => ownership(k, d, view) === "ours" && !isBeingRemoved(k, d.id, view))
-    .toSorted((a, b) =>
-      Date.parse(a.createdAt) - Date.parse(b.createdAt) || compare(a.createdAt, b.createdAt) ||
-      compare(a.id, b.id)
-    );
-}
-
-/** By code units: of two times within a millisecond, in one form, the earlier comes first. */
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
 /** For how long a finalizer's write proves that its CR is wanted as it was, in milliseconds: a watch may be silent. */
 export const PROOF_MS = 10_000;
 
@@ -246,7 +253,7 @@ export function everAvailable(k: Knowledge): boolean {
   const { object } = k;
   const { providerId, endpoint, providerState = "", conditions = [] } = object.status ?? {};
   const database = presentDatabase(k);
-  if (endpoint !== undefined || database?.endpoint !== undefined) return true;
+  if (endpoint !== undefined || database?.endpoint !== undefined || database?.mayHoldData) return true;
   if (database === undefined ? isAdopted(object) : wasAdopted(object, database)) return true;
   if (providerId === undefined || (database !== undefined && database.id !== providerId)) return false;
   return /^available$/i.test(providerState) ||
@@ -279,7 +286,10 @@ export function absenceSettledAt(k: Knowledge, view: View, id: string | undefine
   // Unless something was made or changed after that: a status that was edited names what went before it, or what never
   // was, and neither shows whether what it named until then is still there (S1, S2).
   const removed = Math.max(Number.NEGATIVE_INFINITY, ...Object.values(k.removals));
-  if (isRemovalAsked(k, id) && k.mutatedAt <= removed) return settled;
+  if (isRemovalAsked(k, id) && k.mutatedAt <= removed) {
+    // A recorded ID means that the previous process's create finished, so a restart alone is no reason to wait.
+    return k.deleteAccepted === id ? (k.unknownSince ?? Number.NEGATIVE_INFINITY) + settleMs(view) : settled;
+  }
   return Math.max(settled, Math.max(k.mutatedAt, removed) + settleMs(view));
 }
 

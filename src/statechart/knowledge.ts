@@ -163,10 +163,12 @@ export interface Knowledge {
   readonly seenUnder?: string | undefined;
   /** The account that the CR last named: a wiped status does not make it unknown (S4, A4). */
   readonly account?: string | undefined;
-  /** Why adoption or ownership is refused. */
-  readonly conflict?: string | undefined;
-  /** More than one live database carries this UID: their ids (S1). */
-  readonly duplicates: readonly string[];
+  /** IDs of the other databases that carry this resource's tags. */
+  readonly copies: readonly string[];
+  /** When the first of the consecutive "not found" reads was sent, in monotonic milliseconds. */
+  readonly missingSince?: number | undefined;
+  /** ID of the database whose deletion the provider last accepted from this process. */
+  readonly deleteAccepted?: string | undefined;
   /** The last failed bulk read, until a read succeeds (C5). */
   readonly unreadable?: { readonly errorClass: string; readonly message: string } | undefined;
   /** The failure that came last, for people; a failed report apart, which no status can tell of. */
@@ -271,8 +273,9 @@ export function initialKnowledge(
     account: object.status?.account ?? kept.account,
     released: false,
     releaseAsked: false,
-    conflict: undefined,
-    duplicates: [],
+    copies: object.status?.copies ?? [],
+    missingSince: undefined,
+    deleteAccepted: undefined,
     unreadable: undefined,
     failure: undefined,
     failures: {},

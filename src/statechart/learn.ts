@@ -81,6 +81,7 @@ export function learn(k: Knowledge, facts: Learned, now: number): Knowledge {
     const { id, at } = facts.removed;
     next.removalTries = { ...next.removalTries, [id]: (next.removalTries[id] ?? 0) + 1 };
     next.mutatedAt = at;
+    next.deleteAccepted = id;
     if (!(next.lookup?.found.some((d) => d.id === id) ?? false)) next.unseenRemovedAt = at;
     next.transitionalSince = undefined; // its end is looked for from the beginning
     // Dropped on delete: what was cached of this database says nothing any more.
@@ -98,7 +99,7 @@ export function learn(k: Knowledge, facts: Learned, now: number): Knowledge {
     // What only a lookup shows is waited for by growing steps too (design.md 4).
     if (facts.lookup.found.some((d) => isTransitional(d.state))) next.transitionalSince ??= now;
   }
-  if (facts.duplicates !== undefined) next.duplicates = facts.duplicates;
+  if (facts.copies !== undefined) next.copies = facts.copies;
   if (facts.repair !== undefined) {
     next.repair = facts.repair;
     next.repairsSince = (next.repairsSince ?? 0) + 1;
@@ -110,7 +111,6 @@ export function learn(k: Knowledge, facts: Learned, now: number): Knowledge {
   if (facts.releaseAsked) next.releaseAsked = true;
   // Also by an answer that is older than what a watch told meanwhile: a status that was wiped since.
   if (facts.recordAsked || facts.object?.status?.providerId !== undefined) next.named = true;
-  if (facts.conflict !== undefined) next.conflict = facts.conflict ?? undefined;
   if (facts.reported !== undefined) next.reported = facts.reported;
   if (facts.unlistedAt !== undefined) next.unlistedAt = facts.unlistedAt;
   if (facts.unreadable !== undefined) next.unreadable = facts.unreadable ?? undefined;
@@ -131,7 +131,6 @@ function learnObject(next: Draft, object: ExternalDatabase, now: number, heard =
     next.removalTries = {};
     next.repairsSince = 0;
     next.attempts = {};
-    next.conflict = undefined;
     if (next.createExists !== undefined && !isAboutToken(next.createExists)) next.createExists = undefined;
     next.polls = 0;
     next.strayReads = 0;
@@ -262,6 +261,10 @@ function learnObservation(next: Draft, observation: Observation, now: number, ou
       : undefined;
     if (state === "Available") forgetRemoval(next, observation.database.id);
   }
+  if (observation.kind === "present") next.missingSince = undefined;
+  else if (next.observation?.kind === "absent" && next.observation.id === observation.id) {
+    next.missingSince ??= observation.sentAt;
+  } else next.missingSince = observation.sentAt;
   next.observation = observation;
   const { passwordSet: set } = next;
   if (set?.pendingSince === undefined || observation.kind !== "present") return;

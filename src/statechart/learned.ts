@@ -52,7 +52,7 @@ export interface Learned {
   readonly passwordSet?: PasswordSet | undefined;
   /** A delete of this id was sent and may take effect. */
   readonly asked?: { readonly id: string; readonly at: number } | undefined;
-  /** A delete of this id was accepted, or it is gone. */
+  /** A delete of this id was accepted. */
   readonly removed?: { readonly id: string; readonly at: number } | undefined;
   readonly crdTerminating?: boolean | undefined;
   readonly retained?: true | undefined;
@@ -64,8 +64,7 @@ export interface Learned {
   readonly recorded?: true | undefined;
   /** The CR was told by a list or a watch, which may lag. */
   readonly heard?: true | undefined;
-  readonly conflict?: string | null | undefined;
-  readonly duplicates?: readonly string[] | undefined;
+  readonly copies?: readonly string[] | undefined;
   readonly reported?: { readonly text: string; readonly resourceVersion: string } | undefined;
   readonly unlistedAt?: number | undefined;
   readonly unreadable?: { readonly errorClass: string; readonly message: string } | null | undefined;

@@ -135,7 +135,7 @@ function factsOf(event: DatabaseEvent, at: number): Learned {
     case "external.listed":
       return {
         observation: { kind: "present", database: event.database, sentAt: event.sentAt },
-        duplicates: event.duplicates,
+        copies: event.copies,
         unreadable: null,
       };
     case "external.found":
@@ -243,6 +243,8 @@ export const STEPS = {
   Drifted: [
     "lookup",
     "adopt",
+    "repoint",
+    "record",
     "modify",
     "bind",
     "setPassword",

@@ -37,6 +37,7 @@ export const PASSIVE_MEANINGS: Readonly<Record<PassiveState, string>> = {
 export const EFFECT_MEANINGS: Readonly<Record<Effect, string>> = {
   finalize: "Writes the finalizer: the record that there may be a database from now on",
   lookup: "Looks in the cloud for a database that carries the resource's UID",
+  repoint: "Retains the current database and adopts the one that `spec.providerId` names.",
   adopt: "Writes the resource's tags on the database that spec.providerId names, if nobody else owns it",
   create: "Sends the create, with a token that makes a second one harmless",
   record: "Writes the database's id into the status, before anything else is done with it",

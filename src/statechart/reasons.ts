@@ -70,7 +70,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The deletion goes on: it was sent, or its end, a state that allows it or the time after which no late create " +
       "can take effect is waited for. With `status.state` `Finalized` it is done: the message says what became of the " +
       "database, and the resource is held by the finalizers of others.",
-    operator: "Removes the finalizer once nothing is left that carries the resource's UID.",
+    operator: "Removes the finalizer once the recorded database is gone or retained.",
     person: "Wait.",
   },
   Paused: {
@@ -84,9 +84,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     turn: "person",
     means: "The provider says that the database is gone, or is deleting it though nobody asked for it here.",
     operator:
-      "With `onMissing: Recreate` it makes sure (two looks and a whole list) and creates another, later each time it " +
-      "happens in a row. With `Report` (the default of an adopted database) it only says so.",
-    person: "With `Recreate`: nothing. Else restore it at the provider, or have a new, empty one made.",
+      "With `onMissing: Recreate`, creates a new, empty database after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
+    person:
+      "To keep the data, set `spec.onMissing` to `Report`, restore a backup and set `spec.providerId` to the restored database. Otherwise, let the operator create an empty one.",
     commands: [`${PATCH} '{"spec":{"onMissing":"Recreate"}}'`],
   },
   MassAbsence: {
@@ -225,15 +225,24 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "name is another's, or spec and status name different databases or classes.",
     operator: "Touches nothing, and looks again from time to time.",
     person:
-      "As the message says: name the right database, put the credentials back, have the other owner let go of it, or " +
-      "consent to take it over (same namespace or another cluster).",
-    commands: ["kubectl annotate edb orders db.my.domain/adopt-from=UID-OF-THE-OWNER"],
+      "Follow the message. To adopt or observe a database that your namespace did not create, ask an administrator for a grant on the class.",
   },
   Duplicate: {
     turn: "person",
-    means: "More than one live database carries this resource's UID. The one in `status.providerId` is kept.",
-    operator: "Changes and deletes none of the others, unless the resource is deleted: then all of them go.",
-    person: "Compare them at the provider, and remove the others, or their tags, by hand.",
+    means:
+      "The status records no database, and the operator cannot prove that the resource owns any of the databases that carry its tags.",
+    operator: "Creates, modifies and deletes nothing.",
+    person: "Set `spec.providerId` to the database that the resource should own.",
+    commands: [`${PATCH} '{"spec":{"providerId":"DATABASE-ID"}}'`],
+  },
+  DatabaseExists: {
+    turn: "person",
+    means:
+      "The account holds a database that another resource with this namespace and name created, in this cluster or another.",
+    operator: "Creates nothing, so that the application does not start on an empty database.",
+    person:
+      "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`.",
+    commands: [`${PATCH} '{"spec":{"ifExists":"Adopt"}}'`],
   },
   InvalidSpec: {
     turn: "person",

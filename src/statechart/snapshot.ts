@@ -4,7 +4,7 @@
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import { incarnationOf, policiesOf } from "./facts.ts";
+import { incarnationOf, isAdopted, policiesOf } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 
 /** Longest name of a snapshot: fits every provider, and a DNS label. */
@@ -41,7 +41,7 @@ function digest(text: string): string {
 export function snapshotOf(object: ExternalDatabase, database: ExternalState): string | undefined {
   if (policiesOf(object).deletion !== "Snapshot") return undefined;
   const { status } = object;
-  const used = database.endpoint !== undefined ||
+  const used = database.mayHoldData || isAdopted(object) || database.endpoint !== undefined ||
     (database.id === status?.providerId && status.endpoint !== undefined);
   return database.state === "Failed" && !used ? undefined : finalSnapshotName(object, database.id);
 }

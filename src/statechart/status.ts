@@ -10,12 +10,12 @@ import { bindingStatus } from "./binding.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import { driftOf } from "./drift.ts";
 import {
-  isObserveOnly,
   isReadDue,
   isRefreshDue,
   mayBeShown,
   policiesOf,
   presentDatabase,
+  specOf,
   specProblem,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
@@ -56,14 +56,17 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
   if (database !== undefined && before.providerId === database.id) {
     // Nobody is sent to a database that is neither the CR's (S3) nor one that it may look at.
     const own = database.tags[TAG.uid] === object.metadata.uid;
-    const shown = own || (isObserveOnly(object) && mayBeShown(object, database));
-    if (own) drop(status, "observeOnly"); // adopted
-    if (shown && database.endpoint !== undefined) status.endpoint = database.endpoint;
-    // What has come to be another namespace's is told of no more (D8).
-    if (mayBeShown(object, database)) {
+    const shown = mayBeShown(k);
+    if (own) {
+      drop(status, "observeOnly");
+      if (before.resourceUid !== undefined) status.resourceUid = object.metadata.uid;
+      if (database.identifier !== undefined) status.identifier ??= database.identifier;
+    }
+    if (shown) {
+      if (database.endpoint !== undefined) status.endpoint = database.endpoint;
       status.providerState = database.providerState;
       const { engine, version, sizeGb, usedGb } = database;
-      status.observed = { engine, version, sizeGb, ...(shown && usedGb !== undefined ? { usedGb } : {}) };
+      status.observed = { engine, version, sizeGb, ...(usedGb !== undefined ? { usedGb } : {}) };
     }
     const quota = shown ? quotaVerdict(database) : undefined;
     if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
@@ -87,6 +90,11 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
     const last = before.conditions?.find(({ type }) => type === "WithinQuota");
     if (last !== undefined) conditions.push(withoutTime(last));
   }
+  if (k.copies.length > 0 && before.providerId !== undefined) status.copies = [...k.copies];
+  else drop(status, "copies");
+  // The retired ID stays ignored until the spec names the current database.
+  const named = specOf(object).providerId;
+  if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
   if (decision.finalSnapshot !== undefined) status.finalSnapshot = decision.finalSnapshot;
   const binding = bindingStatus(k);
   if (binding !== undefined) status.binding = binding;

@@ -13,6 +13,9 @@ import type { Decision } from "./decision.ts";
 import { incarnationOf, isAdopted, isObserveOnly, policiesOf, specOf, wasAdopted } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { hasFinalizer } from "./resource.ts";
+import { forbiddenDeletion } from "./class_view.ts";
+import { finalSnapshotName } from "./snapshot.ts";
+import { ownedAmong } from "./ownership.ts";
 
 /**
  * What is known, as if the vanished CR were being deleted and named its database; `undefined` where it did not vanish
@@ -34,7 +37,11 @@ export function vanished(k: Knowledge): Knowledge | undefined {
   }
   const { observation: seen } = k;
   if (seen?.kind === "present" && wasAdopted(object, seen.database)) return undefined;
-  if (policiesOf(object, id).deletion !== "Delete" || specOf(object).paused || isObserveOnly(object)) {
+  const { deletion } = policiesOf(object, id);
+  if (
+    (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) ||
+    forbiddenDeletion(object) !== undefined || specOf(object).paused || isObserveOnly(object)
+  ) {
     return undefined;
   }
   if (specOf(object).deletionProtection === true) return undefined;
@@ -45,7 +52,9 @@ export function vanished(k: Knowledge): Knowledge | undefined {
       ...object,
       metadata: { ...metadata, deletionTimestamp: metadata.creationTimestamp ?? "1970-01-01T00:00:00Z" },
       // `removing` as the status would say it before the delete is sent: there is no status left to write.
-      status: id === undefined ? status : { ...status, providerId: id, removing: id },
+      status: id === undefined
+        ? status
+        : { ...status, providerId: id, removing: id, finalSnapshot: finalSnapshotName(object, id) },
     },
   };
 }
@@ -59,6 +68,8 @@ export function withoutResource(decision: Decision, over: Decision): Decision {
 /** The id of what was made: by the create's answer, or by what was asked to go. */
 function madeId(k: Knowledge): string | undefined {
   const { observation } = k;
-  if (observation === undefined) return Object.keys(k.removals).at(-1);
+  if (observation === undefined) {
+    return Object.keys(k.removals).at(-1) ?? ownedAmong(k.object, k.lookup?.found ?? [])?.id;
+  }
   return observation.kind === "present" ? observation.database.id : observation.id;
 }

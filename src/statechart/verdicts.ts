@@ -6,7 +6,7 @@
 import { beginningOf, withoutUnsafe } from "../core/text.ts";
 import type { Verdict } from "./decision.ts";
 import { quote } from "./drift.ts";
-import { pollMs, presentDatabase } from "./facts.ts";
+import { mayBeShown, pollMs, presentDatabase } from "./facts.ts";
 import type { ExternalState, Failure, Knowledge } from "./knowledge.ts";
 import type { Effect, Reason } from "./vocabulary.ts";
 import { LAST_STEP, longestDelayMs } from "./step_error.ts";
@@ -40,7 +40,7 @@ export function isServing(database: ExternalState): boolean {
 }
 
 /** The reason of a provider that says nothing of itself: one that refuses the credentials is told apart (F2). */
-export function silenceReason(view: View): Reason {
+export function silenceReason(view: Pick<View, "providerErrorClass">): Reason {
   switch (view.providerErrorClass) {
     case "unauthorised":
       return "Unauthorised";
@@ -98,7 +98,7 @@ export function readiness(
   // person took the id out of the status there is nothing that it could be about.
   const told = k.observation === undefined && k.object.status?.providerId !== undefined &&
     (last?.status === "True" || last?.message === UNREAD.message);
-  if (database === undefined ? told : isServing(database)) {
+  if (database === undefined ? told : isServing(database) && mayBeShown(k)) {
     if (isUnread(k, view, periodMs)) return UNREAD;
     return database === undefined ? last as Verdict : {
       status: "True",
@@ -119,6 +119,7 @@ const EFFECT_WORDS = {
   finalize: "Writing the finalizer",
   lookup: "Looking for the database by its tags",
   adopt: "Adopting the database",
+  repoint: "Repointing the resource",
   create: "Creating the database",
   record: "Recording the database's id",
   observe: "Reading the database",
@@ -136,11 +137,12 @@ const EFFECT_WORDS = {
 
 /** The reason of a failed effect. */
 export function failureReason(failure: Failure): Reason {
+  if (isRefusal(failure) && failure.code === "NotAllowed") return "NotAllowed";
   switch (failure.code) {
     case "DeletionProtected":
     case "SnapshotFailed":
       return failure.code;
-    case "SnapshotExists": // of another database
+    case "SnapshotExists":
       return "Conflict";
     case "DatabaseFailed": // what is to be adopted
       return "CreateFailed";
@@ -160,6 +162,7 @@ export function failureReason(failure: Failure): Reason {
   switch (failure.effect) {
     case "create":
     case "adopt":
+    case "repoint":
       return busy || cluster ? "Pending" : "CreateFailed";
     case "record":
       return "Creating";
@@ -203,6 +206,7 @@ const HINTS: Readonly<Record<string, string>> = {
 /** What a failed effect says, with its back-off step (L4). */
 export function failureVerdict(failure: Failure): Verdict {
   const reason = failureReason(failure);
+  if (isRefusal(failure) && failure.effect !== "bind") return no(reason, oneLine(failure.message));
   const what = EFFECT_WORDS[failure.effect];
   // Our own words hold UIDs that the reader needs (rule 18); a provider's hold what differs from try to try.
   const told = failure.errorClass === "taken" ? oneLine(failure.message) : normalise(failure.message);
@@ -254,4 +258,9 @@ export function normalise(message: string): string {
 /** `db-1 ("orders")`: an external database for people. */
 export function nameOf(database: ExternalState): string {
   return quote(database.id);
+}
+
+/** Returns whether the operator itself denied the resource access to a class, database or Secret. */
+export function isRefusal({ errorClass, code }: Failure): boolean {
+  return errorClass === "taken" || (errorClass === "retryable" && code === "NotAllowed");
 }

@@ -28,6 +28,8 @@ export interface View {
     readonly passwords?: "always" | "asked" | "unsaid" | undefined;
     /** A delete can take a final snapshot first (D7). */
     readonly snapshots?: boolean | undefined;
+    /** Deletion policy of a created database when neither the resource nor its class sets one. */
+    readonly defaultDeletionPolicy?: "Snapshot" | undefined;
     /** Deletion protection can be set (D5). */
     readonly deletionProtection?: boolean | undefined;
   } | undefined;
@@ -50,6 +52,14 @@ export interface View {
   readonly pollMs: number;
   /** Age at which a cached observation is stale. */
   readonly cacheTtlMs: number;
+  /** How long a database must be missing before it counts as gone. */
+  readonly missingGraceMs: number;
+  /** Every namespace may adopt databases in the account configured by flags. */
+  readonly allowAdoption?: boolean | undefined;
+  /** IDs of live databases with this resource's namespace and name but another UID. Undefined until the account is listed. */
+  readonly predecessors: readonly string[] | undefined;
+  /** Why the last list of the account failed, if it did. */
+  readonly listError?: { readonly errorClass: string; readonly message: string } | undefined;
   /** This CR's database is among those that turned absent together (rule 12). */
   readonly massAbsent: boolean;
   /** The account has a mass absence now (rule 12). */

@@ -14,6 +14,7 @@ export const EFFECTS = [
   "finalize",
   "lookup",
   "adopt",
+  "repoint",
   "create",
   "record",
   "observe",
@@ -34,6 +35,7 @@ export type Effect = (typeof EFFECTS)[number];
 /** Effects that may change something at the cloud: never left before their answer or time-out (rule 14). */
 export const MUTATING: ReadonlySet<Effect> = new Set<Effect>([
   "adopt",
+  "repoint",
   "create",
   "modify",
   "setPassword",
@@ -78,7 +80,8 @@ export const REASONS = {
   DriftNotRepairable: ["Synced"],
   DriftReported: ["Synced"],
   Conflict: ["Ready", "Synced"],
-  Duplicate: ["Synced"],
+  Duplicate: ["Ready", "Synced"],
+  DatabaseExists: ["Ready", "Synced"],
   InvalidSpec: ["Ready", "Synced"],
   ClassMissing: ["Ready", "Synced"],
   NotAllowed: ["Ready", "Synced"],

@@ -56,6 +56,8 @@ Deno.test("start without flags has the documented defaults", async () => {
     leaseName: "externaldatabase-operator",
     shards: 1,
     clusterId: undefined,
+    missingGraceMs: 300_000,
+    allowAdoption: false,
     callTimeoutMs: 30_000,
     logFormat: "json",
     logLevel: "info",

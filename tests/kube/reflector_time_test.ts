@@ -26,6 +26,7 @@ function scripted(clock: ManualClock, script: Script) {
     patchStatus: unused,
     crdState: unused,
     clusterId: unused,
+    namespace: unused,
     list(request) {
       lists.push(clock.monotonic());
       try {

@@ -174,6 +174,8 @@ export class EffectRig {
       },
       metrics: { ...noMetrics, cache: (hit: boolean) => void this.told.push(`cache ${hit}`) },
       clusterId: () => "cluster-1",
+      recordedBy: () => [],
+      noteDeleted: () => {},
       view: () => {
         const { view: change } = this.#answers;
         return view(typeof change === "function" ? change() : change);

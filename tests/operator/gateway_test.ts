@@ -116,6 +116,7 @@ Deno.test("rule 21: without the lease the cluster is read and not written", asyn
     patch: write("patch"),
     patchStatus: write("patchStatus"),
     clusterId: () => Promise.resolve("c"),
+    namespace: () => Promise.resolve({ uid: "n", labels: {} }),
   } as unknown as Cluster;
   const cluster = fencedCluster(inner, fenced);
   const key = { namespace: "default", name: "a" };

@@ -77,7 +77,7 @@ Deno.test("rule 24: whatever is pending keeps an actor awake", async () => {
   const cases: Record<string, Parameters<typeof idle>> = {
     "a failure that is to be tried again": [failure(11_001)],
     "a list that failed": [{ unreadable: { errorClass: "retryable", message: "no" } }],
-    "a duplicate": [{ duplicates: ["db-2"] }],
+    "a duplicate": [{ copies: ["db-2"] }],
     "a change of unknown outcome": [{ modifyUnknownSince: 0 }],
     "what is not in step": [{}, { synced: no }],
     "what is not ready": [{}, { ready: no }],

@@ -117,7 +117,7 @@ Deno.test("rule 6: an id is recorded with all that is known, and told by an Even
     recorded: true,
     account: "acct",
     observation: { kind: "present", database: db(), sentAt: NOW - 50 },
-    duplicates: [],
+    copies: [],
   });
   assertEquals(rig.events, [{
     regarding: patched,
@@ -155,7 +155,7 @@ Deno.test("S1: other live databases with the CR's UID are known as duplicates of
     db({ id: "db-4", tags: tags({ [TAG.uid]: "another" }) }),
   ];
   assertEquals(
-    (await run(record, { ...made, lookup: { sentAt: NOW, found } }, recording())).learned.duplicates,
+    (await run(record, { ...made, lookup: { sentAt: NOW, found } }, recording())).learned.copies,
     [
       "db-2",
     ],

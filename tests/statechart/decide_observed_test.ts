@@ -233,7 +233,7 @@ table("observed", {
     is: "Available/observe",
   },
   "S1: more than one is reported": {
-    k: known(withId(), { observation: seen(), duplicates: ["db-2", "db-3"] }),
+    k: known(withId(), { observation: seen(), copies: ["db-2", "db-3"] }),
     is: "Available/idle",
     synced: "Duplicate",
     ready: "True/Available",

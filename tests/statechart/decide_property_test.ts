@@ -134,7 +134,7 @@ const knowledge: fc.Arbitrary<Knowledge> = fc.record({
   transitionalSince: maybe(moment),
   lastReadAt: moment,
   removals: fc.dictionary(id, moment),
-  duplicates: fc.array(id, { maxLength: 2 }),
+  copies: fc.array(id, { maxLength: 2 }),
   unreadable: maybe(fc.record({ errorClass: fc.constantFrom("throttled", "?"), message: short })),
   failures: fc.array(failure, { maxLength: 3 }).map((all) =>
     Object.fromEntries(all.map((f) => [f.effect, f]))
@@ -164,6 +164,8 @@ const view: fc.Arbitrary<View> = fc.record({
   wallNow: Date.parse("2026-01-01T00:00:00Z"),
   providerError: undefined,
   clusterId: "cluster-1",
+  missingGraceMs: 0,
+  predecessors: [],
   pollMs: 300_000,
   cacheTtlMs: 300_000,
   ...v,

@@ -157,8 +157,8 @@ export function eventsAt(snapshot: AnyMachineSnapshot): WalkEvent[] {
   const all: WalkEvent[] = [
     ...objects(s.context.knowledge).map((object) => ({ type: "object.changed", object })),
     { type: "object.gone" },
-    { type: "external.listed", database: db(), sentAt: NOW, duplicates: [] },
-    { type: "external.listed", database: db({ tags: {} }), sentAt: NOW, duplicates: ["db-2"] },
+    { type: "external.listed", database: db(), sentAt: NOW, copies: [] },
+    { type: "external.listed", database: db({ tags: {} }), sentAt: NOW, copies: ["db-2"] },
     { type: "external.found", found: [db()], sentAt: NOW },
     { type: "external.unlisted", sentAt: NOW },
     { type: "external.unreadable", errorClass: "throttled", message: "no" },

@@ -142,6 +142,8 @@ export function view(change: Partial<View> = {}): View {
     providerError: undefined,
     settleSince: 0,
     clusterId: "cluster-1",
+    missingGraceMs: 0,
+    predecessors: [],
     pollMs: 300_000,
     cacheTtlMs: 300_000,
     massAbsent: false,

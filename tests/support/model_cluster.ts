@@ -19,6 +19,7 @@ import {
   KubeError,
   type ListPage,
   type ListRequest,
+  type NamespaceInfo,
   type RequestOptions,
   type WatchEvent,
   type WatchRequest,
@@ -27,7 +28,7 @@ import { KubeStore } from "../../src/simulation/kube_store.ts";
 
 /** One request, for faults and counts. */
 export interface ModelCall {
-  readonly verb: "get" | "list" | "watch" | "patch" | "patchStatus" | "crdState" | "clusterId";
+  readonly verb: "get" | "list" | "watch" | "patch" | "patchStatus" | "crdState" | "clusterId" | "namespace";
   readonly key?: ObjectKey;
   readonly phase: "before" | "after";
 }
@@ -41,6 +42,8 @@ export class ModelCluster implements Cluster {
   /** May throw to fail a call, before or after its effect; may wait. */
   fault: (call: ModelCall) => void | Promise<void> = () => {};
   latencyMs = 0;
+  /** Overrides the default UID and labels of a namespace. */
+  readonly namespaces = new Map<string, NamespaceInfo>();
   /** Writes of the operator, by verb. */
   readonly writes: { verb: "patch" | "patchStatus"; key: ObjectKey; object: ExternalDatabase }[] = [];
   /** Patches that were refused. */
@@ -183,6 +186,14 @@ export class ModelCluster implements Cluster {
 
   async clusterId({ signal }: RequestOptions): Promise<string> {
     return await this.#call({ verb: "clusterId" }, signal, () => "cluster-1");
+  }
+
+  async namespace(name: string, { signal }: RequestOptions): Promise<NamespaceInfo> {
+    return await this.#call(
+      { verb: "namespace" },
+      signal,
+      () => this.namespaces.get(name) ?? { uid: `uid-of-${name}`, labels: {} },
+    );
   }
 
   async #call<T>(call: Omit<ModelCall, "phase">, signal: AbortSignal, effect: () => T): Promise<T> {

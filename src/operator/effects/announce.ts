@@ -6,8 +6,8 @@
 import type { Condition, ExternalDatabase } from "../../api/schema.ts";
 import type { EventRecord } from "../../kube/port.ts";
 import type { ReleaseCause } from "../../statechart/decision.ts";
-import { quote } from "../../statechart/drift.ts";
-import { presentDatabase, wasAdopted } from "../../statechart/facts.ts";
+import { quote, quoteAll } from "../../statechart/drift.ts";
+import { isObserveOnly, presentDatabase, wasAdopted } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge } from "../../statechart/knowledge.ts";
 import type { EffectEnv } from "./env.ts";
 
@@ -33,18 +33,26 @@ export function announceRecord(
   after: ExternalDatabase,
   database: ExternalState,
 ): void {
-  const was = k.object.status?.providerId;
-  const instead = was === database.id ? undefined : was;
-  const reason = howRecorded(k, after, database, instead !== undefined);
-  const { id, engine, version, sizeGb } = database;
-  const values = instead === undefined ? ` (${engine} ${version}, ${sizeGb} GiB)` : "";
+  const { id, identifier = "", engine, version, sizeGb } = database;
+  const previous = k.object.status?.providerId;
+  if (previous !== undefined && !isObserveOnly(after)) {
+    const [reason, note] = previous === id
+      ? ["Renamed", `Database ${quote(id)} was renamed to ${quote(identifier)}.`]
+      : [
+        "SwitchedOver",
+        `The identifier ${quote(identifier)} moved from database ${quote(previous)} to ${
+          quote(id)
+        }. The previous database is no longer managed.`,
+      ];
+    return emit(env, after, { type: "Normal", reason, action: "Record", note });
+  }
+  const reason = howRecorded(k, after, database);
   const found = reason === "Recorded" ? ", which carries this resource's UID" : "";
-  const place = instead === undefined ? "" : `, in place of ${quote(instead)}`;
   emit(env, after, {
     type: "Normal",
     reason,
     action: RECORDED[reason],
-    note: `${reason} the database ${quote(id)}${values}${found}${place}`,
+    note: `${reason} the database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}`,
   });
 }
 
@@ -52,10 +60,8 @@ function howRecorded(
   { object, made }: Knowledge,
   after: ExternalDatabase,
   database: ExternalState,
-  replaces: boolean,
 ): keyof typeof RECORDED {
   if (after.status?.observeOnly === true) return "Observing";
-  if (replaces) return "Recorded";
   if (wasAdopted(object, database)) return "Adopted";
   return made ? "Created" : "Recorded";
 }
@@ -63,6 +69,13 @@ function howRecorded(
 /** Events for a status that says something new: what went wrong, or that all is well again. */
 export function announceStatus(env: EffectEnv, before: ExternalDatabase, after: ExternalDatabase): void {
   announceQuota(env, before, after);
+  const copies = after.status?.copies?.filter((id) => !before.status?.copies?.includes(id)) ?? [];
+  if (copies.length > 0) {
+    const note = `Other databases carry this resource's tags: ${
+      quoteAll(copies)
+    }. The operator does not modify or delete them.`;
+    emit(env, after, { type: "Normal", reason: "CopyFound", action: "Observe", note });
+  }
   const was = condition(before, "Synced");
   const is = condition(after, "Synced");
   if (is === undefined) return;
@@ -140,7 +153,7 @@ export function announceRelease(
   const id = object.status?.providerId ?? presentDatabase(k)?.id;
   const { reason, words } = RELEASED[cause];
   const note = id === undefined && cause === "deleted"
-    ? "No database carries this resource's UID"
+    ? "This resource owns no database"
     : kept(cause, k)
     ? words(id === undefined ? "(none known)" : quote(id))
     : `The database ${quote(id ?? "")} was to be kept, but is gone or being deleted at the provider`;

@@ -19,7 +19,6 @@ import {
   isAccountConfirmed,
   isCreatedElsewhere,
   isProvenNew,
-  ownFound,
   settledAt,
   specOf,
 } from "../../statechart/facts.ts";
@@ -31,6 +30,7 @@ import { statusOf } from "../../statechart/status.ts";
 import { isSecretAsked, secretName } from "../../statechart/binding.ts";
 import { StepError } from "../../statechart/step_error.ts";
 import {
+  byClassOfNow,
   createRequestOf,
   type EffectEnv,
   type EffectFunction,
@@ -47,6 +47,8 @@ import {
 import { LateRead } from "./late_read.ts";
 import { readPassword } from "./bind.ts";
 import { accountOf, writeStatus } from "./writes.ts";
+import { authorizeNamespace } from "./authorize.ts";
+import { blockingDatabases, predecessorsOf } from "../../statechart/decide_creation.ts";
 
 /** A create that is queued or unanswered for this long, in milliseconds, is worth a status write (design.md). */
 const SLOW_MS = 1_000;
@@ -54,6 +56,7 @@ const SLOW_MS = 1_000;
 /** Proves that no create can have been sent, or looks; then sends one. */
 export const create: EffectFunction = async (env, { knowledge, decision, latest }, signal) => {
   let { object } = knowledge;
+  const namespaceUid = await authorizeNamespace(env, object, signal);
   // K1: the Secret holds it before the database does. Read first, so that nothing stands between the proof and the create.
   const held = takesPassword(env, knowledge) ? await readPassword(env, object, signal) : undefined;
   if (held !== undefined && held.password === undefined) return held.learned;
@@ -83,7 +86,7 @@ export const create: EffectFunction = async (env, { knowledge, decision, latest 
   try {
     const answer = await env.gateway.create(
       {
-        ...createRequestOf(object, env.clusterId()),
+        ...createRequestOf(object, env.clusterId(), namespaceUid),
         ...(password === undefined ? {} : { password: password.password }),
       },
       "create",
@@ -97,7 +100,8 @@ export const create: EffectFunction = async (env, { knowledge, decision, latest 
         const now = heard().object;
         if (
           now.metadata.generation !== object.metadata.generation ||
-          specOf(now).providerId !== undefined || !hasFinalizer(now)
+          specOf(now).providerId !== undefined || !hasFinalizer(now) ||
+          predecessorsOf(byClassOfNow(env, now), env.view(now.metadata.uid))?.length !== 0
         ) {
           throw new SupersededError("The create is no longer wanted");
         }
@@ -228,7 +232,7 @@ async function lookedFor(
   if (under !== undefined) await env.accountHeard(lookup.sentAt, signal);
   const view = env.view(metadata.uid);
   const k = learn(known, { object, lookup }, view.now);
-  if (ownFound(k, view).length > 0) return { stop: { object, lookup } };
+  if (blockingDatabases(k, view).length > 0) return { stop: { object, lookup } };
   if (lookup.sentAt < settledAt(k, view)) return { stop: { object, lookup } };
   if (
     under !== undefined && !isAccountConfirmed({ ...k, account: under }, view, lookup.sentAt)

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { TAG } from "../../api/constants.ts";
-import { OPERATOR_NAME } from "../../api/constants.ts";
+import { OPERATOR_NAME, TAG } from "../../api/constants.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import { type Clock, rfc3339 } from "../../core/clock.ts";
 import type { Logger } from "../../core/log.ts";
@@ -23,7 +22,7 @@ import {
   specOf,
   specProblem,
 } from "../../statechart/facts.ts";
-import type { ExternalState, Knowledge, Lookup, Observation } from "../../statechart/knowledge.ts";
+import type { Knowledge, Lookup, Observation } from "../../statechart/knowledge.ts";
 import type { Learned } from "../../statechart/learned.ts";
 import { StepError } from "../../statechart/step_error.ts";
 import type { View } from "../../statechart/view.ts";
@@ -47,6 +46,10 @@ export interface SiteEnv {
   readonly noteAbsent: (uid: string) => void;
   /** A database was read by id: whatever a list said, it is there (rule 10). */
   readonly notePresent: (uid: string) => void;
+  /** Records that a database is confirmed to be gone, before the next list shows that. */
+  readonly noteDeleted: (id: string) => void;
+  /** Returns the resources that manage the database `id` in this account, according to the watch cache. */
+  readonly recordedBy: (id: string) => readonly ExternalDatabase[];
 }
 
 /** Everything that effects reach beyond their actor. */
@@ -92,12 +95,17 @@ export function timestamp(clock: Clock): string {
 }
 
 /** The tags of a CR's database (S3). */
-export function tagsOf(object: ExternalDatabase, clusterId: string): Record<string, string> {
+export function tagsOf(
+  object: ExternalDatabase,
+  clusterId: string,
+  namespaceUid: string,
+): Record<string, string> {
   const { uid, namespace, name } = object.metadata;
   return {
     [TAG.crName]: name,
     [TAG.uid]: uid,
     [TAG.namespace]: namespace,
+    [TAG.namespaceUid]: namespaceUid,
     [TAG.cluster]: clusterId,
     [TAG.incarnation]: String(incarnationOf(object)),
     [TAG.managedBy]: OPERATOR_NAME,
@@ -108,14 +116,14 @@ export function tagsOf(object: ExternalDatabase, clusterId: string): Record<stri
  * The create request of a CR. Deletion protection is not of it but set once the database is available, as drift is
  * repaired: one that failed before takes no change any more, and could not be removed to make room for the next (rule 7).
  */
-export function createRequestOf(object: ExternalDatabase, clusterId: string) {
+export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
   const { engine, version, sizeGb } = object.spec;
   return {
     name: object.metadata.name,
     engine,
     version,
     sizeGb,
-    tags: tagsOf(object, clusterId),
+    tags: tagsOf(object, clusterId, namespaceUid),
     clientToken: clientToken(object),
   };
 }
@@ -285,15 +293,4 @@ export function isManaged(object: ExternalDatabase): boolean {
 /** Whether pause and management let a deletion touch the database of a CR: another build's policies need not be known here. */
 export function isInReach(object: ExternalDatabase): boolean {
   return !specOf(object).paused && !isObserveOnly(object) && isManagementKnown(object);
-}
-
-/** Which of a lookup's databases are superfluous: all live ones but `kept` (S1). */
-export function othersThan(
-  kept: ExternalState,
-  found: readonly ExternalState[],
-  uid: string,
-): readonly string[] {
-  return found
-    .filter((d) => d.id !== kept.id && d.tags[TAG.uid] === uid && d.state !== "Deleting")
-    .map((d) => d.id);
 }

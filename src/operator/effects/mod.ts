@@ -7,7 +7,7 @@ import { fromPromise } from "xstate";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../core/text.ts";
 import { isRewound } from "../../kube/rewind.ts";
-import type { EffectInput } from "../../statechart/context.ts";
+import type { EffectInput, World } from "../../statechart/context.ts";
 import type { Learned } from "../../statechart/learned.ts";
 import { StepError } from "../../statechart/step_error.ts";
 import { type DatabaseMachine, databaseMachine } from "../../statechart/machine.ts";
@@ -20,8 +20,8 @@ import { modify } from "./modify.ts";
 import { confirm, lookup, observe } from "./reads.ts";
 import { discard, remove } from "./remove.ts";
 import { retain } from "./retain.ts";
-import type { World } from "../../statechart/context.ts";
 import { finalize, record, reincarnate, release, report } from "./writes.ts";
+import { repoint } from "./repoint.ts";
 
 /** Every effect: a machine runs them, and a plan foresees what they would do. */
 export const EFFECT_FUNCTIONS: Readonly<Record<Effect, EffectFunction>> = {
@@ -38,6 +38,7 @@ export const EFFECT_FUNCTIONS: Readonly<Record<Effect, EffectFunction>> = {
   reincarnate,
   release,
   remove,
+  repoint,
   report,
   retain,
   setPassword,

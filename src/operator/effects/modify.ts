@@ -23,11 +23,14 @@ import {
 } from "./env.ts";
 import { emit } from "./announce.ts";
 import { liveRead, showed } from "./late_read.ts";
+import { checkNamespaceSelector } from "./authorize.ts";
+import { repointTarget } from "../../statechart/ownership.ts";
 
 /** Sends the one change that the newest CR and a fresh read ask for, or the part that is taken; nothing when they ask for none. */
 export const modify: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
   if (id === undefined) throw new StepError("bug", "There is no providerId to modify");
+  await checkNamespaceSelector(env, knowledge.object, signal);
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
   const { database } = observation;
@@ -37,7 +40,8 @@ export const modify: EffectFunction = async (env, { knowledge, latest }, signal)
   if (ownership(now, database, view) !== "ours" || database.state !== "Available") return { observation };
   const drift = driftOf(object.spec, database);
   const { change } = permitted(now, view, drift.change);
-  if (notAllowed(object, view) !== undefined) return { observation };
+  // A spec that names another database describes that database, not this one.
+  if (notAllowed(object, view) !== undefined || repointTarget(object) !== undefined) return { observation };
   if (isEmpty(change) || policiesOf(object).drift === "Report") return { observation };
   const generation = object.metadata.generation;
   const again = liveRead(env, object, signal);

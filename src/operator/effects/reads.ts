@@ -9,6 +9,9 @@ import { type EffectEnv, type EffectFunction, freshWord, lookUp, readById } from
 import type { Lane } from "../scheduler.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
 import { vanished } from "../../statechart/vanished.ts";
+import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
+import { TAG } from "../../api/constants.ts";
+import { copiesOf } from "../../statechart/ownership.ts";
 
 function laneOf(k: Knowledge): Lane {
   const { deletionTimestamp, generation } = k.object.metadata;
@@ -33,13 +36,21 @@ export const lookup: EffectFunction = async (env, input, signal) => {
 
 /** Reads the recorded database. */
 export const observe: EffectFunction = async (env, { knowledge }, signal) => {
+  const { object } = knowledge;
   const id = idOf(knowledge);
+  const namespaceUid = isObserveOnly(object) ? await authorizeNamespace(env, object, signal) : undefined;
   const observation = await readById(env, id, laneOf(knowledge), signal);
   env.metrics.cache(false);
   if (observation.kind === "absent") absent(env, knowledge);
   else {
     env.notePresent(knowledge.object.metadata.uid);
-    if (isObserveOnly(knowledge.object)) return { observation: { ...observation, onlyObserved: true } };
+    if (namespaceUid !== undefined) {
+      const { database } = observation;
+      if (database.tags[TAG.uid] !== object.metadata.uid) {
+        await authorizeAccess(env, object, namespaceUid, database, signal);
+      }
+      return { observation: { ...observation, onlyObserved: true } };
+    }
   }
   return { observation };
 };
@@ -58,7 +69,7 @@ export const confirm: EffectFunction = async (env, input, signal) => {
   await accountBefore(env, knowledge, signal);
   const found = await lookUp(env, knowledge.object.metadata.uid, lane, signal);
   if (knowledge.account !== undefined) env.requestAccount(); // what it did not find, too, is that account's word
-  return { observation, lookup: found };
+  return { observation, lookup: found, copies: copiesOf(observation.id, found.found) };
 };
 
 /**

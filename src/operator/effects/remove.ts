@@ -9,12 +9,11 @@ import { ProviderError } from "../../providers/port.ts";
 import { quote } from "../../statechart/drift.ts";
 import { everAvailable, ownership, policiesOf, specOf } from "../../statechart/facts.ts";
 import type { EffectInput } from "../../statechart/context.ts";
-import type { ExternalState, Observation } from "../../statechart/knowledge.ts";
+import type { ExternalState } from "../../statechart/knowledge.ts";
 import type { Learned } from "../../statechart/learned.ts";
 import { learn } from "../../statechart/learn.ts";
 import { isSnapshotSaid, snapshotOf } from "../../statechart/snapshot.ts";
 import { vanished } from "../../statechart/vanished.ts";
-import { StepError } from "../../statechart/step_error.ts";
 import {
   byClassOfNow,
   type EffectEnv,
@@ -31,6 +30,7 @@ import {
 import { emit } from "./announce.ts";
 import { LateRead, type Read, showed } from "./late_read.ts";
 import { absent } from "./reads.ts";
+import { forbiddenDeletion } from "../../statechart/class_view.ts";
 
 /** Deletes one database of a CR that is being deleted (rules 9 and 13). */
 export const remove: EffectFunction = async (env, input, signal) => {
@@ -61,37 +61,22 @@ async function removeOne(
   signal: AbortSignal,
 ): Promise<Learned> {
   const lost = vanished(knowledge)?.object;
-  const recordedId = object.status?.providerId;
-  const id = decision.database?.id ?? recordedId;
-  if (id === undefined) throw new StepError("bug", "There is no database to delete");
+  const id = object.status?.providerId;
+  if (id === undefined || id !== (decision.database?.id ?? id)) return base;
   const observation = await readById(env, id, "urgent", signal);
-  // What a lookup said of a duplicate is put right, or the same removal would be chosen again and again (S5).
-  const facts = (seen: Observation & { readonly kind: "present" }): Learned => {
-    if (id === recordedId) return { ...base, observation: seen };
-    const { lookup } = knowledge;
-    if (lookup === undefined) return base;
-    return {
-      ...base,
-      lookup: { ...lookup, found: lookup.found.map((d) => d.id === id ? seen.database : d) },
-    };
-  };
-  if (id === recordedId) {
-    if (observation.kind === "absent") absent(env, lost === undefined ? { ...knowledge, object } : knowledge);
-    else env.notePresent(object.metadata.uid);
-  }
+  const seen = { ...base, observation };
   if (observation.kind === "absent") {
-    // Of a duplicate only a new lookup can tell; forgetting the old one asks for it.
-    return id === recordedId
-      ? { ...base, observation }
-      : { ...base, removed: { id, at: env.clock.monotonic() } };
+    absent(env, lost === undefined ? { ...knowledge, object } : knowledge);
+    return seen;
   }
+  env.notePresent(object.metadata.uid);
   const { database } = observation;
   const view = env.view(object.metadata.uid);
-  if (ownership(knowledge, database, view) !== "ours") return facts(observation); // S3
+  if (ownership({ object }, database, view) !== "ours") return seen; // S3
   // Q4; one that has been in an unknown state for long is tried all the same (L2).
   const stuck = database.unknownState === true && decision.database?.unknownState === true;
-  if (database.state !== "Available" && database.state !== "Failed" && !stuck) return facts(observation);
-  const seen = id === recordedId ? { ...base, observation } : base;
+  if (database.state !== "Available" && database.state !== "Failed" && !stuck) return seen;
+
   if (lost !== undefined) {
     const { namespace, name, uid } = object.metadata;
     const what = "A resource vanished while its database was being made; the database is deleted";
@@ -138,7 +123,8 @@ async function removeOne(
 function mayRemove(object: ExternalDatabase): boolean {
   const { deletion } = policiesOf(object);
   return object.metadata.deletionTimestamp !== undefined && isInReach(object) &&
-    specOf(object).deletionProtection !== true && (deletion === "Delete" || deletion === "Snapshot") &&
+    specOf(object).deletionProtection !== true && forbiddenDeletion(object) === undefined &&
+    (deletion === "Delete" || deletion === "Snapshot") &&
     object.metadata.annotations?.[ANNOTATION.abandon] !== object.metadata.uid;
 }
 
@@ -223,7 +209,8 @@ async function send(
     if (error instanceof SupersededError) return { ...seen, ...heard() };
     const at = env.clock.monotonic();
     if (!(error instanceof ProviderError)) throw stepError(error, seen);
-    if (error.errorClass === "absent") return { ...seen, observation: undefined, removed: { id, at } };
+    // The provider did not accept the delete, so the absence must be confirmed like any other.
+    if (error.errorClass === "absent") return { ...seen, observation: { kind: "absent", id, sentAt: at } };
     // It may have taken effect: an absence found later is one that we asked for.
     throw stepError(error, error.errorClass === "unknown" ? { ...seen, asked: { id, at } } : seen);
   }

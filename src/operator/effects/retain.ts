@@ -1,71 +1,70 @@
 /**
- * The retain effect (rule 16): the database stays, and says whose it was.
+ * Marks a database as retained: it outlives its resource and can be adopted again.
  *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { ProviderError } from "../../providers/port.ts";
-import { ownership, ownFound, policiesOf } from "../../statechart/facts.ts";
+import { isRenamed, isRetained, policiesOf } from "../../statechart/facts.ts";
 import type { Observation } from "../../statechart/knowledge.ts";
-import { LateRead, superseded } from "./late_read.ts";
+import { isOriginal, originalTag } from "../../statechart/ownership.ts";
+import { StepError } from "../../statechart/step_error.ts";
+import { type EffectFunction, isInReach, readObject } from "./env.ts";
 import { absent } from "./reads.ts";
-import {
-  type EffectFunction,
-  having,
-  isInReach,
-  readById,
-  readObject,
-  stepError,
-  SupersededError,
-} from "./env.ts";
+import { TagWriter } from "./tag_writer.ts";
 
-/** Tags every database of the CR as retained. One that is gone, foreign or dying needs no tag. */
+/** Retains the recorded database, and the target of an unfinished repointing. */
 export const retain: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const readAt = env.clock.monotonic();
   const object = await readObject(env, knowledge.object, signal);
   if (object === undefined) return { gone: true };
+  const { providerId: id, repointingTo } = object.status ?? {};
   const kept = policiesOf(object).deletion === "Retain" || knowledge.crdTerminating;
-  if (!kept || !isInReach(object)) return { object };
-  const { uid } = object.metadata;
-  const view = env.view(uid);
-  const ids = new Set(ownFound(knowledge, view).map((d) => d.id));
-  if (object.status?.providerId !== undefined) ids.add(object.status.providerId);
-  let seen: Observation | undefined;
-  const wanted = () => {
-    const now = latest().object;
-    if (!isInReach(now)) throw new SupersededError("Nothing is to be changed now");
-  };
-  const again = new LateRead(env, { object, readAt }, signal, (now) => {
-    const asked = now?.metadata.deletionTimestamp !== undefined && isInReach(now);
-    if (!asked) throw new SupersededError("Nothing is to be changed now");
+  if (id === undefined || !kept || !isInReach(object)) return { object };
+  const writer = new TagWriter(
+    env,
+    { object, readAt },
+    latest,
+    signal,
+    (now) => now.metadata.deletionTimestamp !== undefined && isInReach(now),
+  );
+  return await writer.run(async () => {
+    if (repointingTo !== undefined) await retainTarget(writer, repointingTo);
+    const observation = await writer.read(id);
+    if (observation.kind === "absent") absent(env, { ...knowledge, object });
+    else env.notePresent(object.metadata.uid);
+    if (observation.kind === "present" && isRenamed(object, observation.database)) {
+      return { object, observation };
+    }
+    await setRetained(writer, observation, true);
+    return { object, observation, retained: true };
   });
-  for (const id of ids) {
-    const observation = await having(object, () => readById(env, id, "urgent", signal));
-    if (id === object.status?.providerId) {
-      seen = observation;
-      if (observation.kind === "absent") absent(env, { ...knowledge, object });
-      else env.notePresent(uid);
-    }
-    if (observation.kind === "absent") continue;
-    const { database } = observation;
-    if (ownership(knowledge, database, view) !== "ours" || database.tags[TAG.retained] === uid) continue;
-    if (database.state === "Deleting") continue;
-    try {
-      await env.gateway.modify(
-        id,
-        { tags: { [TAG.retained]: uid } },
-        "urgent",
-        signal,
-        wanted,
-        () => again.whenLate(),
-      );
-    } catch (error) {
-      if (error instanceof SupersededError) return superseded(latest(), again);
-      // A failed database takes no tags; it stays all the same, and Event and log name it.
-      const refused = error instanceof ProviderError && error.errorClass === "busy" &&
-        database.state === "Failed";
-      if (!refused) throw stepError(error, { object });
-    }
-  }
-  return { object, observation: seen, retained: true };
 };
+
+/** Retains the target of an unfinished repointing, unless it is a copy that was not adopted yet. */
+export async function retainTarget(writer: TagWriter, id: string): Promise<void> {
+  const target = await writer.read(id);
+  if (target.kind === "present" && isOriginal(target.database)) await setRetained(writer, target, true);
+}
+
+/** Sets or removes the retained tag. Does nothing if the database is gone, being deleted or not the resource's. */
+export async function setRetained(
+  writer: TagWriter,
+  observation: Observation,
+  retained: boolean,
+): Promise<void> {
+  if (observation.kind === "absent") return;
+  const { database } = observation;
+  if (!writer.isTagged(database) || database.state === "Deleting" || isRetained(database) === retained) {
+    return;
+  }
+  try {
+    await writer.write(database.id, {
+      [TAG.retained]: retained ? writer.object.metadata.uid : null,
+      [TAG.original]: originalTag(database),
+    });
+  } catch (error) {
+    // A failed database may refuse tags indefinitely. It is kept without the tag, and the Event names it.
+    const refused = error instanceof StepError && error.errorClass === "busy" && database.state === "Failed";
+    if (!refused) throw error;
+  }
+}

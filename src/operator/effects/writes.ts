@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { PINNED_CLASS, TAG } from "../../api/constants.ts";
+import { PINNED_CLASS } from "../../api/constants.ts";
 import {
   addFinalizer,
   annotate,
@@ -39,7 +39,7 @@ import {
   type EffectEnv,
   type EffectFunction,
   keyOf,
-  othersThan,
+  lookUp,
   patching,
   readById,
   readObject,
@@ -47,9 +47,13 @@ import {
 } from "./env.ts";
 import { announceRecord, announceRelease, announceStatus, emit } from "./announce.ts";
 import { releaseSecrets } from "./archive_credentials.ts";
+import { checkNamespaceSelector } from "./authorize.ts";
+import { copiesOf, isSuccessor } from "../../statechart/ownership.ts";
 
 /** Writes the finalizer, which records the intent to create, and pins the class. */
 export const finalize: EffectFunction = async (env, { latest }, signal) => {
+  // The finalizer pins the class, so check the namespace while the user can still choose another class.
+  if (isNew(latest().object)) await checkNamespaceSelector(env, latest().object, signal);
   const { object } = latest();
   const finalizer = addFinalizer(object);
   if (finalizer === undefined) return { object };
@@ -88,16 +92,16 @@ export const record: EffectFunction = async (env, { decision, knowledge, latest 
   ) {
     return { object: latest().object };
   }
-  const back = await standsStill(env, latest(), decision.database, signal);
-  if (back !== undefined) return { observation: back };
-  const anew = await seenAnew(env, latest(), decision.database, signal);
+  const observing = isObserveOnly(knowledge.object);
+  if (!observing && replaces(latest(), decision.database)) {
+    await verifySuccessor(env, latest(), decision.database, signal);
+  }
+  const anew = observing ? undefined : await seenAnew(env, latest(), decision.database, signal);
   const database = anew?.database ?? decision.database;
   if (anew !== undefined && belongsToOther(latest(), database)) return { observation: anew };
   const k = latest();
   // Decided while it only observed another's database: now that is to be adopted first (rule 18, S3).
-  if (isObserveOnly(knowledge.object) && !isObserveOnly(k.object)) {
-    return { observation: anew && { ...anew, onlyObserved: true } };
-  }
+  if (observing && !isObserveOnly(k.object)) return {};
   const view = env.view(k.object.metadata.uid);
   const provider = view.provider && { ...view.provider, account };
   const { status } = recordedStatus(k, database, { ...view, provider });
@@ -112,7 +116,7 @@ export const record: EffectFunction = async (env, { decision, knowledge, latest 
     observation: k.observation?.kind === "present" && k.observation.database.id === database.id
       ? anew
       : { kind: "present", database, sentAt: k.lookup?.sentAt ?? env.clock.monotonic() },
-    duplicates: othersThan(database, k.lookup?.found ?? [], k.object.metadata.uid),
+    copies: copiesOf(database.id, k.lookup?.found ?? []),
   };
 };
 
@@ -121,21 +125,19 @@ function replaces({ object: { status } }: Knowledge, other: ExternalState): bool
   return status?.providerId !== undefined && status.providerId !== other.id;
 }
 
-/**
- * What a read shows of the recorded database that another is to stand in for, where it is there after all: the account
- * may have been another for a moment between two of its words, with a copy that carries the same UID (S6, A2).
- */
-async function standsStill(
+/** Confirms with a read by ID that the identifier moved to `database`, because lists can lag. */
+async function verifySuccessor(
   env: EffectEnv,
   { object }: Knowledge,
-  other: ExternalState,
+  { id }: ExternalState,
   signal: AbortSignal,
-): Promise<Observation | undefined> {
-  const id = object.status?.providerId;
-  if (id === undefined || id === other.id) return undefined;
+): Promise<void> {
   const seen = await readById(env, id, "create", signal);
-  const own = seen.kind === "present" && seen.database.tags[TAG.uid] === object.metadata.uid;
-  return own && seen.database.state !== "Deleting" ? seen : undefined;
+  if (seen.kind === "present" && isSuccessor(object, seen.database)) return;
+  const lookup = await lookUp(env, object.metadata.uid, "create", signal);
+  throw new StepError("retryable", `Database ${quote(id)} changed since it was listed`, {
+    learned: { lookup },
+  });
 }
 
 /**
@@ -218,6 +220,8 @@ export const reincarnate: EffectFunction = async (env, { decision, latest }, sig
     state: "Pending",
     incarnation: incarnationOf(object) + 1,
     providerId: undefined,
+    identifier: undefined,
+    previousIdentifier: undefined,
     adopted: undefined,
     endpoint: undefined,
     providerState: undefined,
@@ -231,6 +235,7 @@ export const reincarnate: EffectFunction = async (env, { decision, latest }, sig
     ...(lost === undefined || failed ? {} : {
       losses: Math.min(lossesInARow(object.status, env.clock.now()) + 1, MAX_INT32),
       lastLossTime: timestamp(env.clock),
+      lostProviderId: lost,
     }),
   };
   const facts = await statusPatch(
@@ -243,9 +248,11 @@ export const reincarnate: EffectFunction = async (env, { decision, latest }, sig
   if (facts.object !== undefined && lost !== undefined && !failed) {
     emit(env, facts.object, {
       type: "Warning",
-      reason: "ExternalMissing",
+      reason: "DatabaseReplaced",
       action: "Recreate",
-      note: `The database ${quote(lost)} is gone at the provider; creating another`,
+      note: `Database ${
+        quote(lost)
+      } is missing and its data is gone. Creating a new, empty database. Restore the data from a backup.`,
     });
   }
   return facts;
@@ -257,6 +264,8 @@ export const release: EffectFunction = async (env, { decision, latest, knowledge
   const operations = removeFinalizer(object.metadata);
   if (operations === undefined) return { object };
   await releaseSecrets(env, latest(), decision.cause, signal);
+  const id = object.status?.providerId;
+  if (id !== undefined && decision.cause === "deleted") env.noteDeleted(id);
   const guarded = [...stillObserved(object), ...operations];
   const facts = await patching(
     env,
@@ -333,7 +342,8 @@ export function writeStatus(
   return statusPatch(env, object, signal, patchStatus(object, change, guard));
 }
 
-async function statusPatch(
+/** Sends a status patch. Does nothing if `operations` is undefined. */
+export async function statusPatch(
   env: EffectEnv,
   object: ExternalDatabase,
   signal: AbortSignal,

@@ -176,6 +176,7 @@ export function recordedCluster(cluster: Cluster, book: CallBook | undefined): C
     watch: (request) => cluster.watch(request),
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
+    namespace: (name, options) => cluster.namespace(name, options),
   };
 }
 

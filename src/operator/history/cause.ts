@@ -42,7 +42,7 @@ export type Cause =
     /** The provider's word for its state; `undefined`: it is not there. */
     readonly state: string | undefined;
     readonly fields: readonly FieldChange[];
-    readonly duplicates: number;
+    readonly copies: number;
   }
   | { readonly kind: "found"; readonly by: "list" | Effect; readonly count: number }
   | { readonly kind: "unlisted" }
@@ -113,7 +113,7 @@ export function causeOf(
     case "object.gone":
       return GONE;
     case "external.listed":
-      return seenCause("list", e.database, before, e.duplicates.length);
+      return seenCause("list", e.database, before, e.copies.length);
     case "external.found":
       return { kind: "found", by: "list", count: e.found.length };
     case "external.unlisted":
@@ -180,7 +180,7 @@ function endedCause(effect: Effect, learned: Learned, before: Before): Cause {
     return notThere(effect, "");
   }
   if (observation?.kind === "present") {
-    return seenCause(effect, observation.database, before, learned.duplicates?.length ?? 0);
+    return seenCause(effect, observation.database, before, learned.copies?.length ?? 0);
   }
   if (lookup !== undefined) return { kind: "found", by: effect, count: lookup.found.length };
   return ended(effect, create?.outcome ?? modify?.outcome ?? "");
@@ -190,10 +190,10 @@ function asksDeletion(before: ExternalDatabase | undefined, after: ExternalDatab
   return after.metadata.deletionTimestamp !== undefined && before?.metadata.deletionTimestamp === undefined;
 }
 
-function seenCause(by: "list" | Effect, database: ExternalState, before: Before, duplicates: number): Cause {
+function seenCause(by: "list" | Effect, database: ExternalState, before: Before, copies: number): Cause {
   const fields = databaseChanges(before.database, database);
-  if (fields.length === 0 && duplicates === 0) return seenAsBefore(by, database.providerState);
-  return { kind: "seen", by, state: sharedText(database.providerState), fields, duplicates };
+  if (fields.length === 0 && copies === 0) return seenAsBefore(by, database.providerState);
+  return { kind: "seen", by, state: sharedText(database.providerState), fields, copies };
 }
 
 const seenAsBefore = shared((by, state): Cause => ({
@@ -201,14 +201,14 @@ const seenAsBefore = shared((by, state): Cause => ({
   by: by as "list" | Effect,
   state,
   fields: NONE,
-  duplicates: 0,
+  copies: 0,
 }));
 const notThere = shared((effect): Cause => ({
   kind: "seen",
   by: effect as Effect,
   state: undefined,
   fields: NONE,
-  duplicates: 0,
+  copies: 0,
 }));
 const ended = shared((effect, outcome): Cause => ({
   kind: "ended",

@@ -69,7 +69,7 @@ function causeWords(cause: Cause): string {
       const by = cause.by === "list" ? "the list" : cause.by;
       if (cause.state === undefined) return `${by}: the provider says that the database is not there`;
       const told = cause.fields.map(change);
-      if (cause.duplicates > 0) told.push(`${cause.duplicates} more with this UID`);
+      if (cause.copies > 0) told.push(`${cause.copies} more with this UID`);
       return `${by}: the database is ${quote(cause.state)}${told.length === 0 ? "" : `, ${told.join(", ")}`}`;
     }
     case "found": {
