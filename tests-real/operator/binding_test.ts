@@ -102,3 +102,51 @@ Deno.test("K1 to K4 on a real API server: the Secret is written, rebuilt, comple
     await rig.stop();
   }
 });
+
+Deno.test("foreground deletion keeps the Secret of a retained or protected database", async () => {
+  const kube = await sharedKube();
+  await installCrd(kube);
+  const ns = await freshNamespace(kube, "cascade");
+  const rig = await startRig(kube, { namespaces: [ns] });
+  const specs = { retained: { deletionPolicy: "Retain" }, protected: { deletionProtection: true } } as const;
+  try {
+    for (const [name, spec] of Object.entries(specs)) {
+      await apply(kube, manifest(ns, name, { connectionSecretRef: {}, ...spec }));
+      await eventually(
+        `${name} is Ready`,
+        async () => conditionOf(await read(kube, ns, name), "Ready") === "True/Available",
+      );
+      const before = await secret(kube, ns, `${name}-connection`);
+      const deleted = await kube.kubectl(
+        "-n",
+        ns,
+        "delete",
+        "edb",
+        name,
+        "--cascade=foreground",
+        "--wait=false",
+      );
+      assertEquals(deleted.code, 0, deleted.stderr);
+      await eventually(
+        "garbage collection has finished",
+        async () => !(await read(kube, ns, name))?.metadata.finalizers?.includes("foregroundDeletion"),
+        90_000,
+      );
+      assertEquals(await secret(kube, ns, `${name}-connection`), before);
+    }
+    await kube.kubectl(
+      "-n",
+      ns,
+      "patch",
+      "edb",
+      "protected",
+      "--type=merge",
+      '-p={"spec":{"deletionProtection":false}}',
+    );
+    await eventually("the resource is gone", async () => await read(kube, ns, "protected") === undefined);
+    assertEquals(await secret(kube, ns, "protected-connection"), undefined);
+    assert(await secret(kube, ns, "retained-connection"));
+  } finally {
+    await rig.stop();
+  }
+});
