@@ -44,7 +44,11 @@ Deno.test("design 4: what a change read is learned, whether it sends something o
     const rig = new EffectRig();
     const { sent, learned } = await rig.run(modify, grown, answers);
     const observation = observed(answers.database as ReturnType<typeof db> | undefined);
-    assertEquals([sent, learned, rig.events], [[], { observation }, []], words);
+    assertEquals(
+      [sent, learned.observation, learned.modify, rig.events],
+      [[], observation, undefined, []],
+      words,
+    );
   }
   const gone = await run(modify, grown, { database: "absent" });
   assertEquals(gone.learned, {
@@ -59,13 +63,14 @@ Deno.test("design 6: a change that failed is learned with what was read: an abse
     const error = await failing(modify, grown, { refusal, slowMs: 20 });
     return [error.errorClass, error.learned];
   };
-  assertEquals(await fails("rejected"), ["rejected", { observation: observed() }]);
+  assertEquals(await fails("rejected"), ["rejected", { object: grown.object, observation: observed() }]);
   assertEquals(await fails("unknown"), [
     "unknown",
-    { observation: observed(), modify: { outcome: "unknown", at } },
+    { object: grown.object, observation: observed(), modify: { outcome: "unknown", at } },
   ]);
   const refusal = new ProviderError("absent", "gone");
   assertEquals((await run(modify, grown, { refusal, slowMs: 20 })).learned, {
+    object: grown.object,
     observation: { kind: "absent", id: "db-1", sentAt: at - 20 }, // when it was sent, whatever the answer took
   });
 });
