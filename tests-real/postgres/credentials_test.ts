@@ -28,7 +28,7 @@ Deno.test("PostgreSQL: the old password stays published while the server refuses
   // Only a superuser can change the password of a superuser.
   await sql(server, `ALTER ROLE "${before.username}" SUPERUSER`);
   await annotate(ANNOTATION.rotatePassword);
-  await cluster.reports("orders", "Unauthorised");
+  await cluster.reports("orders", "SecretPending", "permission denied");
   assertEquals(await logIn(), before);
 
   await sql(server, `ALTER ROLE "${before.username}" NOSUPERUSER`);
