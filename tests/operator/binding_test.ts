@@ -492,7 +492,7 @@ for (const paused of [false, true]) {
 Deno.test("A1: the password of an adopted database is changed only where a Secret is asked for", () =>
   inWorld({ passwords: "always" }, async (world) => {
     const found = world.cloud.insert({ name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 });
-    world.start();
+    world.start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: found.id });
     await world.available("orders");
     assertEquals([passwords(world), world.secrets.store.all()], [[], []]);
