@@ -26,7 +26,7 @@ export interface PostgresServer {
   /** The superuser's URL. */
   readonly url: string;
   /** The URL of another user, database or port. */
-  urlOf(part: { user?: string; password?: string; database?: string; port?: number }): string;
+  urlOf(part: { user?: string; password?: string; database?: string | undefined; port?: number }): string;
   /** Ends it: `SIGINT` is a fast shutdown, `SIGQUIT` and `SIGKILL` are crashes. */
   halt(signal?: Deno.Signal): Promise<void>;
   /** Starts it again on the same port. */
