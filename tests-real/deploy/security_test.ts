@@ -7,7 +7,7 @@ import { whileCrdsGo } from "../support/crd.ts";
 import { asList, kustomized } from "../support/helm.ts";
 import { becomesReady, NAME, SYSTEM, whileInstalled, withKube } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
-import { apply, manifest, read } from "../support/operator.ts";
+import { apply, conditionOf, manifest, read } from "../support/operator.ts";
 
 const BINDING = "servicebinding.io/postgresql";
 const MARKER = { "db.my.domain/uid": "1234" };
@@ -166,10 +166,20 @@ Deno.test("default Helm installation", async (t) => {
     });
 
     await t.step(
-      "deleting the CRD removes a protected resource and keeps its database and Secret",
+      "CRD deletion waits for protection to be cleared, then keeps the data",
       async () => {
         const { status } = await protect("elsewhere", true);
-        await whileCrdsGo(kube, admin.ok("delete crd externaldatabases.crd.my.domain --timeout=60s"));
+        await admin.ok("delete crd externaldatabases.crd.my.domain --wait=false");
+        const held = async () =>
+          conditionOf(await read(kube, "elsewhere", "orders"), "Synced") === "False/DeletionProtected";
+        await whileCrdsGo(kube, eventually("the operator holds the deletion", held, 30_000, 100));
+        await protect("elsewhere", false);
+        await eventually(
+          "the resource is gone",
+          async () => !(await admin.run("get edb -A -o name")).stdout,
+          30_000,
+          250,
+        );
         assertEquals(cloud.databases().map(({ id }) => id), [status?.providerId]);
         await admin.ok("get secret orders-connection -n elsewhere");
       },
