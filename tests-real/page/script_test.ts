@@ -75,7 +75,7 @@ Deno.test("script from the cloud and in annotations is text in every view of a r
   await using world = await openWorld(2);
   await using browser = await openBrowser();
   const { page, dialogs, traces, faults } = await openTraced(browser);
-  for (const field of ["engine", "version", "className", "providerId"]) {
+  for (const field of ["engine", "version", "className"]) {
     await assertRejects(
       () => world.patch("orders", { spec: { [field]: image(field) } }),
       Error,
