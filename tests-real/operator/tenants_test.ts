@@ -28,10 +28,12 @@ async function kubectl(kube: Kube, command: string, input: unknown = {}, kubecon
 async function createTenant(kube: Kube, ns: string) {
   await kubectl(kube, `create namespace ${ns}`);
   await kubectl(kube, `-n ${ns} create serviceaccount tenant`);
-  await kubectl(
-    kube,
-    `-n ${ns} create rolebinding edit --clusterrole=externaldatabase-edit --serviceaccount=${ns}:tenant`,
-  );
+  for (const role of ["externaldatabase-view", "externaldatabase-edit"]) {
+    await kubectl(
+      kube,
+      `-n ${ns} create rolebinding ${role} --clusterrole=${role} --serviceaccount=${ns}:tenant`,
+    );
+  }
   const kubeconfig = await accountKubeconfig(kube, ns, "tenant");
   const run = (command: string, input?: unknown) => kubectl(kube, `-n ${ns} ${command}`, input, kubeconfig);
   const reaches = async (name: string, synced: string): Promise<ExternalDatabase> => {
