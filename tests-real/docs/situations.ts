@@ -101,8 +101,8 @@ export const SITUATIONS: readonly Situation[] = [
     bring: async ({ apply, idOf }) => apply("copy-of-orders", { providerId: await idOf("orders") }),
     reason: "Conflict",
     on: "Ready",
-    why: /belongs to .*orders/,
-    next: /adopt-from/,
+    why: /is not authorized/,
+    next: /spec\.adoption/,
     events: ["Conflict"],
   },
   {

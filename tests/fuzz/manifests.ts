@@ -88,7 +88,7 @@ const annotations = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.dictionary(
-      fc.constantFrom(ANNOTATION.reconcile, ANNOTATION.adoptFrom, "example.com/note", "note"),
+      fc.constantFrom(ANNOTATION.reconcile, "example.com/note", "note"),
       anyText,
       { maxKeys: 3 },
     ),
