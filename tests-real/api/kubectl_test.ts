@@ -96,7 +96,7 @@ Deno.test("kubectl explain describes every field", async () => {
       ["edb", "An external database"],
       ["edb.spec", "What the database is to be"],
       ["edb.spec.sizeGb", "Minimum"],
-      ["edb.spec.deletionPolicy", "Retain for an adopted one"],
+      ["edb.spec.deletionPolicy", "Retain for an adopted database"],
       ["edb.status.state", "Where the resource is in its life"],
       ["edb.status.conditions.reason", "Why, in one CamelCase word"],
     ] as const

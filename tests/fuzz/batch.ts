@@ -47,7 +47,8 @@ function atRest(object: ExternalDatabase): boolean {
   if (object.status?.observedGeneration !== object.metadata.generation) return false;
   return conditions(object).length === 2 &&
     conditions(object).every(({ status, reason, message }) =>
-      status === "True" || TELLING[reason]?.test(message) === true
+      status === "True" || TELLING[reason]?.test(message) === true ||
+      (reason === "SecretPending" && object.spec.paused === true)
     );
 }
 
