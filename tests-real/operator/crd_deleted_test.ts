@@ -76,10 +76,16 @@ Deno.test(`W9: the operator waits for its CRD, keeps ${COUNT} databases when it 
     });
 
     await step(
-      "when it is back a new resource gets a database of its own; what was kept stays untouched",
+      "after reinstalling, a resource of the same name needs ifExists: Create for a new database",
       async () => {
         await installCrd(kube);
         await apply(kube, manifest("default", "db-0"));
+        await eventually(
+          "it reports the kept database",
+          async () => conditionOf(await read(kube, "default", "db-0"), "Ready") === "False/DatabaseExists",
+          60_000,
+        );
+        await apply(kube, manifest("default", "db-0", { ifExists: "Create" }));
         await eventually("it is Available", () => available(1), 60_000, 50);
         const { status } = await read(kube, "default", "db-0") ?? {};
         assert(!items.some((cr) => cr.status?.providerId === status?.providerId));
