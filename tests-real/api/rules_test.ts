@@ -68,7 +68,7 @@ const edits: ReadonlyArray<
   ["D7: a final snapshot", created, { deletionPolicy: "Snapshot", deletionProtection: true }, undefined],
 ];
 
-Deno.test("ObserveOnly without providerId is refused on creation only", async () => {
+Deno.test("D4: ObserveOnly without providerId is refused on creation only", async () => {
   const made = await applyResource(kube, namespace, "watcher", {
     ...SEED_SPEC,
     managementPolicy: "ObserveOnly",
