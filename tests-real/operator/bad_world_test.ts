@@ -176,7 +176,8 @@ async function unusable(kube: Kube, what: string, { answer, first, reason, says 
   const [closed] = freePorts(1) as [number];
   const server = answer && Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, () => answer());
   const cloudUrl = `http://127.0.0.1:${server?.addr.port ?? closed}`;
-  await apply(kube, manifest(ns, "orders"));
+  // With any other ifExists, the create waits for a list that these clouds never return.
+  await apply(kube, manifest(ns, "orders", { ifExists: "Create" }));
   const child = startOperator(kube, { cloudUrl, namespace: ns, args: ["--poll-interval=10s"] });
   try {
     await eventually(
