@@ -1,0 +1,50 @@
+/**
+ * Plants each bug of `bugs.ts` in a temporary copy of the repository and checks that its test file catches it.
+ * Arguments select bugs by a part of their name.
+ *
+ * @module
+ */
+import { cp } from "node:fs/promises";
+import { mapFlags } from "../cli/support.ts";
+import { checkOut } from "../docs/run.ts";
+import { type Bug, BUGS } from "./bugs.ts";
+
+const copy = await checkOut();
+const passing = new Set<string>();
+
+/** Runs a test file in the copy. A timeout or a module that does not load is `broken`, and catches nothing. */
+async function runTest(file: string): Promise<"passed" | "failed" | "broken"> {
+  const { success, stdout } = await new Deno.Command(Deno.execPath(), {
+    args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), `tests/${file}`],
+    cwd: copy,
+    env: { NO_COLOR: "1", LONG_TESTS: "0" },
+    signal: AbortSignal.timeout(300_000),
+  }).output();
+  if (success) return "passed";
+  return new TextDecoder().decode(stdout).includes("... FAILED (") ? "failed" : "broken";
+}
+
+/** Returns why the bug was not caught, or `undefined` if it was. */
+async function check({ file, edit: [before, after], test }: Bug): Promise<string | undefined> {
+  const path = `${copy}/src/${file}`;
+  const source = await Deno.readTextFile(path).catch(() => "");
+  if (!source.includes(before)) return `src/${file} no longer contains this code. Update bugs.ts`;
+  if (!passing.has(test) && await runTest(test) !== "passed") return `${test} fails without the bug`;
+  passing.add(test);
+  await Deno.writeTextFile(path, source.split(before).join(after));
+  const result = await runTest(test);
+  await Deno.writeTextFile(path, source);
+  return result === "failed" ? undefined : `${test}: ${result}`;
+}
+
+try {
+  await cp(new URL("../", import.meta.url), `${copy}/tests`, { recursive: true });
+  for (const [name, bug] of Object.entries(BUGS)) {
+    if (Deno.args.length > 0 && !Deno.args.some((part) => name.includes(part))) continue;
+    const problem = await check(bug);
+    console.log(problem === undefined ? `caught: ${name}` : `NOT CAUGHT: ${name} (${problem})`);
+    if (problem !== undefined) Deno.exitCode = 1;
+  }
+} finally {
+  await Deno.remove(copy, { recursive: true });
+}
