@@ -49,7 +49,8 @@ export function wantedFacts(k: Knowledge, view: View): ConnectionFacts {
   const { status } = k.object;
   const engine = specOf(k.object).engine ?? "";
   const provider = view.provider?.name ?? "";
-  if (database === undefined) return factsOf(provider, engine);
+  // The last observation can be of a database that the resource only observed.
+  if (database?.tags[TAG.uid] !== k.object.metadata.uid) return factsOf(provider, engine);
   const told = status?.providerId === database.id ? status.endpoint : undefined;
   return factsOf(provider, engine, { access: database.access, endpoint: database.endpoint ?? told });
 }

@@ -22,6 +22,7 @@ import {
   ownership,
   pollMs,
   presentDatabase,
+  repointingSettlesInMs,
   specOf,
   specProblem,
   unrecordedDatabase,
@@ -161,7 +162,10 @@ export function plan(k: Knowledge, view: View): Decision {
 function repoint(k: Knowledge, view: View): Decision {
   const synced = no("Pending", "Repointing the resource to the database that spec.providerId names.");
   const step = isReadDue(k) ? "observe" : "repoint";
-  return { state: "Drifted", step, ready: listedReadiness(k, view, synced), synced };
+  const said = { state: "Drifted", ready: listedReadiness(k, view, synced), synced } as const;
+  const rollsBack = k.object.status?.repointingTo !== repointTarget(k.object);
+  const waitMs = rollsBack ? repointingSettlesInMs(k, view) : 0;
+  return waitMs > 0 ? { ...said, step: "wait", waitMs } : { ...said, step };
 }
 
 /** Rule 6: the id of a created database is recorded before anything else; a dying one starts over (rule 7). */
@@ -221,13 +225,15 @@ function heedFailure(k: Knowledge, view: View, planned: Decision): Decision {
   if (failure === undefined || view.now >= failure.until) return planned;
   if (mayBeResolved(failure, view)) return planned;
   const verdict = failureVerdict(failure);
+  // While repointing is blocked, only the list refreshes the current database.
+  const readinessOf = planned.step === "repoint" ? listedReadiness : readiness;
   return {
     ...planned,
     step: "backOff",
     waitMs: failure.until - view.now,
     ready: planned.state === "Deleting" || (planned.step === "observe" && isRefusal(failure))
       ? verdict
-      : boundReadiness(k, view, readiness(k, view, verdict)),
+      : boundReadiness(k, view, readinessOf(k, view, verdict)),
     synced: verdict,
   };
 }

@@ -28,6 +28,7 @@ import {
   policiesOf,
   POLL_CAP_MS,
   presentDatabase,
+  repointingSettlesInMs,
   settledAt,
   specOf,
   transitionalPollMs,
@@ -99,6 +100,8 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
     const unresolved = resolveOwnership(k, view, said);
     if (unresolved !== undefined) return unresolved;
   }
+  const waitMs = repointingSettlesInMs(k, view);
+  if (waitMs > 0) return { ...said, step: "wait", waitMs };
   if (isUnseen(k)) return { ...said, step: "confirm" };
   if (strayOf(k, view) !== undefined) {
     if (isReadDue(k)) return { ...said, step: "confirm" };

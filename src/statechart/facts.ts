@@ -293,6 +293,13 @@ export function absenceSettledAt(k: Knowledge, view: View, id: string | undefine
   return Math.max(settled, Math.max(k.mutatedAt, removed) + settleMs(view));
 }
 
+/** Returns how long a tag write of an unfinished repointing can still take effect. Cleanup must wait that long. */
+export function repointingSettlesInMs(k: Knowledge, view: View): number {
+  if (k.object.status?.repointingTo === undefined) return 0;
+  const lastWrite = (k.modifyUnknownSince ?? Number.NEGATIVE_INFINITY) + settleMs(view);
+  return Math.max(settledAt(k, view), lastWrite, view.now) - view.now;
+}
+
 /** The CR's poll interval in milliseconds, 10 s to 24 h (rule 11, H2), or the operator's. */
 export function pollMs(k: Knowledge, view: View): number {
   const text: unknown = specOf(k.object).pollInterval;

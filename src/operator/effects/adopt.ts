@@ -59,18 +59,25 @@ export const adopt: EffectFunction = async (env, { knowledge, decision, latest }
   );
 };
 
-/** Databases whose adoption is under way: for which UID, and until when a write of its tags may still take effect. */
-const underWay = new WeakMap<ProviderGateway, Map<string, { readonly uid: string; until: number }>>();
+/** An adoption in progress. */
+interface Lock {
+  readonly uid: string;
+  /** Until when its tags can still be written, in monotonic milliseconds. Infinite while it runs. */
+  until: number;
+  readonly finished: Promise<void>;
+}
+
+const underWay = new WeakMap<ProviderGateway, Map<string, Lock>>();
 
 function adoptionsOf({ gateway, clock }: EffectEnv) {
-  const adoptions = underWay.get(gateway) ?? new Map<string, { readonly uid: string; until: number }>();
+  const adoptions = underWay.get(gateway) ?? new Map<string, Lock>();
   underWay.set(gateway, adoptions);
   for (const [id, { until }] of adoptions) if (until <= clock.monotonic()) adoptions.delete(id);
   return adoptions;
 }
 
 /**
- * Runs `work` unless another resource is adopting the database. Two resources could otherwise both find it ownerless
+ * Runs `work` after other adoptions of the database finish. Two resources could otherwise both find it ownerless
  * and overwrite each other's tags. After an unknown outcome, the lock is held until the write can no longer take effect.
  */
 export async function exclusively<T>(
@@ -81,11 +88,13 @@ export async function exclusively<T>(
 ): Promise<T> {
   const adoptions = adoptionsOf(env);
   const { uid } = object.metadata;
+  while (adoptions.get(id)?.until === Number.POSITIVE_INFINITY) await adoptions.get(id)?.finished;
   const earlier = adoptions.get(id);
   if (earlier !== undefined && earlier.uid !== uid) {
     throw new StepError("busy", `The database ${quote(id)} is busy`);
   }
-  const mine = { uid, until: Number.POSITIVE_INFINITY };
+  const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
+  const mine = { uid, until: Number.POSITIVE_INFINITY, finished };
   adoptions.set(id, mine);
   const settled = () => {
     if (earlier === undefined) adoptions.delete(id);
@@ -101,6 +110,8 @@ export async function exclusively<T>(
       mine.until = env.clock.monotonic() + (provider?.effectBoundMs ?? 0);
     } else settled();
     throw error;
+  } finally {
+    finish();
   }
 }
 

@@ -50,6 +50,7 @@ import {
   changeFailed,
   type EffectEnv,
   type EffectFunction,
+  having,
   present,
   readById,
   readObject,
@@ -68,18 +69,21 @@ export const bind: EffectFunction = async (env, { latest }, signal) => {
   const view = env.view(object.metadata.uid);
   const asked = isSecretAsked(k, view);
   const name = asked ? secretName(object) : undefined;
-  if (asked !== false && name === undefined) return { object };
+  if (asked !== false && name === undefined) return { object: live };
   const client = new SecretClient(env, object.metadata.namespace, signal);
   const context = { env, client, k, facts: wantedFacts(k, view), signal };
   const secretAt = env.clock.monotonic();
-  const former = await ownSecrets(env, client, object, name);
-  const secret = name === undefined ? undefined : await write(context, name, former[0]);
-  for (const stray of former) await discard(context, stray, secret);
-  return {
-    secretsRemoved: straySecrets(k, view).map((s) => s.uid),
-    secret: secret === undefined ? { kind: "unasked" } : seenOf(secret),
-    secretAt,
-  };
+  return await having(live, async () => {
+    const former = await ownSecrets(env, client, object, name);
+    const secret = name === undefined ? undefined : await write(context, name, former[0]);
+    for (const stray of former) await discard(context, stray, secret);
+    return {
+      object: live,
+      secretsRemoved: straySecrets(k, view).map((s) => s.uid),
+      secret: secret === undefined ? { kind: "unasked" } : seenOf(secret),
+      secretAt,
+    };
+  });
 };
 
 /** Nothing is written for a CR that is going, is not held by our finalizer, or is paused (D3). */

@@ -9,6 +9,7 @@
 import { isSameEngine } from "../../api/engines.ts";
 import { patchStatus } from "../../kube/patches.ts";
 import { quote } from "../../statechart/drift.ts";
+import { repointingSettlesInMs } from "../../statechart/facts.ts";
 import { repointTarget } from "../../statechart/ownership.ts";
 import { recordedStatus } from "../../statechart/recorded.ts";
 import { StepError } from "../../statechart/step_error.ts";
@@ -40,6 +41,9 @@ export const repoint: EffectFunction = async (env, { knowledge, latest }, signal
 
   return await writer.run(async () => {
     if (repointingTo !== undefined && repointingTo !== to) {
+      if (repointingSettlesInMs({ ...latest(), object }, env.view(object.metadata.uid)) > 0) {
+        return { object };
+      }
       await retainTarget(writer, repointingTo);
       await setRetained(writer, await writer.read(from), false);
       return await setIntent(undefined);

@@ -8,6 +8,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { ownership } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge, Observation } from "../../statechart/knowledge.ts";
 import type { Learned } from "../../statechart/learned.ts";
+import { StepError } from "../../statechart/step_error.ts";
 import type { Lane } from "../scheduler.ts";
 import { type EffectEnv, having, readById, stepError, SupersededError } from "./env.ts";
 import { LateRead, type Read, superseded } from "./late_read.ts";
@@ -72,7 +73,9 @@ export class TagWriter {
         () => this.#recheck.whenLate(),
       );
     } catch (error) {
-      throw stepError(error);
+      const failure = stepError(error);
+      if (!(failure instanceof StepError) || failure.errorClass !== "unknown") throw failure;
+      throw failure.knowing({ modify: { outcome: "unknown", at: this.env.clock.monotonic() } });
     }
   }
 
