@@ -18,8 +18,6 @@ export type Taint =
   | "forced"
   /** A create may have been sent while the credentials were changed to another account. */
   | "account"
-  /** A person put a second database with its UID in. */
-  | "duplicated"
   /** The cluster went back in time. */
   | "restored"
   /** Released on purpose with its database left behind. */
@@ -51,6 +49,8 @@ export class Books {
   readonly seen = new Map<string, ExternalDatabase>();
   /** CRs that went with our finalizer on them and no deletion, and the process that wrote them last. */
   readonly vanished = new Map<string, { readonly object: ExternalDatabase; readonly writer: string }>();
+  /** Databases that a user displaced, by editing the recorded ID or by selecting a copy. The operator leaves them alone. */
+  readonly disowned = new Set<string>();
   /** The ids that a CR's status ever named, by UID. */
   readonly recorded = new Map<string, Set<string>>();
   /** How long a change may go unnoticed, in milliseconds: a process may check, freeze, wake, and send. */

@@ -45,6 +45,7 @@ const BEHIND: ReadonlySet<Deed["do"]> = new Set(
     "retag",
     "adopt",
     "takeOver",
+    "repoint",
     "editStatus",
   ],
 );

@@ -9,10 +9,9 @@ import { secretName } from "../statechart/binding.ts";
 import { KubeError } from "../kube/port.ts";
 import { type Fault, type FaultRule, REFUSALS } from "../providers/simulated/faults.ts";
 import type { Verb } from "../providers/simulated/types.ts";
-import type { Action, ConsoleChange, Deed, SECRET_HARMS } from "./plan.ts";
+import { type Action, type ConsoleChange, type Deed, keyOf, type SECRET_HARMS } from "./plan.ts";
 import { ACCOUNT, type World } from "./world.ts";
 
-const NAMESPACE = "default";
 const FOREIGN_FINALIZER = "example.com/keep";
 
 /** A person's edit of what a status names, which leaves the rest of it. */
@@ -45,7 +44,7 @@ export function perform(world: World, action: Action): void {
 
 function act(world: World, deed: Deed): void {
   const { store, kube, cloud, clock } = world;
-  const key = { namespace: NAMESPACE, name: "name" in deed ? deed.name : "" };
+  const key = keyOf("name" in deed ? deed.name : "");
   if (world.calm && !("name" in deed)) return;
   switch (deed.do) {
     case "create":
@@ -85,13 +84,21 @@ function act(world: World, deed: Deed): void {
       const there = cloud.databases(cloud.settings.account).filter((d) => d.state === "Available");
       const chosen = nthOf(there, deed.nth);
       if (chosen === undefined) return;
-      store.create(key, { ...deed.spec, providerId: chosen.id });
-      const owner = chosen.tags[TAG.uid];
-      if (deed.do === "takeOver" && owner !== undefined) {
-        store.annotate(key, { [ANNOTATION.adoptFrom]: owner });
-      }
+      const annotations = { ...chosen.tags, "db.my.domain/adopt-from": chosen.tags[TAG.uid] ?? "" };
+      const forged = deed.do === "takeOver" ? { annotations, labels: { ...chosen.tags } } : {};
+      store.create(key, { ...deed.spec, providerId: chosen.id }, forged);
       return;
     }
+    case "repoint":
+      store.edit(key, { providerId: nthOf(cloud.databases(), deed.nth)?.id ?? "db-nowhere" });
+      return;
+    case "grant": {
+      const chosen = nthOf(cloud.databases(), deed.nth);
+      if (chosen !== undefined) world.grant(deed.namespace, chosen.id);
+      return;
+    }
+    case "recreateNamespace":
+      return kube.recreateNamespace(deed.namespace);
     case "observe": {
       const chosen = nthOf(cloud.databases(cloud.settings.account), deed.nth);
       if (chosen === undefined) return;
@@ -178,9 +185,7 @@ function act(world: World, deed: Deed): void {
     case "duplicate": {
       const chosen = nthOf(cloud.databases().filter((d) => d.tags[TAG.uid] !== undefined), deed.nth);
       if (chosen === undefined) return;
-      const { name, engine, version, sizeGb, tags, account } = chosen;
-      world.observer.duplicated(tags[TAG.uid] ?? "");
-      cloud.insert({ name, engine, version, sizeGb, tags, account });
+      world.copy(chosen.id);
       return;
     }
     case "retag": {
@@ -198,7 +203,7 @@ function act(world: World, deed: Deed): void {
 
 function harm(world: World, object: ExternalDatabase, how: (typeof SECRET_HARMS)[number]): void {
   const { secrets } = world.kube;
-  const key = { namespace: NAMESPACE, name: secretName(object) ?? "" };
+  const key = { namespace: object.metadata.namespace, name: secretName(object) ?? "" };
   switch (how) {
     case "delete":
       return secrets.delete(key, undefined, "user");
@@ -219,7 +224,7 @@ function harm(world: World, object: ExternalDatabase, how: (typeof SECRET_HARMS)
 }
 
 function nthOf<T>(items: readonly T[], nth: number): T | undefined {
-  return items[nth % Math.max(1, items.length)];
+  return items.at(nth % Math.max(1, items.length));
 }
 
 function console(world: World, nth: number, change: ConsoleChange): void {

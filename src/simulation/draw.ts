@@ -14,6 +14,7 @@ import { drawDoors } from "./draw_doors.ts";
 import { drawMore } from "./draw_more.ts";
 import { drawBindings } from "./draw_bindings.ts";
 import { drawPolicies } from "./draw_policies.ts";
+import { drawTenants } from "./draw_tenants.ts";
 import { Dice } from "./random.ts";
 
 const MINUTE = 60_000;
@@ -41,7 +42,10 @@ export function drawPlan(seed: number): Plan {
     actions: [...drawActions(dice, names, chaosMs, replicas), ...drawRestores(seed, chaosMs)]
       .sort((a, b) => a.at - b.at),
   };
-  return drawDoors(drawBindings(drawPolicies(drawMore(plan, names), names), names), names);
+  return [drawMore, drawPolicies, drawBindings, drawDoors, drawTenants].reduce(
+    (p, draw) => draw(p, names),
+    plan,
+  );
 }
 
 function drawCloud(dice: Dice): Partial<CloudSettings> {

@@ -1,7 +1,6 @@
 /**
- * Draws what readers came upon and no seed had shown: a person edits what a status names, and a resource takes over, with
- * consent, what another has. In some worlds, by dice of its own: the rest of a seed's plan, and all of the other worlds,
- * stay as they were.
+ * Draws manual status edits and takeover attempts within a namespace. They use their own random stream, so they do not
+ * change the rest of a seed's plan.
  *
  * @module
  */

@@ -24,10 +24,15 @@ const adoption: readonly Action[] = [
 /** A person at the console changes the resource's database. */
 const drift: Action = { at: 3_000, do: "console", nth: 0, change: { kind: "shrink", by: 10 } };
 
-/** Another resource takes the database over, with consent. */
+/** Another resource names the database while its owner still exists. */
 const takeOver = (spec: ExternalDatabaseSpec): readonly Action[] => [
   create(0),
   { at: 3_000, do: "takeOver", name: "b", nth: 0, spec },
+];
+const repointing: readonly Action[] = [
+  { at: 0, do: "create", name: "a", spec: { ...SPEC, connectionSecretRef: {} } },
+  { at: 2_500, do: "duplicate", nth: 0 },
+  { at: 3_000, do: "repoint", name: "a", nth: 1 },
 ];
 
 /** The scripts, by name. Times in milliseconds; a database takes 500 to become available. */
@@ -46,9 +51,11 @@ export const SCRIPTS: Readonly<Record<string, readonly Action[]>> = {
   "create, drifted, deleted": [create(0), drift, remove(3_100)],
   "adoption": adoption,
   "adoption, deleted": [...adoption, remove(3_000)],
-  "taken over": takeOver(SPEC),
-  "taken over, deleted": [...takeOver({ ...SPEC, deletionPolicy: "Delete" }), remove(3_100, "b")],
-  "taken over, the first deleted": [...takeOver(SPEC), remove(3_100)],
+  "takeover refused, deleted": [...takeOver({ ...SPEC, deletionPolicy: "Delete" }), remove(3_100, "b")],
+  "takeover refused, the owner deleted": [...takeOver(SPEC), remove(3_100)],
+  "retained, taken over": [...takeOver(SPEC), retain, remove(3_100)],
+  "repointed to a copy": repointing,
+  "deleted while repointing": [...repointing, remove(3_200)],
   "two at once": [create(0), create(0, "b")],
   "two, one deleted": [create(0), create(0, "b"), remove(3_000)],
 };
@@ -127,6 +134,8 @@ export async function runGroup(n: number, sample: number): Promise<Batch> {
 function basePlan(actions: readonly Action[], clientTokens: boolean, readLagMs: number): Plan {
   return {
     ...PLAIN_PLAN,
+    adoption: "flag",
+    missingGraceMs: 5_000,
     cloud: {
       clientTokens,
       readLagMs,

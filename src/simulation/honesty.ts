@@ -39,7 +39,7 @@ export class Honesty {
   call(process: SimulatedProcess, what: string): void {
     if (!what.startsWith("kube patch")) return;
     const name = what.split(" ", 3)[2] ?? "";
-    const uid = this.world.store.find({ namespace: "default", name })?.metadata.uid;
+    const uid = this.world.store.all().find((o) => o.metadata.name === name)?.metadata.uid;
     if (uid === undefined) return;
     // What a change read late is told to its own actor, though it waits for the cloud.
     const known = newerOf(process.hearing.known(uid), process.hearing.heard(uid));

@@ -113,12 +113,27 @@ export class SimulatedKube {
   readonly denied = new Map<KubeVerb, "unauthorised" | "forbidden">();
 
   readonly secrets: SecretStore;
+  readonly #namespaceUids = new Map<string, string>();
 
   constructor(readonly store: KubeStore, readonly clock: Clock, readonly dice: Dice) {
     this.secrets = new SecretStore(clock, (uid) => store.byUid(uid) !== undefined);
     store.listen((change) => {
       if (change.type === "DELETED") this.secrets.collectLater();
     });
+  }
+
+  /** Returns the current UID of a namespace. */
+  namespaceUid(name: string): string {
+    return this.#namespaceUids.get(name) ?? `uid-of-${name}`;
+  }
+
+  /** Deletes a namespace with its Secrets and creates it again. Does nothing while the namespace has resources. */
+  recreateNamespace(name: string): void {
+    if (this.store.all().some((o) => o.metadata.namespace === name)) return;
+    for (const { metadata } of this.secrets.all()) {
+      if (metadata.namespace === name) this.secrets.delete(metadata, undefined, "user");
+    }
+    this.#namespaceUids.set(name, `${this.namespaceUid(name)}-new`);
   }
 
   /** Breaks all watches. */
@@ -153,7 +168,7 @@ export class SimulatedKube {
       crdState: ({ signal }: RequestOptions): Promise<CrdState> => call("crdState", signal, () => store.crd),
       clusterId: ({ signal }: RequestOptions): Promise<string> => call("clusterId", signal, () => CLUSTER_ID),
       namespace: (name, { signal }) =>
-        call("namespace", signal, () => ({ uid: `uid-of-${name}`, labels: {} })),
+        call("namespace", signal, () => ({ uid: this.namespaceUid(name), labels: {} })),
     };
   }
 

@@ -41,7 +41,8 @@ export function unsettled(world: World, safety: Safety): string[] {
   for (const record of world.cloud.databases(ACCOUNT)) {
     const uid = record.tags[TAG.uid];
     if (uid === undefined || uids.has(uid) || record.tags[TAG.retained] !== undefined) continue;
-    if (ofAnotherCluster(record.tags)) continue;
+    if (ofAnotherCluster(record.tags) || safety.provenance.isCopy(record.id)) continue;
+    if (safety.books.disowned.has(record.id)) continue;
     if (mustFollow(world, safety, uid, record)) {
       problems.push(`${record.id} (${record.state}) outlives ${record.tags[TAG.crName]}, which vanished`);
     }
@@ -78,7 +79,7 @@ function mustFollow(world: World, safety: Safety, uid: string, { state }: CloudR
   const { spec, status } = vanished.object;
   return !safety.books.wasNamed(uid) && status?.incarnation === undefined && !spec.paused &&
     policiesOf(vanished.object).deletion === "Delete" && spec.providerId === undefined &&
-    !safety.books.isTainted(uid, "account", "looksNew", "duplicated", "restored") &&
+    !safety.books.isTainted(uid, "account", "looksNew", "restored") &&
     !world.plan.actions.some((a) => a.do === "deleteCrd");
 }
 
@@ -157,6 +158,7 @@ function deletionProblem(world: World, object: ExternalDatabase): string | undef
   const there = itself !== undefined || mine.some((d) => d.account === ACCOUNT);
   const held = there && object.spec.deletionProtection === true && said.endsWith("/DeletionProtected");
   if (held) return undefined;
+  if (isAmbiguous(world, object) && mine.length > 1) return undefined;
   const { snapshots } = world.cloud.settings;
   if (there && !snapshots && said.endsWith("/SnapshotUnsupported")) return undefined;
   if (status?.account === undefined && isCreatedElsewhere(world, object)) return undefined; // so does this
@@ -188,16 +190,30 @@ function liveProblem(world: World, safety: Safety, object: ExternalDatabase): st
     }
     return reasonIs(object, "Conflict");
   }
-  if (observes) return observedProblem(world, object);
+  if (observes) return observedProblem(world, safety, object);
   if (status.providerId === undefined) {
-    if (spec.providerId !== undefined) return adoptionProblem(world, object);
+    if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
+    if (isAmbiguous(world, object)) return undefined;
+    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter(({ tags }) =>
+      tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
+      (tags[TAG.uid] ?? metadata.uid) !== metadata.uid
+    );
+    if (existing !== undefined && spec.ifExists !== "Create") {
+      return spec.ifExists === "Adopt" && more.length === 0
+        ? adoptionProblem(world, safety, object, existing.id)
+        : reasonIs(object, "DatabaseExists");
+    }
     if (isCreatedElsewhere(world, object)) return undefined;
     if (isSecretTaken(world, object)) return reasonIs(object, "SecretConflict");
     return `has no database: ${words(object, "Synced")}`;
   }
+  if (spec.providerId !== undefined && spec.providerId !== status.providerId) {
+    return adoptionProblem(world, safety, object, spec.providerId);
+  }
+  if (status.repointingTo !== undefined) return `is still repointing: ${words(object, "Synced")}`;
   const record = world.cloud.get(status.providerId);
   if (record === undefined || record.account !== ACCOUNT) {
-    return policiesOf(object).missing === "Report"
+    return policiesOf(object).missing === "Report" || taggedWith(world, metadata.uid).length > 0
       ? reasonIs(object, "ExternalMissing", "MassAbsence")
       : `its database ${status.providerId} is gone: ${words(object, "Synced")}`;
   }
@@ -205,11 +221,13 @@ function liveProblem(world: World, safety: Safety, object: ExternalDatabase): st
 }
 
 /** What is only observed says how it is, and is left as it is. */
-function observedProblem(world: World, object: ExternalDatabase): string | undefined {
+function observedProblem(world: World, safety: Safety, object: ExternalDatabase): string | undefined {
   const { spec, status } = object;
-  const record = world.cloud.get(status?.providerId ?? spec.providerId ?? "");
+  const id = status?.observeOnly ? spec.providerId : status?.providerId ?? spec.providerId;
+  const record = world.cloud.get(id ?? "");
   if (record?.account !== ACCOUNT) return reasonIs(object, "ExternalMissing");
-  if (status?.providerId === undefined) return `does not observe ${record.id}: ${words(object, "Synced")}`;
+  if (isRefused(world, safety, object, record)) return undefined;
+  if (status?.providerId !== record.id) return `does not observe ${record.id}: ${words(object, "Synced")}`;
   if (record.state === "Failed") return reasonIs(object, "DatabaseFailed");
   if (record.state !== "Available") return `its database is ${record.state}`;
   if (status.providerId !== spec.providerId) return reasonIs(object, "Conflict", "DriftReported");
@@ -218,8 +236,7 @@ function observedProblem(world: World, object: ExternalDatabase): string | undef
     compare(spec.version, record.version) === "beyond";
   if (drifted) return reasonIs(object, "DriftReported");
   const well = words(object, "Ready") === "True/Available" && words(object, "Synced") === "True/Available";
-  const taken = words(object, "Synced") === "False/Duplicate";
-  return well || taken ? undefined : `Ready ${words(object, "Ready")}, Synced ${words(object, "Synced")}`;
+  return well ? undefined : `Ready ${words(object, "Ready")}, Synced ${words(object, "Synced")}`;
 }
 
 /** Whether the cloud's deletion protection is not as the spec asks, where that can be set. */
@@ -237,9 +254,11 @@ function databaseProblem(
   const { spec, status, metadata } = object;
   if (record.tags[TAG.uid] !== metadata.uid) {
     // To be adopted, again where its tags were taken away: a failed one takes none until a person mends it.
-    const adopts = record.state === "Failed" && spec.providerId === record.id;
+    const adopts = record.state === "Failed" && (spec.providerId === record.id || spec.ifExists === "Adopt");
     // One that it only observed until a moment ago is adopted as soon as its owner is gone.
-    if (status?.observeOnly && spec.providerId === record.id) return adoptionProblem(world, object);
+    if (status?.observeOnly && spec.providerId === record.id) {
+      return adoptionProblem(world, safety, object, record.id);
+    }
     return reasonIs(object, "Conflict", ...(adopts ? ["CreateFailed"] : []));
   }
   if (record.state === "Failed") return reasonIs(object, "DatabaseFailed", "ProvisioningFailed");
@@ -253,8 +272,9 @@ function databaseProblem(
     return `${lack}: Ready ${words(object, "Ready")}, Synced ${words(object, "Synced")}`;
   }
   const version = compare(spec.version, record.version);
-  const irreparable = record.engine.toLowerCase() !== spec.engine.toLowerCase() || version === "beyond";
-  const drifted = version === "behind" || record.sizeGb < spec.sizeGb ||
+  const sameEngine = record.engine.toLowerCase() === spec.engine.toLowerCase();
+  const irreparable = !sameEngine || version === "beyond";
+  const drifted = sameEngine && isBehind(spec, record) ||
     isProtectionOff(world, object, record);
   if (drifted && policiesOf(object).drift === "Report") return reasonIs(object, "DriftReported");
   if (drifted) {
@@ -263,14 +283,8 @@ function databaseProblem(
     }`;
   }
   if (irreparable) return reasonIs(object, "ImmutableFieldChanged", "DriftNotRepairable");
-  // Named while another one was being made, or stood in for by one that carries the UID: a person must say (rule 18).
-  if (spec.providerId !== undefined && spec.providerId !== status?.providerId) {
-    return reasonIs(object, "Conflict");
-  }
-  const bad = (words(object, "Ready") !== "True/Available" && !taken) ||
-    (!taken && words(object, "Synced") !== "True/Available" &&
-      !(safety.books.isTainted(metadata.uid, "looksNew", "account", "duplicated", "restored") &&
-        words(object, "Synced") === "False/Duplicate"));
+  const bad = !taken &&
+    (words(object, "Ready") !== "True/Available" || words(object, "Synced") !== "True/Available");
   if (bad) return `Ready ${words(object, "Ready")}, Synced ${words(object, "Synced")}`;
   if (status?.endpoint !== record.endpoint) return `endpoint ${status?.endpoint}, not ${record.endpoint}`;
   const { observed } = status ?? {};
@@ -314,15 +328,57 @@ function bindingProblem(world: World, safety: Safety, object: ExternalDatabase):
     : `the Secret ${left.metadata.name} is left`;
 }
 
-/** An adoption that a person must sort out: its database is gone, or another's. */
-function adoptionProblem(world: World, object: ExternalDatabase): string | undefined {
-  const record = world.cloud.get(object.spec.providerId ?? "");
-  if (record?.account !== ACCOUNT) return reasonIs(object, "CreateFailed");
-  const owner = record.tags[TAG.uid];
-  const lives = owner !== undefined && owner !== object.metadata.uid &&
-    world.store.byUid(owner) !== undefined;
-  const consents = object.metadata.annotations?.[ANNOTATION.adoptFrom] === owner;
-  if (lives && !consents) return reasonIs(object, "Conflict");
+function taggedWith({ cloud }: World, uid: string | undefined): CloudRecord[] {
+  return cloud.databases(ACCOUNT).filter((d) => d.tags[TAG.uid] === uid);
+}
+
+/** Returns whether the resource correctly reports that it cannot prove which tagged database it owns. */
+function isAmbiguous(world: World, object: ExternalDatabase): boolean {
+  if (object.status?.providerId !== undefined || words(object, "Synced") !== "False/Duplicate") return false;
+  const tagged = taggedWith(world, object.metadata.uid);
+  const originals = tagged.filter((d) => !world.copies.has(d.id) && d.tags[TAG.retained] === undefined);
+  const [original] = originals;
+  if (original === undefined || originals.length > 1) return tagged.length > 0;
+  const superseded = Number(original.tags[TAG.incarnation]) < (object.status?.incarnation ?? 1);
+  return !world.cloud.settings.clientTokens && (tagged.length > 1 || superseded);
+}
+
+/** Returns whether the resource reports that it may not use the database, and has a reason to. */
+function isRefused(
+  world: World,
+  safety: Safety,
+  object: ExternalDatabase,
+  { id, tags }: CloudRecord,
+): boolean {
+  if (words(object, "Synced") !== "False/Conflict") return false;
+  const owned = world.store.all().some(({ metadata, status }) =>
+    metadata.uid !== object.metadata.uid &&
+    (status?.providerId === undefined
+      ? metadata.uid === tags[TAG.uid]
+      : status.providerId === id && !status.observeOnly || status.repointingTo === id)
+  );
+  if (owned || !safety.provenance.isEntitled(object, id)) return true;
+  // Without a grant, the operator needs proof that the database is an original.
+  return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
+    (tags[TAG.uid] === undefined ||
+      !world.cloud.settings.clientTokens &&
+        (taggedWith(world, tags[TAG.uid]).length > 1 ||
+          world.store.byUid(tags[TAG.uid] ?? "") !== undefined));
+}
+
+/** Checks an unfinished adoption or repointing, whose target must be missing, refused or unusable. */
+function adoptionProblem(
+  world: World,
+  safety: Safety,
+  object: ExternalDatabase,
+  id: string,
+): string | undefined {
+  const record = world.cloud.get(id);
+  const rejected = reasonIs(object, "CreateFailed", "UpdateFailed");
+  if (record?.account !== ACCOUNT) return rejected;
+  if (isRefused(world, safety, object, record)) return undefined;
+  const repoints = (object.status?.providerId ?? id) !== id;
+  if (repoints && record.engine.toLowerCase() !== object.spec.engine) return rejected;
   if (record.state === "Failed") return undefined; // takes no tags until a person mends it
   return `does not adopt ${record.id} (${record.state}): ${words(object, "Synced")}`;
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ExternalDatabaseSpec } from "../api/schema.ts";
+import type { ExternalDatabaseSpec, ObjectKey } from "../api/schema.ts";
 import type { CloudSettings } from "../providers/simulated/settings.ts";
 import type { Verb } from "../providers/simulated/types.ts";
 import { KIND_CLUSTER, type KubeFaults, type KubeVerb } from "./kube_port.ts";
@@ -34,7 +34,7 @@ export const SECRET_HARMS = [
   "foreign",
 ] as const;
 
-/** What a user, an administrator, the cluster, the cloud or fate does. */
+/** An action or fault. `name` is `namespace/name`, or a name in `default`. Names must be unique across namespaces. */
 export type Deed =
   // Users.
   | {
@@ -55,7 +55,7 @@ export type Deed =
   /** A DELETE that began before the finalizer was there and removes the object after, finalizer and all, within `ms`. */
   | { readonly do: "crossDelete"; readonly name: string; readonly ms: number }
   | { readonly do: "adopt"; readonly name: string; readonly nth: number; readonly spec: ExternalDatabaseSpec }
-  /** A resource that is to take the `nth` database over, with consent, from whoever has it (rule 18). */
+  /** Like `adopt`, with forged annotations and labels that claim the consent and identity of the owner. */
   | {
     readonly do: "takeOver";
     readonly name: string;
@@ -73,7 +73,13 @@ export type Deed =
   | { readonly do: "manage"; readonly name: string; readonly policy: "Full" | "ObserveOnly" }
   /** A person's hand on the connection Secret that a resource has, or would have. */
   | { readonly do: "secret"; readonly name: string; readonly harm: (typeof SECRET_HARMS)[number] }
+  /** Sets `spec.providerId` to the `nth` database. */
+  | { readonly do: "repoint"; readonly name: string; readonly nth: number }
   // The cluster.
+  /** Grants the `nth` database to a namespace. Needs `adoption: "class"`. */
+  | { readonly do: "grant"; readonly namespace: string; readonly nth: number }
+  /** Deletes a namespace that has no resources left, and gives its name to a new tenant. */
+  | { readonly do: "recreateNamespace"; readonly namespace: string }
   | { readonly do: "breakWatches" }
   | { readonly do: "silenceWatches" }
   | { readonly do: "compact" }
@@ -138,6 +144,10 @@ export interface Plan {
   readonly replicas: 1 | 2;
   /** One takes the lease too, as in a pod. @default whether there are two */
   readonly lease?: boolean;
+  /** How adoption is granted: never, by `--allow-adoption`, or by `grant` actions on a default class. @default "none" */
+  readonly adoption?: "none" | "flag" | "class";
+  /** @default the operator's default */
+  readonly missingGraceMs?: number;
   readonly pollMs: number;
   readonly hibernateAfterMs: number;
   readonly concurrency: number;
@@ -171,3 +181,9 @@ export const PLAIN_PLAN: Plan = {
   dooms: [],
   actions: [],
 };
+
+/** Returns the key of the resource that an action names. */
+export function keyOf(text: string): ObjectKey {
+  const [name = "", namespace = "default"] = text.split("/").reverse();
+  return { namespace, name };
+}

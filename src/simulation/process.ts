@@ -6,6 +6,7 @@
  */
 import type { Logger } from "../core/log.ts";
 import { noMetrics } from "../core/metrics.ts";
+import type { ClassesPort } from "../kube/class_port.ts";
 import type { EventRecord } from "../kube/port.ts";
 import type { Transition } from "../operator/keeper.ts";
 import { createOperator, type OperatorDeps } from "../operator/operator.ts";
@@ -53,6 +54,8 @@ export interface ProcessOptions {
   readonly kube: SimulatedKube;
   readonly cloud: SimulatedCloud;
   readonly lease: SimulatedLease | undefined;
+  /** Classes that all use `cloud`. */
+  readonly classes: ClassesPort | undefined;
   readonly dice: Dice;
   readonly doom: Doom | undefined;
   readonly skewMs: number;
@@ -105,6 +108,9 @@ export class SimulatedProcess {
     };
     this.hearing = new Hearing(options.clock, () => this.operator.supervisor);
     const provider = createSimulatedProvider(options.cloud, { clock: this.clock, caller: options.name });
+    const classes = options.deps.classes ??
+      (options.classes &&
+        { port: options.classes, provide: () => wrapProvider(provider), ownNamespace: "operator" });
     const make = (fence: (() => void) | undefined) =>
       subject({
         cluster: this.hearing.cluster(options.kube.port(options.name), gate),
@@ -116,7 +122,7 @@ export class SimulatedProcess {
         onTransition: (transition) => observer.transition(this, transition),
         fence,
         ...options.deps,
-        classes: options.deps.classes && gatedClasses(options.deps.classes, gate),
+        classes: classes && gatedClasses(classes, gate),
       });
     this.#tenure = new Tenure({
       operator: make,

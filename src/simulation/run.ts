@@ -160,7 +160,6 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       safety?.books.restored(uids);
       safety?.bindings.restored(secrets);
     },
-    duplicated: (uid) => safety?.books.taint(uid, "duplicated"),
     accountSwitched: () => safety?.books.accountSwitched(),
   };
   world = new World(plan, observer, options);

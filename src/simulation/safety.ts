@@ -16,6 +16,7 @@ import { PolicyJudge } from "./policies.ts";
 import { ofAnotherCluster } from "./kube_port.ts";
 import type { Change } from "./kube_store.ts";
 import { Owners } from "./owners.ts";
+import { Provenance } from "./provenance.ts";
 import { SentJudge } from "./sent.ts";
 import type { World } from "./world.ts";
 
@@ -29,6 +30,8 @@ export class Safety {
   readonly books: Books;
   /** What holds of each mutation as it is sent. */
   readonly sent: SentJudge;
+  /** Who created and who owns each database. */
+  readonly provenance: Provenance;
   readonly #policies: PolicyJudge;
   readonly #owners: Owners;
   /** What holds of connection Secrets. */
@@ -57,7 +60,7 @@ export class Safety {
       fail,
       ({ metadata: { uid }, status }) =>
         books.wasChangedLately(uid) || books.wasTouched(status?.providerId ?? "") ||
-        books.isTainted(uid, "restored", "account", "duplicated"),
+        books.isTainted(uid, "restored", "account"),
       books.noticeMs,
     );
     this.#policies = new PolicyJudge(
@@ -67,7 +70,16 @@ export class Safety {
       (uid) => books.isTainted(uid, "restored"),
     );
     this.sent = new SentJudge(world, books, this.#policies, fail);
-    world.store.listen((change) => this.#onChange(change));
+    this.provenance = new Provenance(world, fail, coverage);
+    world.store.listen((change) => {
+      this.check();
+      this.#onChange(change);
+      this.provenance.onResource(change);
+    });
+    world.kube.secrets.listen((change) => {
+      this.check();
+      this.provenance.onSecret(change);
+    });
   }
 
   /** Judges what happened since the last call. */
@@ -80,6 +92,7 @@ export class Safety {
     for (const effect of cloud.ledger.effects({ since: this.#effectMark })) {
       this.#effectMark = effect.seq;
       this.#onEffect(effect);
+      this.provenance.onEffect(effect);
     }
   }
 
@@ -108,15 +121,10 @@ export class Safety {
   #onTakeover(effect: Effect, before: Readonly<Record<string, string>>): void {
     const owner = before[TAG.uid];
     if (owner === undefined || before[TAG.retained] === owner) return;
-    const uid = effect.uid ?? "";
-    // One that a restored cluster has no more consented where nobody can read it now.
-    const taker = this.world.store.byUid(uid) ??
-      (this.books.isTainted(uid, "restored") ? this.books.seen.get(uid) : undefined);
-    const consents = taker?.metadata.annotations?.[ANNOTATION.adoptFrom] === owner;
-    if (ofAnotherCluster(before) && !consents) {
-      return this.fail("S3", `${effect.id} was taken from another cluster for ${effect.uid}`);
-    }
-    if (consents || this.world.store.byUid(owner) === undefined) return;
+    if (this.provenance.isCopy(effect.id) || ofAnotherCluster(before)) return; // the ownership oracle checks grants
+    const { metadata, status } = this.world.store.byUid(owner) ?? {};
+    if (metadata === undefined || (status?.providerId ?? effect.id) !== effect.id) return;
+    if (metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes(FINALIZER)) return;
     this.fail("S3", `${effect.id} was taken from ${owner}, who lives, for ${effect.uid}`);
   }
 
@@ -151,8 +159,10 @@ export class Safety {
     const now = this.world.clock.monotonic();
     this.#madeAt.set(effect.id, now);
     if (this.books.isAway) this.books.taint(uid, "account");
-    const live = (cloud.liveByUid().get(uid) ?? []).filter((d) => d.account === effect.account);
-    const excuses: Taint[] = ["looksNew", "duplicated", "restored"];
+    const live = (cloud.liveByUid().get(uid) ?? []).filter((d) =>
+      d.account === effect.account && !this.provenance.isCopy(d.id) && d.tags[TAG.retained] !== uid
+    );
+    const excuses: Taint[] = ["looksNew", "restored"];
     if (live.length > 1) {
       if (this.#isOfUnseen(effect, live)) excuses.push("account");
       if (!this.books.excused("S1", uid, ...excuses)) {
@@ -181,6 +191,9 @@ export class Safety {
     if (has) this.#hadFinalizer.add(uid);
     if (by === "user") {
       this.books.changedByUser(uid);
+      const id = before?.status?.providerId;
+      const wiped = object.status?.incarnation === undefined;
+      if (id !== undefined && id !== object.status?.providerId && !wiped) this.books.disowned.add(id);
       if (change.type === "DELETED" && this.#hadFinalizer.has(uid)) this.books.taint(uid, "forced");
       if (change.type === "DELETED" && had && object.metadata.deletionTimestamp === undefined) {
         this.books.vanished.set(uid, { object, writer: this.#writers.get(uid) ?? "" });
@@ -224,7 +237,6 @@ export class Safety {
     const { uid, name } = after.metadata;
     const { cloud } = this.world;
     const recorded = cloud.get(id ?? "");
-    this.check(); // what another took in this very moment
     const owner = recorded?.tags[TAG.uid];
     const known = this.books.recorded.get(uid) ?? new Set();
     this.books.recorded.set(uid, known);
@@ -245,6 +257,10 @@ export class Safety {
     if (id === undefined) this.#named.delete(uid); // given up by a raised incarnation
     else if (!observed) {
       known.add(id);
+      if (lost === undefined && id === after.spec.providerId && this.world.copies.has(id)) {
+        for (const other of cloud.presentByUid().get(uid) ?? []) this.books.disowned.add(other.id);
+      }
+      this.books.disowned.delete(id);
       this.#named.set(uid, id);
     }
     if (before.status?.observeOnly) return; // it never was its own
@@ -254,7 +270,9 @@ export class Safety {
     if (this.books.isElsewhere("S6", left, before.status)) return;
     const heir = left.tags[TAG.uid];
     if (heir !== undefined && heir !== uid) return; // another resource adopted it meanwhile
-    if (heir === undefined && owner === uid) return; // its tags are lost, and what stands in for it has them
+    // Repointing retains the previous database first, unless it lost its tags or has failed and accepts none.
+    const kept = left.tags[TAG.retained] === uid || heir === undefined || left.state === "Failed";
+    if (kept && id !== undefined && id === before.status?.repointingTo) return;
     this.fail("S6", `${by} gave up ${lost} of ${name}, which is ${left.state}`);
   }
 
@@ -265,7 +283,10 @@ export class Safety {
     if (deletionTimestamp === undefined) {
       return this.fail("S4", `${by} released ${name}, which is not being deleted`);
     }
-    const present = cloud.presentByUid().get(uid) ?? [];
+    const present = (cloud.presentByUid().get(uid) ?? []).filter((d) =>
+      d.id === before.status?.providerId ||
+      !this.books.disowned.has(d.id) && !this.provenance.isCopy(d.id) && d.tags[TAG.retained] !== uid
+    );
     const left = present.filter((d) => !this.books.isElsewhere("S4", d, before.status));
     const abandoned = annotations?.[ANNOTATION.abandon] === uid;
     if (abandoned) this.books.taint(uid, "abandoned");

@@ -16,11 +16,9 @@ import type { Effect } from "../providers/simulated/ledger.ts";
 import type { TopState } from "../statechart/vocabulary.ts";
 import type { Coverage } from "./coverage.ts";
 import type { FaultName } from "./faults.ts";
-import type { Deed } from "./plan.ts";
+import { type Deed, keyOf } from "./plan.ts";
 import type { SimulatedProcess } from "./process.ts";
 import type { World } from "./world.ts";
-
-const NAMESPACE = "default";
 
 /** Listens to a world and counts. */
 export class Strikes {
@@ -62,7 +60,7 @@ export class Strikes {
       case "editStatus":
         return this.#strike(
           deed.do,
-          world.store.find({ namespace: NAMESPACE, name: deed.name })?.metadata.uid,
+          world.store.find(keyOf(deed.name))?.metadata.uid,
         );
       case "freeze":
       case "skew":

@@ -10,6 +10,7 @@ import { SimulatedCloud } from "../providers/simulated/cloud.ts";
 import { KIND_CLUSTER, SimulatedKube } from "./kube_port.ts";
 import { KubeStore } from "./kube_store.ts";
 import { SimulatedLease } from "./lease.ts";
+import { ModelClasses } from "./model_classes.ts";
 import type { Deed, Plan } from "./plan.ts";
 import { type ProcessObserver, SimulatedProcess } from "./process.ts";
 import { Dice } from "./random.ts";
@@ -26,8 +27,6 @@ export interface WorldObserver extends ProcessObserver {
   say(who: string, line: string): void;
   /** A deed of the plan happens. */
   deed(deed: Deed): void;
-  /** A person put a second database of this UID in. */
-  duplicated(uid: string): void;
   /** The cluster went back in time; these UIDs had changed since. */
   restored(uids: readonly string[], secrets: readonly string[]): void;
   /** The credentials lead to another account now. */
@@ -51,6 +50,10 @@ export class World {
   readonly cloud: SimulatedCloud;
   readonly processes: SimulatedProcess[] = [];
   readonly origin: number;
+  /** The source of each copied database, by the ID of the copy. */
+  readonly copies = new Map<string, string>();
+  readonly #grants: { namespace: string; providerIds: string[] }[] = [];
+  readonly #classes: ModelClasses | undefined;
   readonly #lease: SimulatedLease | undefined;
   readonly #seed: number;
   #born = 0;
@@ -74,6 +77,8 @@ export class World {
       ...plan.cloud,
     });
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
+    this.#classes = plan.adoption === "class" ? new ModelClasses(clock) : undefined;
+    this.#applyClass();
     for (const action of plan.actions) {
       clock.setTimeout(() => perform(this, action), action.at);
     }
@@ -102,6 +107,33 @@ export class World {
     return alive[nth % Math.max(1, alive.length)];
   }
 
+  /** Copies a database with its tags and password, and returns the ID of the copy. It is not listed before its source. */
+  copy(source: string): string {
+    const listedFrom = Math.max(this.clock.monotonic(), this.cloud.get(source)?.listedFrom ?? 0);
+    const { id } = this.cloud.copy(source, { listedFrom });
+    this.copies.set(id, source);
+    return id;
+  }
+
+  /** Adds an adoption grant to the default class, if there is one. */
+  grant(namespace: string, id: string): void {
+    if (this.#classes === undefined) return;
+    this.#grants.push({ namespace, providerIds: [id] });
+    this.#applyClass();
+  }
+
+  /** Returns whether the administrator granted the database to the namespace. */
+  isGranted(namespace: string, id: string): boolean {
+    return this.plan.adoption === "flag" ||
+      this.#grants.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id));
+  }
+
+  #applyClass(): void {
+    this.#classes?.apply("standard", { provider: "simulated", adoption: [...this.#grants] }, {
+      isDefault: true,
+    });
+  }
+
   /** Ends every process. */
   end(): void {
     for (const process of this.processes) {
@@ -123,7 +155,10 @@ export class World {
         dice,
         doom: this.#calm ? undefined : this.plan.dooms[n - 1] ?? undefined,
         skewMs: this.plan.skews?.[n - 1] ?? 0,
+        classes: this.#classes,
         deps: {
+          allowAdoption: this.plan.adoption === "flag",
+          missingGraceMs: this.plan.missingGraceMs,
           pollIntervalMs: this.plan.pollMs,
           cacheTtlMs: this.plan.pollMs,
           hibernateAfterMs: this.plan.hibernateAfterMs,

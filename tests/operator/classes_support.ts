@@ -9,7 +9,7 @@ import { type CallOptions, type DatabaseProvider, ProviderError } from "../../sr
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import type { OperatorDeps } from "../../src/operator/operator.ts";
-import { ModelClasses } from "../support/model_classes.ts";
+import { ModelClasses } from "../../src/simulation/model_classes.ts";
 import { type Process, World } from "../support/world.ts";
 
 /** Where the classes' Secrets are when a class does not say. */

@@ -6,8 +6,13 @@
  * @module
  */
 
+/** States that only a switchover enters. The simulated cloud has no identifiers that can move. */
+export const SWITCHOVER = /Drifted\.(lookup|record)/;
+
 /** Reasons by the name of the transition. */
 export const RARE: Readonly<Record<string, string>> = {
+  "Deleting.lookup on external.listed → stays":
+    "Needs a wiped status that the watch has not delivered, because a deletion with a recorded ID reads by ID.",
   "Pending.reincarnate on external.listed → stays":
     "Needs a token that was used by a lost incarnation, a wiped status that the watch has not told of, and a list that shows the recorded database again within that one write; met by hand-made worlds, too rarely for every run.",
   "Pending.finalize on external.unreadable → stays":

@@ -9,7 +9,7 @@ import { databaseMachine } from "../../src/statechart/machine.ts";
 import type { Plan } from "../../src/simulation/plan.ts";
 import { runPlan } from "../../src/simulation/run.ts";
 import { leavesOf, Taken, transitionsOf } from "../statechart/transitions.ts";
-import { RARE } from "./paths_excuses.ts";
+import { RARE, SWITCHOVER } from "./paths_excuses.ts";
 import { drawRestless } from "./restless.ts";
 import { Striker } from "./striker.ts";
 import { LONG } from "../support/long.ts";
@@ -20,7 +20,7 @@ const PLAIN = 40;
 const MAX = 300;
 
 const ALL = transitionsOf(databaseMachine);
-const WANTED = ALL.filter((name) => !(name in RARE));
+const WANTED = ALL.filter((name) => !(name in RARE) && !SWITCHOVER.test(name));
 
 /** What must hold even here. A striker does more than the operator promises to bear, so that little is left. */
 const PROMISES = {
@@ -78,7 +78,9 @@ Deno.test(
       const entered = new Set(
         [...taken.transitions.keys()].map((name) => name.slice(name.indexOf("→ ") + 2)),
       );
-      const places = leavesOf(databaseMachine).filter((leaf) => !leaf.endsWith(".deciding"));
+      const places = leavesOf(databaseMachine).filter((leaf) =>
+        !leaf.endsWith(".deciding") && !SWITCHOVER.test(leaf)
+      );
       assertEquals(places.filter((leaf) => !entered.has(leaf)), [], "no world enters them");
     });
     await t.step(

@@ -123,7 +123,7 @@ Deno.test("Seed 7901: an old resource that a stale list shows as new is not rele
 
 Deno.test("Seed 186: a deletion that waits for a database of another's goes on when that is gone", () =>
   inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE });
+    world.start({ missingGraceMs: 0, pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
     await world.available("orders");
     const id = world.get("orders")?.status?.providerId ?? "";
@@ -455,8 +455,9 @@ Deno.test("Seed 30607: who adopts a database sets no password while one of its l
     const asked = () => cloud.ledger.calls({ verb: "modify" }).length === 1;
     await world.until("the password was asked for", asked);
     await world.run(1_500);
-    const { [TAG.uid]: _, ...tags } = cloud.get(id)?.tags ?? {};
-    cloud.edit(id, { tags });
+    cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
+    cluster.delete("default", "orders");
+    await world.until("abandoned", () => world.get("orders") === undefined);
     cluster.create("default", "taken", { providerId: id, connectionSecretRef: {} });
     const isReady = () => world.condition("taken", "Ready") === "True/Available";
     await world.until("adopted", isReady, 5 * MINUTE);
@@ -472,7 +473,7 @@ for (const named of [true, false]) {
     }`,
     () =>
       inWorld({ latencyMs: 2_000 }, async (world) => {
-        world.start();
+        world.start({ allowAdoption: true });
         const { cloud, cluster } = world;
         const { id } = cloud.insert({ name: "theirs" });
         await world.run(10_000);

@@ -22,6 +22,8 @@ export function drawRestless(seed: number): Plan {
   return {
     seed,
     replicas: 1,
+    adoption: "flag",
+    missingGraceMs: 0,
     pollMs: dice.pick([2_000, 10_000]),
     hibernateAfterMs: 60_000,
     concurrency: dice.pick([1, 8]),
@@ -156,6 +158,7 @@ function drawSpec(dice: Dice): ExternalDatabaseSpec {
     engine: "postgres",
     version: "14.2",
     sizeGb: 20,
+    ifExists: "Create",
     ...(dice.chance(0.2) ? { deletionPolicy: "Retain" } : {}),
     ...(dice.chance(0.3) ? { pollInterval: "10s" } : {}),
   };
@@ -181,6 +184,7 @@ function drawDeeds(dice: Dice, name: string): Deed[] {
       fail: 2,
       shrink: 4,
       duplicate: 1,
+      repoint: 2,
     })
   ) {
     case "grow":
@@ -221,6 +225,8 @@ function drawDeeds(dice: Dice, name: string): Deed[] {
       return [{ do: "console", nth, change: { kind: "fail" } }];
     case "shrink":
       return [{ do: "console", nth, change: { kind: "shrink", by: 5 } }];
+    case "repoint":
+      return [{ do: "repoint", name, nth }, edit({ providerId: undefined })];
     case "duplicate":
       return [{ do: "duplicate", nth }];
   }

@@ -116,3 +116,7 @@ Deno.test("A provider that changes twice what it was asked for once is caught in
   });
   assertEquals((await firstBroken(5, { wrapProvider }, ["in-flight"]))?.oracle, "in-flight");
 });
+
+Deno.test("A status write with a lost response is not repeated after a Secret update has read the resource", async () => {
+  for (const seed of [2_926, 3_567]) assertEquals((await runPlan(drawPlan(seed))).violation, undefined);
+});

@@ -5,7 +5,7 @@
  * @module
  */
 import type { InspectionEvent } from "xstate";
-import { ANNOTATION, API_VERSION, KIND, MANAGED_BY, OPERATOR_NAME, TAG } from "../../src/api/constants.ts";
+import { ANNOTATION, MANAGED_BY, OPERATOR_NAME, SECRET_OWNER_LABEL, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { REFUSALS } from "../../src/providers/simulated/faults.ts";
@@ -115,24 +115,21 @@ export class Striker {
         return;
       case "external.found":
         if (cloud.presentByUid().has(metadata.uid)) return;
-        this.#world.observer.duplicated(metadata.uid);
-        cloud.insert({ tags: TAGS(metadata.uid, metadata.name) });
+        cloud.insert({ tags: TAGS(metadata.uid, metadata.name), clientToken: `${metadata.uid}-1` });
         return;
       case "external.listed":
         return cloud.faults.clear();
       case "binding.changed": {
         kube.faults.watchLagMs = 50;
         // One that no resource asks for, and that its actor hears of all the same.
-        const { apiVersion, kind } = { apiVersion: API_VERSION, kind: KIND };
-        const { namespace, name, uid } = metadata;
+        const { namespace, uid } = metadata;
         kube.secrets.create({
           metadata: {
             namespace,
             name: `struck-${Math.round(this.#world.time)}`,
-            labels: { [MANAGED_BY]: OPERATOR_NAME },
-            ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+            labels: { [MANAGED_BY]: OPERATOR_NAME, [SECRET_OWNER_LABEL]: uid },
           },
-          type: "Opaque",
+          type: "servicebinding.io/postgresql",
           data: {},
         }, "user");
         return;

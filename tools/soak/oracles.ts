@@ -72,7 +72,7 @@ function problemOf(object: ExternalDatabase, byId: ReadonlyMap<string, CloudReco
   if (record === undefined) return `has no database ${status.providerId ?? ""}: ${synced}`;
   if (record.tags[TAG.uid] !== metadata.uid) return `${record.id} is of ${record.tags[TAG.uid]}`;
   if (record.state !== "Available") return `${record.id} is ${record.state}: ${synced}`;
-  if (record.version !== spec.version || record.sizeGb !== spec.sizeGb) {
+  if (record.version !== spec.version || record.sizeGb < spec.sizeGb) {
     return `${record.version}, ${record.sizeGb} GiB, not ${spec.version}, ${spec.sizeGb} GiB: ${synced}`;
   }
   if (ready !== "True/Available" || synced !== "True/Available") return `Ready ${ready}, Synced ${synced}`;

@@ -129,6 +129,7 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
         ...["start", "--provider=http", `--cloud-url=${cloudUrl}`, "--log-level=info", ...lease],
         ...[`--kubeconfig=${dir}/proxied.kubeconfig`, `--listen=127.0.0.1:${port}`],
         ...[`--poll-interval=${POLL_MS}ms`, "--cache-ttl=10s", "--call-timeout=10s"],
+        "--missing-grace-period=30s",
         `--concurrency=${CONCURRENCY}`,
       ],
       permissions: ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"],

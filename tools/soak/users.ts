@@ -173,7 +173,7 @@ export class Users {
       apiVersion: `${GROUP}/${VERSION}`,
       kind: KIND,
       metadata: { name },
-      spec: { engine: "postgres", version: `14.${wish.minor}`, sizeGb: wish.sizeGb },
+      spec: { engine: "postgres", version: `14.${wish.minor}`, sizeGb: wish.sizeGb, ifExists: "Create" },
     });
   }
 

@@ -70,6 +70,7 @@ export function createArticle({ cluster, provider, clock }: OperatorDeps): Subje
 export function articlePlan(plan: Plan): Plan {
   return {
     ...plan,
+    adoption: "none",
     cloud: {
       ...plan.cloud,
       describesItself: true,

@@ -1,6 +1,6 @@
 /**
  * C7: specs from a backup applied in a new cluster over the same cloud, while the old cluster's operator may still run.
- * Each new CR makes its own database; nothing of the first cluster is adopted or deleted without being named.
+ * No database of the first cluster is adopted or deleted without a grant.
  *
  * @module
  */
@@ -13,6 +13,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { CLUSTER_ID, SimulatedKube } from "../../../src/simulation/kube_port.ts";
 import { KubeStore } from "../../../src/simulation/kube_store.ts";
+import { OUTSIDER } from "../../../src/simulation/provenance.ts";
 import { Dice } from "../../../src/simulation/random.ts";
 import {
   each,
@@ -42,7 +43,7 @@ class OldCluster {
     const operator = createOperator({
       cluster,
       clusterId: OLD,
-      provider: createSimulatedProvider(stage.cloud, { clock, caller: "old" }),
+      provider: createSimulatedProvider(stage.cloud, { clock, caller: OUTSIDER }),
       recorder: { record: () => {} },
       clock,
       random: new Dice(1, "old"),
@@ -103,7 +104,7 @@ for (const running of [true, false]) {
         await old.ready();
         if (!running) old.stop();
         const before = frozen(old);
-        stage.create(NAMES);
+        stage.create(NAMES, { ifExists: "Create" });
         await stage.available(NAMES, 4 * MINUTE);
         const oldIds = old.databases().map((d) => d.id);
         for (const name of NAMES) {
@@ -131,15 +132,18 @@ for (const running of [true, false]) {
   );
 }
 
-Deno.test("C7: restored with spec.providerId it takes nothing that the first cluster has; with adopt-from it does, once", () =>
-  playAtEveryCrash({ minutes: 20 }, async (stage) => {
+Deno.test("C7: restored with spec.providerId it takes nothing that the first cluster has; with a grant it does, once", () =>
+  playAtEveryCrash({ minutes: 20, plan: { adoption: "class" } }, async (stage) => {
     const old = new OldCluster(stage);
     await old.ready();
     const before = frozen(old);
     const id = old.status("a").providerId ?? "";
     stage.create("a", { providerId: id });
     await stage.until("refused", () => stage.condition("a", "Synced") === "False/Conflict", 2 * MINUTE);
-    assert(stage.message("a").includes(OLD) && stage.message("a").includes(old.uid("a")), stage.message("a"));
+    assert(
+      !stage.message("a").includes(OLD) && !stage.message("a").includes(old.uid("a")),
+      stage.message("a"),
+    );
     await stage.pause(3 * MINUTE);
     assertEquals(frozen(old), before);
     assertEquals(own(stage), []);
@@ -149,7 +153,7 @@ Deno.test("C7: restored with spec.providerId it takes nothing that the first clu
     stage.remove("b");
     await stage.gone("b", MINUTE);
     assertEquals(frozen(old), before);
-    stage.do({ do: "annotate", name: "a", key: ANNOTATION.adoptFrom, value: old.uid("a") });
+    stage.world.grant(NAMESPACE, id);
     await stage.available("a", 2 * MINUTE);
     assertEquals(stage.id("a"), id);
     assertEquals(stage.cloud.get(id)?.tags[TAG.cluster], CLUSTER_ID);
@@ -178,7 +182,7 @@ each(
       const before = frozen(old);
       const key = { namespace: NAMESPACE, name: "a" };
       // Paused until all of it is there, as a restore does it in one write.
-      stage.create("a");
+      stage.create("a", { ifExists: "Create" });
       if (status) stage.world.store.setStatus(key, old.status("a"));
       if (finalizer) stage.world.store.meta(key, { finalizers: [FINALIZER] });
       await stage.until(
@@ -210,7 +214,7 @@ Deno.test("C7: two restores of the same specs, one after the other, keep to thei
     await old.ready();
     const before = frozen(old);
     for (let n = 0; n < 3; n++) {
-      stage.create(NAMES);
+      stage.create(NAMES, { ifExists: "Create" });
       await stage.available(NAMES);
       assertEquals(own(stage).length, NAMES.length);
       for (const name of NAMES) stage.remove(name);

@@ -12,7 +12,7 @@ import type { OperatorDeps } from "../../../src/operator/operator.ts";
 import { ClassError } from "../../../src/providers/from_class.ts";
 import { type Database, type DatabaseProvider, ProviderError } from "../../../src/providers/port.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { ModelClasses } from "../../support/model_classes.ts";
+import { ModelClasses } from "../../../src/simulation/model_classes.ts";
 import { MINUTE, play, playAtEveryCrash, type Scene, SECOND, type Stage } from "./support.ts";
 
 /** Says on a database which account it is in. */

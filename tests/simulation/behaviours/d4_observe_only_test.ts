@@ -5,7 +5,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { each, EXTREMES, MINUTE, play, playAtEveryCrash, SECOND, type Stage } from "./support.ts";
 
@@ -196,11 +196,11 @@ Deno.test("D8: two that observe and one that manages the same database: only wha
       3 * MINUTE,
     );
     stage.create("c", { providerId: id, driftPolicy: "Repair", deletionPolicy: "Delete" });
-    await stage.available(["a", "b", "c"], 5 * MINUTE);
+    await stage.available("c", 5 * MINUTE);
+    await stage.until("refused", () => stage.condition("b", "Synced") === "False/Conflict", 3 * MINUTE);
     // It has an owner now: who is to manage it too must be let.
     stage.edit("a", { managementPolicy: "Full" });
     await stage.until("refused", () => stage.condition("a", "Synced") === "False/Conflict", 2 * MINUTE);
-    assert(stage.message("a").includes(ANNOTATION.adoptFrom), stage.message("a"));
     stage.remove("a");
     await stage.gone("a", 2 * MINUTE);
     assertEquals(stage.cloud.get(id)?.tags[TAG.uid], stage.get("c").metadata.uid);
@@ -211,7 +211,7 @@ Deno.test("D8: two that observe and one that manages the same database: only wha
   }));
 
 Deno.test("D8: a database of another namespace is not shown to who only observes", () =>
-  play({ minutes: 10 }, async (stage) => {
+  play({ minutes: 10, plan: { adoption: "none" } }, async (stage) => {
     const { id } = stage.cloud.insert({
       name: "theirs",
       tags: { [TAG.uid]: "someone", [TAG.namespace]: "other", [TAG.crName]: "secret-name" },
@@ -245,3 +245,14 @@ Deno.test("A1: what one resource retained another observes, and then manages: it
     assertEquals(stage.cloud.get(id)?.tags[TAG.retained], undefined);
     assertEquals(stage.effects("create").length, 1);
   }, 6));
+
+Deno.test("A former observer's new Secret never points to the observed database", () =>
+  play({}, async (stage) => {
+    const { id } = stage.cloud.insert();
+    stage.create("a", observing(id));
+    await stage.available("a");
+    stage.do({ do: "stripStatus", name: "a" });
+    stage.edit("a", { managementPolicy: "Full", providerId: undefined, connectionSecretRef: {} });
+    await stage.available("a");
+    assert(stage.id("a") !== id); // The credentials oracle checks every Secret write.
+  }));

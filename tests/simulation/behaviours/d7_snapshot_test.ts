@@ -12,13 +12,14 @@ import { type DatabaseProvider, ProviderError } from "../../../src/providers/por
 import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { finalSnapshotName } from "../../../src/statechart/snapshot.ts";
+import { OUTSIDER } from "../../../src/simulation/provenance.ts";
 import { CLOUDS, each, EXTREMES, MINUTE, play, playAtEveryCrash, SECOND, type Stage } from "./support.ts";
 
 /** The rule's name of a snapshot: `<name>-<uid8>-<incarnation>` (rule 17). */
 const nameOf = (uid: string, incarnation: number) => `orders-${uid.slice(0, 8)}-${incarnation}`;
 
 function caller(stage: Stage): DatabaseProvider {
-  return createSimulatedProvider(stage.cloud, { clock: stage.world.clock, caller: "script" });
+  return createSimulatedProvider(stage.cloud, { clock: stage.world.clock, caller: OUTSIDER });
 }
 
 async function outcome(call: Promise<unknown>): Promise<string> {

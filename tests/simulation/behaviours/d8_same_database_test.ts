@@ -1,11 +1,11 @@
 /**
- * D8: two CRs name the same `spec.providerId`. One has it; the other says `Conflict` and names the owner, changes
+ * D8: two CRs name the same `spec.providerId`. One has it; the other says `Conflict` without naming the owner, changes
  * nothing, and its deletion touches nothing.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { TAG } from "../../../src/api/constants.ts";
 import { each, EXTREMES, MINUTE, play, playAtEveryCrash, SECOND, type Stage } from "./support.ts";
 
 function legacy(stage: Stage): string {
@@ -19,7 +19,7 @@ async function lost(stage: Stage, loser: string, owner: string): Promise<void> {
     3 * MINUTE,
   );
   assertEquals(stage.condition(loser, "Ready"), "False/Conflict");
-  assert(stage.message(loser).includes(`default/${owner}`), `names nobody: ${stage.message(loser)}`);
+  assert(!stage.message(loser).includes(`default/${owner}`), `reveals the owner: ${stage.message(loser)}`);
 }
 
 each(
@@ -49,7 +49,7 @@ each(
 each(
   EXTREMES,
   (words) =>
-    `D8: applied in one tick (${words}), one wins, the other says who, and either may be deleted first`,
+    `D8: applied in one tick (${words}), one wins, the other is refused, and either may be deleted first`,
   async (cloud) => {
     for (const first of ["winner", "loser"]) {
       for (let seed = 1; seed <= 3; seed++) {
@@ -156,7 +156,7 @@ Deno.test("D8: deleted in any moment of its adoption, the loser leaves the owner
   }
 });
 
-Deno.test("D8: consent moves it once; the former owner says so and its deletion touches nothing", () =>
+Deno.test("Neither a grant nor an annotation takes a database from a live owner", () =>
   playAtEveryCrash({ minutes: 15 }, async (stage) => {
     const id = legacy(stage);
     stage.create("a", { providerId: id, deletionPolicy: "Delete" });
@@ -164,21 +164,20 @@ Deno.test("D8: consent moves it once; the former owner says so and its deletion 
     stage.create("b", { providerId: id });
     await lost(stage, "b", "a");
     const { uid } = stage.get("a").metadata;
-    stage.do({ do: "annotate", name: "b", key: ANNOTATION.adoptFrom, value: uid });
-    await stage.available("b", 2 * MINUTE);
-    await lost(stage, "a", "b");
     const mark = stage.mark();
-    stage.remove("a");
-    await stage.until(
-      "it waits, or is gone",
-      () => stage.find("a") === undefined || stage.get("a").status?.state === "Deleting",
-    );
-    await stage.pause(MINUTE);
-    if (stage.find("a") !== undefined) {
-      assertEquals(stage.condition("a", "Synced"), "False/Conflict");
-      stage.do({ do: "abandon", name: "a" });
-      await stage.gone("a", 10 * SECOND);
-    }
+    stage.do({ do: "annotate", name: "b", key: "db.my.domain/adopt-from", value: uid });
+    await stage.pause(2 * MINUTE);
+    await lost(stage, "b", "a");
     assertEquals(stage.mutations(mark), []);
-    assert(stage.inStep("b"));
+    assert(stage.inStep("a"));
   }, 5));
+
+Deno.test("Concurrent adoptions of an owned database are all reported as refused, never as busy", () =>
+  play({}, async (stage) => {
+    stage.create("a");
+    await stage.available("a");
+    const names = ["b", "c", "d"];
+    stage.create(names, { providerId: stage.id("a") });
+    const refused = (name: string) => ["none", "False/Conflict"].includes(stage.condition(name, "Synced"));
+    await stage.always("refused", () => names.every(refused), 10 * SECOND, 10);
+  }));

@@ -119,16 +119,6 @@ const CASES: Readonly<Record<string, Case>> = {
     passMs: LIST_MS,
     cureMs: MINUTE + 15 * SECOND, // the account must have said its name around the absence
   },
-  "a second database with its UID": {
-    fail: (s) => s.do({ do: "duplicate", nth: 0 }),
-    reason: "Duplicate",
-    says: "db-",
-    cure: (s) => {
-      for (const d of s.cloud.databases()) if (d.id !== s.id("a")) s.cloud.remove(d.id);
-    },
-    passMs: LIST_MS,
-    cureMs: LIST_MS,
-  },
   "tags that were lost": {
     fail: (s) => s.do({ do: "retag", nth: 0 }),
     reason: "Conflict",

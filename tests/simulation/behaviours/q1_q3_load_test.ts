@@ -27,7 +27,7 @@ function inherit(stage: Stage, count: number, state: "Available" | "Drifted" = "
       [TAG.incarnation]: "1",
       [TAG.managedBy]: OPERATOR_NAME,
     };
-    const { id, endpoint = "" } = stage.cloud.insert({ name, ...SPEC, tags });
+    const { id, endpoint = "" } = stage.cloud.insert({ name, ...SPEC, tags, clientToken: `${uid}-1` });
     const word = (type: "Ready" | "Synced", message: string) => ({
       type,
       status: "True" as const,

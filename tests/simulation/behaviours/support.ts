@@ -40,6 +40,8 @@ export interface Scene {
 /** A small, quick and honest world. */
 export const BASE: Plan = {
   ...PLAIN_PLAN,
+  adoption: "flag",
+  missingGraceMs: 0,
   pollMs: MINUTE,
   cloud: {
     readLagMs: 0,

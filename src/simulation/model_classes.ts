@@ -5,14 +5,14 @@
  * @module
  */
 import jsonpatch from "fast-json-patch";
-import type { ClassSpec, ExternalDatabaseClass } from "../../src/api/class_schema.ts";
-import { IS_DEFAULT_CLASS } from "../../src/api/constants.ts";
-import type { ObjectKey } from "../../src/api/schema.ts";
-import { type Clock, rfc3339 } from "../../src/core/clock.ts";
-import { sleep } from "../../src/core/wait.ts";
-import type { ClassesPort } from "../../src/kube/class_port.ts";
-import { KubeError, type Source, type Watched, type WatchEvent } from "../../src/kube/port.ts";
-import type { StoredSecret } from "../../src/kube/secrets_port.ts";
+import type { ClassSpec, ExternalDatabaseClass } from "../api/class_schema.ts";
+import { IS_DEFAULT_CLASS } from "../api/constants.ts";
+import type { ObjectKey } from "../api/schema.ts";
+import { type Clock, rfc3339 } from "../core/clock.ts";
+import { sleep } from "../core/wait.ts";
+import type { ClassesPort } from "../kube/class_port.ts";
+import { KubeError, type Source, type Watched, type WatchEvent } from "../kube/port.ts";
+import type { StoredSecret } from "../kube/secrets_port.ts";
 
 /** Objects of one kind, by key. */
 class Store<T extends Watched> {
