@@ -165,11 +165,13 @@ spec:
               description: What the database is to be.
               x-kubernetes-validations:
                 - rule: |-
+                    oldSelf.hasValue() ||
                     !has(self.managementPolicy) ||
                     self.managementPolicy != 'ObserveOnly' ||
                     has(self.providerId)
                   message: "spec.providerId is required where managementPolicy is ObserveOnly: it names the database to look at"
                   fieldPath: .providerId
+                  optionalOldSelf: true
                   reason: FieldValueRequired
             status:
               type: object
@@ -414,44 +416,3 @@ spec:
               fieldPath: .spec
               reason: FieldValueRequired
               optionalOldSelf: true
-            - rule: |-
-                !has(self.spec) || !has(oldSelf.spec) ||
-                !has(self.spec.sizeGb) || !has(oldSelf.spec.sizeGb) ||
-                self.spec.sizeGb >= oldSelf.spec.sizeGb ||
-                !has(self.status) || !has(self.status.observed) ||
-                !has(self.status.observed.sizeGb) ||
-                self.spec.sizeGb >= self.status.observed.sizeGb
-              message: spec.sizeGb cannot shrink below the size that the database has
-              messageExpression: "'spec.sizeGb cannot shrink below what the database has; set it to %d or more'.format([self.status.observed.sizeGb])"
-              fieldPath: .spec.sizeGb
-              reason: FieldValueInvalid
-            - rule: |-
-                !has(self.spec) || !has(oldSelf.spec) ||
-                !has(self.spec.engine) || !has(oldSelf.spec.engine) ||
-                self.spec.engine == oldSelf.spec.engine ||
-                !has(self.status) || !has(self.status.providerId) ||
-                (self.spec.engine.lowerAscii() in ['postgres', 'postgresql', 'pgsql'] && oldSelf.spec.engine.lowerAscii() in ['postgres', 'postgresql', 'pgsql']) ||
-                (self.spec.engine.lowerAscii() in ['sqlserver', 'mssql'] && oldSelf.spec.engine.lowerAscii() in ['sqlserver', 'mssql']) ||
-                (has(self.status.observed) && has(self.status.observed.engine) && self.spec.engine.lowerAscii() == self.status.observed.engine.lowerAscii())
-              message: spec.engine cannot change once the database exists; create another ExternalDatabase instead
-              messageExpression: "'spec.engine cannot change once the database exists; keep \"' + (has(self.status.observed) && has(self.status.observed.engine) ? self.status.observed.engine : oldSelf.spec.engine) + '\" or create another ExternalDatabase'"
-              fieldPath: .spec.engine
-              reason: FieldValueForbidden
-            - rule: |-
-                !has(self.spec) || !has(oldSelf.spec) ||
-                !has(self.spec.providerId) ||
-                (has(oldSelf.spec.providerId) && self.spec.providerId == oldSelf.spec.providerId) ||
-                !has(self.status) || !has(self.status.providerId) ||
-                self.spec.providerId == self.status.providerId
-              message: spec.providerId cannot name another database than status.providerId; remove it or create another ExternalDatabase
-              messageExpression: "'spec.providerId cannot name another database than \"' + self.status.providerId + '\", which this resource has; remove it, set it to that, or create another ExternalDatabase'"
-              fieldPath: .spec.providerId
-              reason: FieldValueForbidden
-            - rule: |-
-                !has(self.spec) || !has(oldSelf.spec) ||
-                has(self.spec.className) == has(oldSelf.spec.className) && (!has(self.spec.className) || self.spec.className == oldSelf.spec.className) ||
-                !has(self.status) || !has(self.status.providerId) ||
-                (has(self.status.className) ? has(self.spec.className) && self.spec.className == self.status.className : !has(self.spec.className) || self.spec.className == '')
-              message: spec.className cannot change once the database exists, as no database moves from one account to another; create another ExternalDatabase instead
-              fieldPath: .spec.className
-              reason: FieldValueForbidden
