@@ -68,6 +68,8 @@ export const TAG = {
   adopted: "db.my.domain/adopted",
   /** UID of the resource's namespace. Namespace names get reused, so a name does not identify a tenant. */
   namespaceUid: "db.my.domain/namespace-uid",
+  /** The class that manages the database. Adopting it through another class needs a grant. */
+  className: "db.my.domain/class",
   /**
    * The database's own identifier, written when it is retained or adopted. A copy inherits the tag, so the value
    * does not match the copy's identifier.

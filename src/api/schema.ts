@@ -121,6 +121,9 @@ export const statusSchema = z.object({
   supersededProviderId: z.string().max(253).optional().describe(
     "The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.",
   ),
+  defaultDeletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
+    "The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.",
+  ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is being repointed to.",
   ),

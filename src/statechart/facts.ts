@@ -138,9 +138,15 @@ export function wasAdopted(
 /** Deletion policies, from the one that keeps the least data to the one that keeps the most. */
 const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
 
-/** Returns the default policy of a created database, or the next safer policy if the class does not allow the default. */
-function defaultDeletionPolicy({ class: inherited }: ExternalDatabase): Policies["deletion"] {
-  const policy = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";
+/**
+ * Returns the default policy of a created database. It is at least as safe as the default recorded in the status. If
+ * the class does not allow it, returns the next safer policy that the class allows.
+ */
+export function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): Policies["deletion"] {
+  const current = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";
+  const policy =
+    DELETION_POLICIES.findLast((each) => each === current || each === status?.defaultDeletionPolicy) ??
+      current;
   const asSafe = DELETION_POLICIES.slice(DELETION_POLICIES.indexOf(policy));
   return asSafe.find((each) => inherited?.deletionPolicies?.includes(each)) ?? policy;
 }

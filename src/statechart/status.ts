@@ -10,6 +10,7 @@ import { bindingStatus } from "./binding.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import { driftOf } from "./drift.ts";
 import {
+  defaultDeletionPolicy,
   isReadDue,
   isRefreshDue,
   mayBeShown,
@@ -90,6 +91,10 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
     const last = before.conditions?.find(({ type }) => type === "WithinQuota");
     if (last !== undefined) conditions.push(withoutTime(last));
   }
+  const policy = defaultDeletionPolicy(object);
+  if (
+    before.providerId !== undefined && policy !== "Delete" && policy !== object.class?.providerDeletionPolicy
+  ) status.defaultDeletionPolicy = policy;
   if (k.copies.length > 0 && before.providerId !== undefined) status.copies = [...k.copies];
   else drop(status, "copies");
   // The retired ID stays ignored until the spec names the current database.

@@ -39,7 +39,7 @@ Deno.test("A class's provider cannot change, its parameters can, and a spec that
   api.close();
 });
 
-Deno.test("spec.className can be chosen until the database exists, and then only said as it is", async () => {
+Deno.test("A className edit is accepted, so that a forced apply does not delete the resource", async () => {
   const { api, send } = await withClasses();
   const metadata = { name: "orders" };
   const made = { apiVersion: API_VERSION, kind: KIND, metadata, spec: { ...SEED, className: "gold" } };
@@ -48,13 +48,7 @@ Deno.test("spec.className can be chosen until the database exists, and then only
   const status = (status: unknown) => send("PATCH", `${AT}/orders/status`, { status }, MERGE);
   assertEquals([(await set("silver")).status, (await set(null)).status], [200, 200]);
   assertEquals((await status({ providerId: "db-1", className: "gold" })).status, 200);
-  for (const other of ["silver", ""]) {
-    const refused = await set(other);
-    assertEquals(refused.status, 422);
-    assertStringIncludes(refused.body.message, "spec.className cannot change once the database exists");
-  }
-  assertEquals((await set("gold")).status, 200);
-  assertEquals((await set(null)).status, 422);
+  for (const other of ["silver", "", "gold", null]) assertEquals((await set(other)).status, 200);
   assertEquals((await status({ endpoint: "db-1.example:5432" })).status, 200);
   api.close();
 });

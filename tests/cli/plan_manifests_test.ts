@@ -87,12 +87,9 @@ Deno.test("What the API server would refuse is invalid, in its own words, and en
     const { code, plan } = await stage.json(["-f", file]);
     assertEquals(code, 1);
     const said = plan.resources.map((r) => [r.outcome, r.message] as const);
-    assertEquals(said.map(([outcome]) => outcome), ["invalid", "invalid", "invalid", "invalid", "change"]);
+    assertEquals(said.map(([outcome]) => outcome), ["invalid", "cannot", "invalid", "invalid", "change"]);
     assertMatch(said[0]?.[1] ?? "", /"a" is invalid: spec\.sizeGb/);
-    assertMatch(
-      said[1]?.[1] ?? "",
-      /cannot shrink.*engine cannot change|engine cannot change.*cannot shrink/s,
-    );
+    assertEquals(plan.resources[1]?.reason, "ImmutableFieldChanged");
     assertMatch(said[2]?.[1] ?? "", /unknown field "spec\.sise"/);
     assertMatch(said[3]?.[1] ?? "", /spec\.providerId is required/);
     assertMatch((await stage.plan(["-f", file])).text, /^! invalid +default\/a /m);

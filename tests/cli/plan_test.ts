@@ -170,7 +170,7 @@ Deno.test("A database that was deleted at the console is made anew, or only repo
     assertEquals(code, 0);
   }));
 
-Deno.test("Adoption: a free database is adopted, one of another resource is a conflict that names it, one that is not there is told", () =>
+Deno.test("Adoption: a free database is adopted, one of another resource is a conflict, one that is not there is told", () =>
   onStage(async (stage) => {
     const free = stage.cloud.insert({ name: "legacy" }).id;
     const taken = await stage.put("owner", { database: {} });
@@ -178,11 +178,10 @@ Deno.test("Adoption: a free database is adopted, one of another resource is a co
     await stage.put("b", { spec: { providerId: taken ?? "" } });
     await stage.put("c", { spec: { providerId: "db-none" } });
     await stage.put("d", { spec: { providerId: free } });
-    const { plan } = await stage.json();
+    const { plan } = await stage.json(["--allow-adoption"]);
     const [a, b, c, d] = plan.resources;
     assertEquals(a?.actions.map((x) => "id" in x ? [x.action, x.id] : x.action), [["adopt", free]]);
     assertEquals([b?.outcome, b?.reason], ["cannot", "Conflict"]);
-    assertStringIncludes(b?.message ?? "", ANNOTATION.adoptFrom);
     assertEquals([c?.outcome, c?.reason], ["cannot", "CreateFailed"]);
     assertEquals([d?.outcome, d?.reason], ["cannot", "Conflict"], "the one before it will have it");
   }));

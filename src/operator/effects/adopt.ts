@@ -21,7 +21,7 @@ import {
   SupersededError,
   tagsOf,
 } from "./env.ts";
-import { asksToAdopt, mayReclaim, originalTag } from "../../statechart/ownership.ts";
+import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../statechart/ownership.ts";
 import { TagWriter } from "./tag_writer.ts";
 import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.ts";
 import { isGranted } from "../../statechart/access.ts";
@@ -135,6 +135,18 @@ export async function prepareAdoption(writer: TagWriter, id: string): Promise<Ad
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
   const { byGrant } = await authorizeAccess(env, object, namespaceUid, database, signal);
+  // A manifest that is applied again after a switchover still names the retired instance.
+  if (
+    object.status?.providerId === undefined && database.tags[TAG.uid] !== undefined &&
+    !isOriginal(database) && /-old\d+$/.test(database.identifier ?? "")
+  ) {
+    throw new StepError(
+      "taken",
+      `Database ${
+        quote(id)
+      } was retired by a switchover. Set spec.providerId to its successor, or rename it to adopt it.`,
+    );
+  }
   const { state, unknownState, providerState } = database;
   if (state !== "Available") {
     throw new StepError(

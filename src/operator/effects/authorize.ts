@@ -72,7 +72,9 @@ export async function authorizeAccess(
   const { namespace, uid } = object.metadata;
   const byGrant = isGranted(namespace, database, env.view(uid));
   const local = tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid;
-  if (!byGrant && !local) throw accessRefused(id);
+  // Classes can share an account. Moving a database to another class would escape the limits of the first.
+  const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
+  if (!byGrant && !(local && sameClass)) throw accessRefused(id);
 
   const tagged = await taggedResource(env, database, signal);
   // A resource that recorded the ID still owns the database if someone removed or changed the tags.

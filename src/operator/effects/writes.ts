@@ -116,7 +116,7 @@ export const record: EffectFunction = async (env, { decision, knowledge, latest 
     observation: k.observation?.kind === "present" && k.observation.database.id === database.id
       ? anew
       : { kind: "present", database, sentAt: k.lookup?.sentAt ?? env.clock.monotonic() },
-    copies: copiesOf(database.id, k.lookup?.found ?? []),
+    copies: copiesOf(database.id, (k.lookup?.found ?? []).filter((d) => !belongsToOther(k, d))),
   };
 };
 

@@ -210,6 +210,12 @@ spec:
                   description: The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.
                   type: string
                   maxLength: 253
+                defaultDeletionPolicy:
+                  description: The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.
+                  type: string
+                  enum:
+                    - Snapshot
+                    - Retain
                 repointingTo:
                   description: ID of the database that the resource is being repointed to.
                   type: string
