@@ -21,8 +21,7 @@ export interface PlanOptions {
 const SHARED: ReadonlySet<string> = new Set([
   ...["provider", "cloud-url", "cloud-token-file", "postgres-url-file", "local-folder"],
   ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],
-  ...["kubeconfig", "context", "namespace", "cluster-id",
-  "allow-adoption", "poll-interval"],
+  ...["kubeconfig", "context", "namespace", "cluster-id", "allow-adoption", "poll-interval"],
   ...["concurrency", "rate", "call-timeout"],
 ]);
 

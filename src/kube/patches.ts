@@ -42,7 +42,7 @@ function testFields(
 ): JsonPatchOperation[] {
   const values = object[section] as Readonly<Record<string, unknown>> | undefined;
   // The client replaces a missing spec with an empty one, and a test below a missing parent always fails.
-  const missing = values === undefined || (section === "spec" && Object.keys(values).length === 0);
+  const missing = !values || (section === "spec" && Object.keys(values).length === 0);
   if (fields.some((field) => missing || !isTestable(values[field]))) {
     return [testVersion(object.metadata.resourceVersion)];
   }
