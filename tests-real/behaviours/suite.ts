@@ -56,7 +56,7 @@ export function behaviours(
     assertEquals(await stage.databases(), []);
   });
 
-  test("A1, D4, D8: retained, observed, adopted; who names it too is told whose it is, and its end touches nothing", async (stage) => {
+  test("A1, D4, D8: retained, observed, adopted; a second adopter is refused, and deleting it changes nothing", async (stage) => {
     await stage.create("first", { deletionPolicy: "Retain" });
     const { metadata, status } = await stage.ready("first");
     const id = status!.providerId!;
@@ -83,14 +83,18 @@ export function behaviours(
 
     await stage.create("second", { providerId: id, sizeGb: 30, connectionSecretRef: undefined });
     await stage.says("second", "DriftReported"); // an adopted database that differs is only reported
-    assertEquals(stage.changes, ["modify tags"]);
+    await stage.until(
+      "the adopter has working credentials",
+      async () => await stage.condition("second", "Ready") === "True/Available",
+    );
+    assertEquals(stage.changes, ["modify tags", "modify password"]);
     assertEquals((await stage.database("second")).tags[TAG.uid], (await stage.get("second"))?.metadata.uid);
     await stage.create("third", { providerId: id, connectionSecretRef: undefined });
     await stage.says("third", "Conflict");
     await stage.remove("third");
     await stage.gone("third");
     await stage.quiet();
-    assertEquals(stage.changes, ["modify tags"]);
+    assertEquals(stage.changes, ["modify tags", "modify password"]);
 
     await stage.edit("second", { sizeGb: 20, deletionPolicy: "Delete", paused: true });
     await stage.remove("second");

@@ -153,7 +153,7 @@ Deno.test("rule 12: deletions that we asked for are no mass absence, at whatever
 
 Deno.test("rule 12: an absence that a person confirms is acted on, one by one", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     const names = await fleet(world, 10);
     for (const record of world.cloud.databases()) world.cloud.remove(record.id); // they are really gone
     await world.until(

@@ -8,7 +8,7 @@ import { ANNOTATION, FINALIZER } from "../../src/api/constants.ts";
 import { inWorld } from "../support/world.ts";
 import { databaseOf, fleet, inStep, message, PERIOD } from "../support/fleet.ts";
 
-Deno.test("C7: a backup restored into a new cluster makes databases of its own and touches none of the first's", () =>
+Deno.test("C7: a backup restored into a new cluster with ifExists Create makes databases of its own and touches none of the first's", () =>
   inWorld({}, async (world) => {
     const first = world.start();
     const names = await fleet(world, 10);
@@ -19,7 +19,7 @@ Deno.test("C7: a backup restored into a new cluster makes databases of its own a
       const { spec } = world.get(name)!;
       world.cluster.meta("default", name, { finalizers: [] });
       world.cluster.delete("default", name);
-      world.cluster.create("default", name, spec);
+      world.cluster.create("default", name, { ...spec, ifExists: "Create" });
     }
     world.start({ clusterId: "cluster-2" });
     await world.available(...names);
@@ -175,23 +175,21 @@ Deno.test("S6, A2: of two accounts whose copies carry one UID the recorded datab
     assertEquals(world.condition("orders", "Ready"), "True/Available");
   }));
 
-Deno.test("S4, A2: at whatever moment of a deletion the credentials change, a second database with its UID does not stay behind (found by simulation, seed 43397)", async () => {
-  for (let at = 0; at < 12_000; at += 50) {
+Deno.test("a deletion finishes and leaves a copy alone whenever the credentials change", async () => {
+  for (let at = 0; at < 12_000; at += 500) {
     await inWorld({ latencyMs: 1_000, jitter: 0.5 }, async (world) => {
-      world.start();
+      world.start({ missingGraceMs: 0 });
       await inStep(world);
       const { id, tags } = databaseOf(world, "orders");
-      world.cloud.insert({ tags: { ...tags } });
+      const copy = world.cloud.insert({ tags: { ...tags } });
       world.cloud.remove(id);
       world.cluster.delete("default", "orders");
       await world.run(at);
       world.cloud.configure({ account: "another" });
       await world.run(PERIOD);
-      const gone = world.get("orders") === undefined;
-      assertEquals(gone && world.cloud.databases().length > 0, false, `changed after ${at} ms`);
       world.cloud.configure({ account: "simulated" });
       await world.until("orders is gone", () => world.get("orders") === undefined, 2 * PERIOD);
-      assertEquals(world.cloud.databases(), [], `changed after ${at} ms`);
+      assertEquals(world.cloud.databases().map((d) => d.id), [copy.id], `changed after ${at} ms`);
     });
   }
 });

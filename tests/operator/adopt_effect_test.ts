@@ -1,13 +1,28 @@
 /** The adopt effect alone (rule 18): what it learns where it fails, and whom it keeps from trying meanwhile. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { ANNOTATION, TAG } from "../../src/api/constants.ts";
+import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { adopt } from "../../src/operator/effects/adopt.ts";
 import { ProviderError } from "../../src/providers/port.ts";
 import { ManualClock } from "../support/manual_clock.ts";
-import { cr, db, inStep, known, NOW, tags } from "../statechart/support.ts";
-import { type Answers, EffectRig, failing, run } from "./effect_rig.ts";
+import { cr, db, inStep, known, tags } from "../statechart/support.ts";
+import { type Answers, EffectRig as BaseRig } from "./effect_rig.ts";
+
+/** Grants adoption unless the test provides its own view. */
+class EffectRig extends BaseRig {
+  override run(...[effect, knowledge, answers]: Parameters<BaseRig["run"]>) {
+    return super.run(effect, knowledge, { view: { allowAdoption: true }, ...answers });
+  }
+}
+const run: BaseRig["run"] = (...args) => new EffectRig().run(...args);
+const failing: BaseRig["failing"] = (...args) => new EffectRig().failing(...args);
+const ownerTags = tags({
+  [TAG.namespaceUid]: "default-uid",
+  [TAG.original]: "db-1",
+  [TAG.adopted]: cr().metadata.uid,
+});
+const adopted = db({ tags: ownerTags });
 
 const taker = known(cr({ spec: { providerId: "db-1" } }));
 /** What a read of the taker shows that nobody told of yet. */
@@ -51,8 +66,8 @@ Deno.test("L4: a database that failed can only be adopted once a person mended i
 Deno.test("rule 15: a tag of ours may be on a database once it was sent, unless the provider refused it", async () => {
   const tagged = async (answers: Answers) =>
     (await failing(adopt, taker, { database: bare, ...answers })).learned.tagged;
-  assertEquals(await tagged({ then: "absent" }), { id: "db-1", at: NOW });
-  assertEquals(await tagged({ then: lost }), { id: "db-1", at: NOW });
+  assertEquals(await tagged({ then: "absent" }), { id: "db-1", at: new ManualClock().monotonic() });
+  assertEquals(await tagged({ then: lost }), { id: "db-1", at: new ManualClock().monotonic() });
   assertEquals(await tagged({ refusal: lost, slowMs: 50 }), {
     id: "db-1",
     at: new ManualClock().monotonic() + 50,
@@ -89,21 +104,16 @@ Deno.test("rule 18: an adoption that succeeds after one whose answer was lost en
   assertEquals((await rig.failing(adopt, next, { database: bare })).errorClass, "busy");
   await rig.clock.advance(10_000);
   assertEquals((await rig.failing(adopt, next, { database: owned(), other: owner })).errorClass, "taken");
-  assertEquals((await rig.run(adopt, taker)).sent, []);
+  assertEquals((await rig.run(adopt, taker, { database: adopted })).sent, []);
   assertEquals((await rig.failing(adopt, next, { database: owned(), other: owner })).errorClass, "taken");
 });
 
-const consent = (uid: string) =>
-  cr({ spec: { providerId: "db-1" }, meta: { annotations: { [ANNOTATION.adoptFrom]: uid } } });
-
-Deno.test("rule 18: who consents, and whose owner is gone, may take a database over", async () => {
+Deno.test("a grant allows adopting a database with no live owner", async () => {
   const cases: Record<string, Answers> = {
     "it is nobody's": { database: bare },
     "its owner retained it": { database: owned({ [TAG.retained]: "another" }), other: going },
-    "the taker consents": { database: owned(), other: owner, read: consent("another") },
-    "the taker consents, for another cluster": {
+    "it comes from another cluster": {
       database: owned({ [TAG.cluster]: "cluster-2", [TAG.namespace]: "far" }),
-      read: consent("another"),
     },
     "its owner is gone": { database: owned() },
     "its owner is gone, whose cluster is not named": { database: without(TAG.cluster) },
@@ -114,47 +124,49 @@ Deno.test("rule 18: who consents, and whose owner is gone, may take a database o
     if (/owner.* is /.test(words)) assert(asked.includes("default/owner"), words);
     assertEquals(sent, ["modify"], words);
     assertEquals(requests, [["db-1", {
-      tags: { ...tags(), [TAG.retained]: null, [TAG.adopted]: taker.object.metadata.uid },
+      tags: {
+        ...ownerTags,
+        [TAG.retained]: null,
+        ...(answers.database === bare ? {} : { [TAG.provisioned]: "true" }),
+      },
     }]], words);
   }
 });
 
-Deno.test("rule 18: who does not may not, and is told whose it is only where that helps", async () => {
-  const far = /^The database "db-1" belongs to a resource of another namespace/;
-  const told = (whose: string) => new RegExp(`^The database "db-1" belongs to ${whose}; .*adopt-from=`);
-  const cases: Record<string, readonly [words: RegExp, answers: Answers]> = {
-    "its owner lives": [told("default/owner \\(UID another, cluster cluster-1\\)"), {
+Deno.test("a refused adoption sends nothing and does not identify the owner", async () => {
+  const cases: Record<string, Answers> = {
+    "its owner lives": {
       database: owned(),
       other: owner,
-    }],
-    "the consent is to another": [told("default/owner .*"), {
-      database: owned(),
-      other: owner,
-      read: consent("x"),
-    }],
-    "its owner is of another namespace": [far, {
+    },
+    "its owner is of another namespace": {
       database: owned({ [TAG.namespace]: "far" }),
       other: owner,
-      read: consent("another"),
-    }],
-    "its owner is of another cluster": [told("default/owner .*cluster cluster-2\\)"), {
+    },
+    "its owner is of another cluster": {
       database: owned({ [TAG.cluster]: "cluster-2" }),
-    }],
-    "a copy of the taker in another cluster has it": [told("default/orders .*cluster cluster-2\\)"), {
+      view: { allowAdoption: false },
+    },
+    "a copy of the taker in another cluster has it": {
       database: db({ tags: tags({ [TAG.cluster]: "cluster-2" }) }),
-    }],
-    "no name is on it": [told("default/\\? .*"), { database: without(TAG.crName) }],
-    "no namespace is on it": [far, { database: without(TAG.namespace) }],
-    "its cluster is not named": [told("default/owner .*cluster \\?\\)"), {
+      view: { allowAdoption: false },
+    },
+    "no name is on it": { database: without(TAG.crName) },
+    "no namespace is on it": { database: without(TAG.namespace) },
+    "its cluster is not named": {
       database: without(TAG.cluster),
       other: owner,
-    }],
+    },
   };
-  for (const [words, [message, answers]] of Object.entries(cases)) {
+  for (const [words, answers] of Object.entries(cases)) {
     const rig = new EffectRig();
     const error = await rig.failing(adopt, taker, { read, ...answers });
     assertEquals([error.errorClass, rig.sent], ["taken", []], words);
-    assertMatch(error.message, message, words);
+    assertMatch(
+      error.message,
+      /^Access to database "db-1" is not authorized(?!.*(another|owner|far|cluster-))/,
+      words,
+    );
     assertEquals(error.learned.object, answers.read ?? read, words);
   }
 });
@@ -176,19 +188,6 @@ Deno.test("D4: an adoption reads that its resource is paused, which no watch has
   const paused = cr({ meta: { resourceVersion: "101" }, spec: { providerId: "db-1", paused: true } });
   const { sent, learned } = await run(adopt, taker, { read: paused, database: bare, then: db() });
   assertEquals([sent, learned], [[], { object: paused }]);
-});
-
-Deno.test("S3, rule 18: a consent that is taken back before the tags are sent, or that a late read does not show any more, is none", async () => {
-  const consenting = known(consent("another"));
-  const withdrawn = cr({ meta: { resourceVersion: "102" }, spec: { providerId: "db-1" } });
-  const answers: Answers = { database: owned(), other: owner, then: db() };
-  const told = await run(adopt, consenting, { ...answers, latest: known(withdrawn) });
-  assertEquals([told.sent, told.learned], [[], { object: withdrawn }]);
-  const late = await run(adopt, consenting, { ...answers, readAgain: withdrawn, queuedMs: 10_001 });
-  assertEquals([late.sent, late.learned], [[], { object: withdrawn }]);
-  // Who needs none is not held up by its end.
-  const free = await run(adopt, consenting, { database: bare, then: db(), latest: known(withdrawn) });
-  assertEquals(free.sent, ["modify"]);
 });
 
 Deno.test("W5: an adoption that is interrupted ends with the interruption itself", async () => {
@@ -227,8 +226,8 @@ Deno.test("rule 18: a recorded database whose tags were lost gets them again; on
 });
 
 Deno.test("rule 18: a database that carries our UID already is read again, not tagged; one that is marked as retained is", async () => {
-  const ours = await run(adopt, taker, { read });
-  assertEquals([ours.sent, ours.learned.object, ours.learned.tagged], [[], read, undefined]);
+  const ours = await run(adopt, taker, { read, database: adopted });
+  assertEquals([ours.sent, ours.learned.object, ours.learned.tagged?.id], [[], read, "db-1"]);
   const retained = db({ tags: tags({ [TAG.retained]: "x" }) });
   assertEquals((await run(adopt, taker, { database: retained, then: db() })).sent, ["modify"]);
 });

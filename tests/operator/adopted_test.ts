@@ -10,7 +10,7 @@ import { inWorld } from "../support/world.ts";
 for (const instead of ["another", "none"] as const) {
   Deno.test(`rule 19: a database whose tags were under way when the spec ceased to name it (${instead}) is not taken for one that was created`, () =>
     inWorld({ latencyMs: 1_000 }, async (world) => {
-      world.start();
+      world.start({ allowAdoption: true });
       await world.run(3_000);
       const { id } = world.cloud.insert();
       const other = world.cloud.insert().id;
@@ -35,7 +35,7 @@ for (const instead of ["another", "none"] as const) {
 for (const late of ["killed", "wiped"] as const) {
   Deno.test(`rule 19: an adopted database that the spec names no more stays one when its record is lost (${late})`, () =>
     inWorld({ latencyMs: 500 }, async (world) => {
-      const first = world.start();
+      const first = world.start({ allowAdoption: true });
       await world.run(3_000);
       const { id } = world.cloud.insert();
       world.cluster.create("default", "orders", { providerId: id });
@@ -44,7 +44,7 @@ for (const late of ["killed", "wiped"] as const) {
         first.crash();
         assertEquals(world.get("orders")?.status?.providerId, undefined);
         world.cluster.edit("default", "orders", { providerId: undefined });
-        world.start();
+        world.start({ allowAdoption: true });
       } else {
         await world.available("orders");
         world.cluster.edit("default", "orders", { providerId: undefined });
@@ -60,7 +60,7 @@ for (const late of ["killed", "wiped"] as const) {
 
 Deno.test("S1, rule 18: a spec that names another database before the first adoption is recorded makes no two its own", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     await world.run(1_000);
     const [one, two] = [world.cloud.insert().id, world.cloud.insert().id];
     // The tags are written, and what reads them again does not get an answer.
@@ -77,5 +77,7 @@ Deno.test("S1, rule 18: a spec that names another database before the first adop
     await world.run(30_000);
     heal();
     await world.run(600_000);
-    world.assertSafe();
+    const { metadata, status } = world.get("orders")!;
+    assertEquals(status?.providerId, two);
+    assertEquals([one, two].map((id) => world.cloud.get(id)?.tags[TAG.retained]), [metadata.uid, undefined]);
   }));

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { ANNOTATION, TAG } from "../../src/api/constants.ts";
+import { TAG } from "../../src/api/constants.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { databaseOf, inStep, PERIOD } from "../support/fleet.ts";
 
@@ -17,15 +17,15 @@ function synced(world: World, namespace: string, name: string) {
 
 Deno.test("rule 18: adopt-from takes no live database of another namespace, and the refusal does not tell whose it is", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     await inStep(world, "owner");
     const { id, tags } = databaseOf(world, "owner");
     world.cluster.create("attacker", "thief", { providerId: id, deletionPolicy: "Delete" }, {
-      annotations: { [ANNOTATION.adoptFrom]: tags[TAG.uid]! },
+      annotations: { "db.my.domain/adopt-from": tags[TAG.uid]! },
     });
     await world.until("refused", () => synced(world, "attacker", "thief").words === "False/Conflict");
     const { message } = synced(world, "attacker", "thief");
-    assertMatch(message, /another namespace.*Retain/);
+    assertMatch(message, /not authorized/);
     assertNotMatch(message, new RegExp(`${tags[TAG.uid]}|owner|adopt-from`));
     await world.run(2 * PERIOD);
     world.cluster.delete("attacker", "thief");
@@ -36,7 +36,7 @@ Deno.test("rule 18: adopt-from takes no live database of another namespace, and 
 
 Deno.test("rule 18: a database of another namespace is taken once its resource has released it", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     await inStep(world, "owner", { deletionPolicy: "Retain" });
     const { id } = databaseOf(world, "owner");
     world.cluster.create("heirs", "heir", { providerId: id });
@@ -50,16 +50,17 @@ Deno.test("rule 18: a database of another namespace is taken once its resource h
     assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
   }));
 
-Deno.test("rule 18: adopt-from consents to a database of another cluster, whatever its namespace", () =>
+Deno.test("adopting from another cluster requires a grant", () =>
   inWorld({}, async (world) => {
-    world.start();
+    const first = world.start();
     const { id } = world.cloud.insert({
       tags: { [TAG.uid]: DEAD, [TAG.crName]: "far", [TAG.namespace]: "away", [TAG.cluster]: "cluster-2" },
     });
     world.cluster.create("default", "heir", { providerId: id });
     await world.until("refused", () => world.condition("heir", "Synced") === "False/Conflict");
-    assertMatch(synced(world, "default", "heir").message, new RegExp(`away/far.*adopt-from=${DEAD}`));
-    world.cluster.annotate("default", "heir", { [ANNOTATION.adoptFrom]: DEAD });
+    assertNotMatch(synced(world, "default", "heir").message, new RegExp(`away|${DEAD}`));
+    await first.stop();
+    world.start({ allowAdoption: true });
     await world.available("heir");
     assertEquals(databaseOf(world, "heir").id, id);
   }));

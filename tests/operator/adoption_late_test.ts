@@ -25,10 +25,10 @@ Deno.test("rule 18: a database that was created is not called adopted because sp
     await world.until("told", () => world.condition("orders", "Synced") === "False/Conflict");
     const { id } = databaseOf(world, "orders");
     assertEquals([id === other, world.get("orders")?.status?.adopted], [false, undefined]);
-    assertMatch(message(world, "orders"), new RegExp(`${other}.*remove spec.providerId.*${id}`));
-    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertMatch(message(world, "orders"), new RegExp(`${other}.*not authorized`));
+    await world.until("ready", () => world.condition("orders", "Ready") === "True/Available", 2 * PERIOD);
     world.cloud.edit(id, { sizeGb: 30 });
-    world.cluster.edit("default", "orders", { sizeGb: 40 }); // Repair is what a created one defaults to
+    world.cluster.edit("default", "orders", { sizeGb: 40, providerId: undefined }); // Defaults to Repair.
     await world.until("repaired", () => world.cloud.get(id)?.sizeGb === 40, 2 * PERIOD);
     world.cluster.delete("default", "orders");
     await world.until("orders is gone", () => world.get("orders") === undefined, 2 * PERIOD);
@@ -50,7 +50,7 @@ for (const effect of ["done", "late", "none"] as const) {
   Deno.test(`S1: a lost create (effect ${effect}) is resolved before the database that spec.providerId names is adopted`, () =>
     inWorld({ latencyMs: 2_000 }, async (world) => {
       world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
-      world.start();
+      world.start({ allowAdoption: effect === "none" });
       const { other } = await namedDuringCreate(world);
       await world.until("an end", () => {
         const words = world.condition("orders", "Synced");

@@ -7,7 +7,7 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
     Deno.test(`rules 15, 16: an adoption whose ${lost} lost its answer is not forgotten by a deletion, ${deletionPolicy}`, () =>
       inWorld({}, async (world) => {
         const db = world.cloud.insert({ state: "Available", tags: {}, endpoint: "db.example:5432" });
-        world.start();
+        world.start({ allowAdoption: true });
         await world.run(1_000);
         if (lost === "tag write") world.cloud.faults.loseAnswer("modify", 1);
         world.cluster.create("default", "orders", { providerId: db.id, deletionPolicy });

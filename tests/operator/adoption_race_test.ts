@@ -14,6 +14,7 @@ Deno.test("D8, rule 18: of two that find one database free at once, the second d
     const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
     let changes = 0;
     world.start({
+      allowAdoption: true,
       provider: {
         ...provider,
         // The second tag write is slow on its way: by then the first one has been read again.
@@ -37,7 +38,7 @@ Deno.test("D8, rule 18: of two that find one database free at once, the second d
 
 Deno.test("D8, rules 5 and 18: a database is not adopted while another's write of its tags may still take effect (found by simulation)", () =>
   inWorld({ latencyMs: 50, effectBoundMs: 30_000 }, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     const { id } = world.cloud.insert();
     world.cloud.configure({ lateEffects: 1 }); // the caller gives up, the tags are written later
     world.cluster.create("default", "orders", { providerId: id });

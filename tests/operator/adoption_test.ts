@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch } from "@std/assert";
-import { ANNOTATION, TAG } from "../../src/api/constants.ts";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { assertQuiet, databaseOf, fleet, inStep, message, PERIOD } from "../support/fleet.ts";
@@ -41,7 +41,7 @@ Deno.test("A1: retained and applied again with spec.providerId: one Event, one t
 
 Deno.test("A1: an adopted database that differs is reported, and changed only with an explicit Repair", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     const { id } = world.cloud.insert({ sizeGb: 20, version: "13.1" });
     world.cluster.create("default", "orders", { providerId: id, sizeGb: 50 });
     await world.until("reported", () => world.condition("orders", "Synced") === "False/DriftReported");
@@ -56,7 +56,7 @@ Deno.test("A1: an adopted database that differs is reported, and changed only wi
 
 Deno.test("A1: adopted, its database deleted at the console is reported, never re-created", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     const { id } = world.cloud.insert();
     await inStep(world, "orders", { providerId: id });
     world.cloud.remove(id);
@@ -79,7 +79,7 @@ for (
 ) {
   Deno.test(`rule 18: an adoption whose tag write ${words} ends in one adoption`, () =>
     inWorld({}, async (world) => {
-      world.start();
+      world.start({ allowAdoption: true });
       const { id } = world.cloud.insert();
       world.cloud.faults.add({ verbs: ["modify"], times: 1, fault });
       await inStep(world, "orders", { providerId: id });
@@ -94,13 +94,13 @@ Deno.test("rule 18: killed at any time of an adoption, it is carried through", a
   for (let at = 0; at < 1_500; at += 50) {
     await inWorld({ latencyMs: 200 }, async (world) => {
       world.cluster.latencyMs = 20;
-      const first = world.start();
+      const first = world.start({ allowAdoption: true });
       await world.run(500);
       const { id } = world.cloud.insert();
       world.cluster.create("default", "orders", { providerId: id });
       await world.run(at);
       first.crash();
-      world.start();
+      world.start({ allowAdoption: true });
       await world.available("orders");
       assertEquals(databaseOf(world, "orders").id, id);
       assertEquals(world.cloud.ledger.createEffects(), []);
@@ -111,7 +111,7 @@ Deno.test("rule 18: killed at any time of an adoption, it is carried through", a
 
 Deno.test("rule 18: an id that the provider does not have is told, tried slowly, and found when it comes", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: "db-nowhere" });
     await world.until("told", () => world.condition("orders", "Synced") === "False/CreateFailed");
     assertMatch(message(world, "orders"), /db-nowhere/);
@@ -123,61 +123,30 @@ Deno.test("rule 18: an id that the provider does not have is told, tried slowly,
     assertEquals(databaseOf(world, "orders").id, id);
   }));
 
-Deno.test("rule 18: a database that belongs to a living resource is not taken, and the message names it", () =>
+Deno.test("rule 18: a database that belongs to a living resource is not taken, and the message does not name the owner", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     await inStep(world, "owner");
     const { id, tags } = databaseOf(world, "owner");
     world.cluster.create("default", "thief", { providerId: id });
     await world.until("refused", () => world.condition("thief", "Synced") === "False/Conflict");
-    assertMatch(message(world, "thief"), new RegExp(`default/owner.*${tags[TAG.uid]}.*adopt-from`));
+    assertNotMatch(message(world, "thief"), new RegExp(`default/owner|${tags[TAG.uid]}`));
     assertEquals(world.condition("thief", "Ready"), "False/Conflict");
     await world.run(1_800_000);
     assertEquals(databaseOf(world, "owner").tags, tags);
     assertEquals(world.condition("owner", "Synced"), "True/Available");
   }));
 
-Deno.test("rule 18: adopt-from consents, at once, and the former owner lets go of it", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await inStep(world, "owner");
-    const { id, tags } = databaseOf(world, "owner");
-    world.cluster.create("default", "heir", { providerId: id });
-    await world.until("refused", () => world.condition("heir", "Synced") === "False/Conflict");
-    await world.run(60_000);
-    world.cluster.annotate("default", "heir", { [ANNOTATION.adoptFrom]: tags[TAG.uid]! });
-    await world.until("adopted", () => world.get("heir")?.status?.providerId === id, 5_000);
-    await world.available("heir");
-    await world.until(
-      "the former owner says so",
-      () => world.condition("owner", "Synced") === "False/Conflict",
-      2 * PERIOD,
-    );
-    world.cluster.edit("default", "owner", { sizeGb: 99 });
-    await world.run(2 * PERIOD);
-    assertEquals(world.cloud.get(id)?.sizeGb, 20);
-    assertEquals(world.cloud.ledger.createEffects().length, 1, "the former owner makes no other");
-  }));
-
-Deno.test("rule 18: a wrong adopt-from consents to nothing", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await inStep(world, "owner");
-    const { id, tags } = databaseOf(world, "owner");
-    world.cluster.create("default", "thief", { providerId: id }, {
-      annotations: { [ANNOTATION.adoptFrom]: "00000000-0000-4000-8000-999999999999" },
-    });
-    await world.until("refused", () => world.condition("thief", "Synced") === "False/Conflict");
-    await world.run(60_000);
-    assertEquals(world.cloud.get(id)?.tags, tags);
-  }));
-
 Deno.test("rule 18: the database of a resource of this cluster that is gone is free; of another cluster it is not", () =>
   inWorld({}, async (world) => {
     world.start();
+    const { tags } = world.cloud.get(await retained(world))!;
     const orphan = (cluster: string) =>
       world.cloud.insert({
+        clientToken: cluster === "cluster-1" ? "00000000-0000-4000-8000-00000000dead-1" : undefined,
         tags: {
+          [TAG.incarnation]: "1",
+          [TAG.namespaceUid]: tags[TAG.namespaceUid]!,
           [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
           [TAG.crName]: "lost",
           [TAG.namespace]: "default",
@@ -200,7 +169,7 @@ Deno.test("rule 18: while the owner cannot be read, nothing is taken", () =>
         throw new KubeError("server", "etcd is down", { status: 500 });
       }
     };
-    world.start();
+    world.start({ allowAdoption: true });
     const { id } = world.cloud.insert({
       tags: {
         [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
@@ -218,13 +187,13 @@ Deno.test("rule 18: while the owner cannot be read, nothing is taken", () =>
 
 Deno.test("D8: two name the same database; the loser says so, never mutates, and its deletion touches nothing", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     const { id } = world.cloud.insert();
     await inStep(world, "first", { providerId: id });
     const { tags } = databaseOf(world, "first");
     world.cluster.create("default", "second", { providerId: id, deletionPolicy: "Delete", sizeGb: 99 });
     await world.until("refused", () => world.condition("second", "Synced") === "False/Conflict");
-    assertMatch(message(world, "second"), /default\/first/);
+    assertNotMatch(message(world, "second"), /default\/first/);
     const mark = world.cloud.ledger.mark();
     await world.run(1_800_000);
     world.cluster.delete("default", "second");
@@ -237,7 +206,7 @@ Deno.test("D8: two name the same database; the loser says so, never mutates, and
 Deno.test("D8: applied together, one wins, and a restart in between changes nothing of it", async () => {
   for (let at = 0; at < 1_000; at += 100) {
     await inWorld({ latencyMs: 200 }, async (world) => {
-      const process = world.start();
+      const process = world.start({ allowAdoption: true });
       await world.run(500);
       const { id } = world.cloud.insert();
       for (const name of ["a", "b"]) {
@@ -245,7 +214,7 @@ Deno.test("D8: applied together, one wins, and a restart in between changes noth
       }
       await world.run(at);
       process.crash();
-      world.start();
+      world.start({ allowAdoption: true });
       const settled = (name: string) => world.condition(name, "Synced");
       await world.until(
         "one wins",
@@ -263,7 +232,7 @@ Deno.test("D8: applied together, one wins, and a restart in between changes noth
 
 Deno.test("rule 16: a retained database that is gone lets its resource go, one or a few at a time", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     const names = await fleet(world, 5, { deletionPolicy: "Retain" });
     world.cloud.remove(databaseOf(world, names[0]!).id);
     world.cluster.delete("default", names[0]!);

@@ -119,6 +119,6 @@ Deno.test("rule 16: a database that no status names is named as it was seen; non
   const unrecorded = known(deleting(), { observation: seen() });
   assert(released("retain", unrecorded).event.includes('"db-1"'));
   const none = known({ ...deleting(), status: undefined } as unknown as ExternalDatabase);
-  assert(released("deleted", none).event.endsWith(": No database carries this resource's UID"));
+  assert(released("deleted", none).event.endsWith(": This resource owns no database"));
   assert(released("abandon", none).event.includes("The database (none known) is left"));
 });

@@ -163,7 +163,7 @@ Deno.test("rule 12: databases that turn absent together in one account hold back
     ]);
     const [lost] = accounts.cloud("silver").databases();
     accounts.cloud("silver").remove(lost!.id);
-    await world.until("made anew", () => accounts.names("silver").length === 2, 120_000);
+    await world.until("made anew", () => accounts.names("silver").length === 2, 420_000);
     await world.available("x", "y");
     assertEquals(accounts.names("gold"), [], "nothing is made anew while it is not sure");
   }));

@@ -28,7 +28,14 @@ Deno.test("rules 3, 4: a create asks for what the CR asks for, under its tags an
   const answer = db({ state: "Provisioning" });
   const { requests, learned } = await run(create, k, { answer });
   const { engine, version, sizeGb } = k.object.spec;
-  const request = { name: "orders", engine, version, sizeGb, tags: tags(), clientToken: `${UID}-1` };
+  const request = {
+    name: "orders",
+    engine,
+    version,
+    sizeGb,
+    tags: { ...tags(), "db.my.domain/namespace-uid": "default-uid" },
+    clientToken: `${UID}-1`,
+  };
   assertEquals(requests, [[request]]);
   assertEquals(learned, {
     object: undefined,

@@ -1,35 +1,36 @@
 /**
  * What is found instead of created (S1, S3; A4; rules 4, 5 and 7).
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import { assertWithin } from "../support/doomed.ts";
 import { assertOneLife } from "../support/lives.ts";
 import { inWorld } from "../support/world.ts";
 
-Deno.test("S1: of two databases that carry its UID a resource without id takes the older, reports the other, creates none", () =>
+Deno.test("a resource with no ID records the original, reports an older copy and creates nothing", () =>
   inWorld({}, async (world) => {
     world.cluster.create("default", "orders", {}, { finalizers: [FINALIZER] });
     const { uid } = world.get("orders")!.metadata;
     const tags = { [TAG.uid]: uid, [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
-    const older = world.cloud.insert({ tags });
+    const copy = world.cloud.insert({ tags });
     await world.run(1_000);
-    const newer = world.cloud.insert({ tags });
+    const original = world.cloud.insert({ tags, clientToken: `${uid}-1` });
     world.start();
     await world.until(
-      "the duplicate is told",
-      () => world.condition("orders", "Synced") === "False/Duplicate",
+      "the copy is reported",
+      () => world.get("orders")?.status?.copies?.length === 1,
       20_000,
     );
-    assertEquals(world.get("orders")?.status?.providerId, older.id);
+    assertEquals(world.get("orders")?.status?.providerId, original.id);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
-    assertStringIncludes(world.get("orders")?.status?.conditions?.[1]?.message ?? "", newer.id);
+    assertEquals(world.get("orders")?.status?.copies, [copy.id]);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
     await world.run(1_500_000);
     assertEquals(world.cloud.ledger.mutatingCalls(), []);
-    world.cloud.remove(newer.id);
+    world.cloud.remove(copy.id);
     await world.until(
-      "in step again",
-      () => world.condition("orders", "Synced") === "True/Available",
+      "the copy is no longer reported",
+      () => !world.get("orders")?.status?.copies?.length,
       400_000,
     );
     assertWithin(world, { writes: 6, calls: 60, mutations: 0 });
@@ -50,8 +51,8 @@ Deno.test("S1: a recorded database is kept although an older one of its UID turn
       },
     });
     await world.until(
-      "the duplicate is told",
-      () => world.condition("orders", "Synced") === "False/Duplicate",
+      "the copy is reported",
+      () => world.get("orders")?.status?.copies?.length === 1,
       400_000,
     );
     assertEquals(world.get("orders")?.status?.providerId, status?.providerId);

@@ -150,7 +150,7 @@ Deno.test("C6: a whole namespace goes, new and old resources alike", () =>
     assertEquals(world.cloud.databases(), []);
   }));
 
-Deno.test("C7: specs restored into another cluster make their own databases and touch none of the first's", () =>
+Deno.test("C7: specs restored into another cluster create their own databases only with ifExists Create", () =>
   inWorld({}, async (world) => {
     const first = world.start({ clusterId: "first" });
     world.cluster.create("default", "orders");
@@ -162,6 +162,11 @@ Deno.test("C7: specs restored into another cluster make their own databases and 
     const restored = world.cluster.create("default", "orders");
     assert(restored.metadata.uid !== old.metadata.uid);
     world.start({ clusterId: "second" });
+    await world.until(
+      "the database is reported",
+      () => world.condition("orders", "Synced") === "False/DatabaseExists",
+    );
+    world.cluster.edit("default", "orders", { ifExists: "Create" });
     await world.available("orders");
     assert(world.get("orders")?.status?.providerId !== old.status?.providerId);
     world.cluster.delete("default", "orders");

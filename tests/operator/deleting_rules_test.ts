@@ -57,54 +57,21 @@ Deno.test("Rule 14: a deletion resets the back-off of a failing change", () =>
     await assertNothingLeft(world);
   }));
 
-Deno.test("S1, S2: duplicates that carry the UID are deleted too, those of others are not", async () => {
+Deno.test("deletion leaves copies and unrelated databases untouched", async () => {
   for (const state of ["Available", "Failed", "Modifying", "Deleting"] as const) {
-    await inDeletion({ readLagMs: 5_000 }, async (world) => {
+    await inWorld({ readLagMs: 5_000 }, async (world) => {
       world.start();
       world.cluster.create("default", "orders");
       await world.available("orders");
       const { uid } = world.get("orders")!.metadata;
-      const duplicate = world.cloud.insert({ tags: { ...OURS, [TAG.uid]: uid }, state });
+      const copy = world.cloud.insert({ tags: { ...OURS, [TAG.uid]: uid }, state });
       const foreign = world.cloud.insert({ name: "orders", tags: { [TAG.crName]: "orders" } });
       const cloned = world.cloud.insert({ tags: { [TAG.uid]: uid, [TAG.cluster]: "another" } });
       world.cluster.delete("default", "orders");
-      await world.run(20_000);
-      if (state === "Modifying") world.cloud.edit(duplicate.id, { state: "Available" });
-      if (state === "Deleting") world.cloud.remove(duplicate.id);
-      // The database of the cloned cluster carries the UID and is none of ours (rule 20): it holds nothing up.
       await gone(world);
       const left = world.cloud.databases().map((d) => d.id);
-      assertEquals(left.toSorted(), [foreign.id, cloned.id].toSorted(), state);
-      assertWithin(world, { writes: 14, calls: 120, mutations: 3 }, state);
-    });
-  }
-});
-
-Deno.test("S5: a duplicate that changes between the lookup and its deletion makes no loop", async () => {
-  for (const change of ["Modifying", "foreign", "gone"] as const) {
-    await inDeletion({}, async (world) => {
-      world.start();
-      world.cluster.create("default", "orders");
-      await world.available("orders");
-      const { uid } = world.get("orders")!.metadata;
-      const { id } = world.cloud.insert({ tags: { ...OURS, [TAG.uid]: uid } });
-      let deletes = 0;
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb !== "crdState" || phase !== "after" || ++deletes !== 2) return;
-        // The second removal is that of the duplicate: it is not any more what the lookup said.
-        if (change === "Modifying") world.cloud.edit(id, { state: "Modifying" });
-        else if (change === "foreign") world.cloud.edit(id, { tags: {} });
-        else world.cloud.remove(id);
-      };
-      world.cluster.delete("default", "orders");
-      await world.run(60_000);
-      assertWithin(world, { writes: 14, calls: 70, mutations: 3 }, change);
-      if (change === "Modifying") {
-        world.cloud.edit(id, { state: "Available" });
-        await gone(world, "orders", 60_000);
-      }
-      await gone(world, "orders", 1_000);
-      if (change !== "foreign") await assertNothingLeft(world);
+      assertEquals(left.toSorted(), [copy.id, foreign.id, cloned.id].toSorted(), state);
+      assertWithin(world, { writes: 14, calls: 120, mutations: 2 }, state);
     });
   }
 });

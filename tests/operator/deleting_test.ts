@@ -202,7 +202,7 @@ Deno.test("D6: a foreign finalizer that goes in the tick before ours does not ta
 
 Deno.test("D9: absence is success: databases dropped behind the operator's back go with their resources, others do not notice", () =>
   inDeletion({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
@@ -305,14 +305,12 @@ Deno.test("a deletion outlives an outage of the provider, of the API server and 
   }
 });
 
-Deno.test("D5, L4: what the spec holds back says so once, though its database is found by a lookup alone (found by simulation, seed 31627)", () =>
+Deno.test("deletion protection is reported once for a database that is found by its tags", () =>
   inWorld({ latencyMs: 200 }, async (world) => {
     world.start();
     world.cluster.create("default", "orders", { deletionProtection: true });
     await world.available("orders");
-    const { id, tags } = databaseOf(world, "orders");
-    world.cloud.insert({ tags: { ...tags } });
-    world.cloud.remove(id);
+    world.cluster.setStatus("default", "orders", {});
     world.cluster.delete("default", "orders");
     const told = () => world.condition("orders", "Synced") === "False/DeletionProtected";
     await world.until("told", told, 2 * PERIOD);
@@ -324,4 +322,32 @@ Deno.test("D5, L4: what the spec holds back says so once, though its database is
       world.cluster.writes.length - writes <= 1,
       `written ${world.cluster.writes.length - writes} times`,
     );
+  }));
+
+Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
+  for (const delayMs of [0, 100, 1_000]) {
+    await inDeletion({ deleteMs: 2_000 }, async (world) => {
+      const first = world.start();
+      world.cluster.create("default", "orders");
+      await world.available("orders");
+      first.crash();
+      world.start();
+      await world.run(delayMs);
+      world.cluster.delete("default", "orders");
+      await world.until("the database is gone", () => world.cloud.databases().length === 0);
+      await gone(world, "orders", 5_000);
+    });
+  }
+});
+
+Deno.test("an absence that the operator did not request keeps the finalizer for the grace period", () =>
+  inDeletion({}, async (world) => {
+    world.start({ missingGraceMs: 300_000 });
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    world.cloud.remove(databaseOf(world, "orders").id);
+    world.cluster.delete("default", "orders");
+    await world.run(295_000);
+    assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER]);
+    await gone(world, "orders", 30_000);
   }));

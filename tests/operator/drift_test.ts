@@ -61,7 +61,7 @@ Deno.test("R3: a newer minor that the cloud moved to is in step; a wanted upgrad
     assertEquals(modifies(world).length, 1);
   }));
 
-Deno.test("R5: an engine that differs at the cloud is reported, not repaired, and other fields stay managed", () =>
+Deno.test("R5: an engine that differs at the cloud is reported, and resizing waits until the engines match", () =>
   inWorld({}, async (world) => {
     world.start();
     await inStep(world);
@@ -76,7 +76,8 @@ Deno.test("R5: an engine that differs at the cloud is reported, not repaired, an
     await assertQuiet(world, POLLS);
     assertEquals(modifies(world), []);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.until("50 GiB", () => databaseOf(world, "orders").sizeGb === 50);
+    await world.run(2 * PERIOD);
+    assertEquals(modifies(world), []);
     await world.until(
       "reported again",
       () => world.condition("orders", "Synced") === "False/ImmutableFieldChanged",
@@ -84,11 +85,12 @@ Deno.test("R5: an engine that differs at the cloud is reported, not repaired, an
     world.cloud.edit(id, { engine: "postgres" });
     await world.until("in step", () => world.condition("orders", "Synced") === "True/Available", 2 * PERIOD);
     assertEquals(databaseOf(world, "orders").id, id);
+    assertEquals(databaseOf(world, "orders").sizeGb, 50);
   }));
 
 Deno.test("R7: a database deleted at the console is confirmed missing, told, and re-created once", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     await inStep(world);
     const { id } = databaseOf(world, "orders");
     world.cloud.remove(id);
@@ -148,7 +150,7 @@ Deno.test("R7: where only a report is wanted nothing is created, and one that co
 
 Deno.test("R7: a database that dies at the provider is told at once and replaced when it is gone", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     await inStep(world);
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { state: "Deleting" });

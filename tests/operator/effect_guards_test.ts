@@ -200,7 +200,7 @@ Deno.test("design 6: of a create, a change and a delete only a definite refusal 
     removed: undefined,
   });
   assertEquals(await outcome("exists"), { ...none, create: "exists" });
-  assertEquals(await outcome("absent"), { ...none, create: "refused", removed: "db-1" });
+  assertEquals(await outcome("absent"), { ...none, create: "refused" });
   for (const refused of ["throttled", "busy", "unauthorised", "retryable", "rejected"] as const) {
     assertEquals(await outcome(refused), { ...none, create: "refused" }, refused);
   }
@@ -245,13 +245,20 @@ Deno.test("rule 16: a database that is kept is marked as retained, once, and onl
 
 Deno.test("rule 18: an adoption reads the tags that it wrote again; whose they are then has the database", async () => {
   const taker = known(cr({ spec: { providerId: "db-1" } }));
-  const { sent, learned } = await run(adopt, taker, { database: bare, then: db() });
+  const { sent, learned } = await run(adopt, taker, {
+    database: bare,
+    then: db(),
+    view: { allowAdoption: true },
+  });
   assertEquals([sent, learned.observation?.kind], [["modify"], "present"]);
-  const lost = await assertRejects(() => run(adopt, taker, { database: bare, then: foreign }), StepError);
+  const lost = await assertRejects(
+    () => run(adopt, taker, { database: bare, then: foreign, view: { allowAdoption: true } }),
+    StepError,
+  );
   assertEquals([lost.errorClass, lost.learned.tagged !== undefined], ["taken", true]);
 });
 
-Deno.test("rule 7: the incarnation is raised by one and the id removed, under the CR's resourceVersion and UID", async () => {
+Deno.test("clearing the ID raises the incarnation, and tests the UID and the ownership fields", async () => {
   const lost = known(cr({ status: inStep({ incarnation: 3 }) }), { observation: absent() });
   const { patches } = await run(reincarnate, lost, { database: "absent" });
   assertEquals(patches.length, 1);
@@ -261,7 +268,9 @@ Deno.test("rule 7: the incarnation is raised by one and the id removed, under th
       o.op === op && o.path === path && (value === undefined || (o as { value?: unknown }).value === value)
     );
   assert(has("test", "/metadata/uid", lost.object.metadata.uid));
-  assert(has("test", "/metadata/resourceVersion", lost.object.metadata.resourceVersion));
+  assert(has("test", "/metadata/deletionTimestamp", null));
+  assert(has("test", "/status/providerId", "db-1"));
+  assert(has("test", "/status/incarnation", 3));
   assert(has("add", "/status/incarnation", 4));
   assert(has("remove", "/status/providerId"));
 });

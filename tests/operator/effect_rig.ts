@@ -139,6 +139,7 @@ export class EffectRig {
         },
         patch,
         patchStatus: patch,
+        namespace: (name: string) => Promise.resolve({ uid: `${name}-uid`, labels: {} }),
       },
       gateway: {
         get: (_id: string, lane: string, signal: AbortSignal) => {

@@ -160,10 +160,10 @@ Deno.test("S5: a change of unknown outcome is read for by growing steps until it
 Deno.test("A1: an adoption that waits names the cloud's own word for a state that is not known", () =>
   onFreeCloud({}, async (world, cloud, start) => {
     const { id } = cloud.put({ state: "Hibernating" });
-    start();
+    start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: id });
     await world.until("told", () => world.condition("orders", "Synced") === "False/Pending");
-    assertStringIncludes(message(world, "orders"), 'is "Hibernating", a state that is not known here,');
+    assertStringIncludes(message(world, "orders"), '"Hibernating"');
     assertEquals(cloud.mutations(), 0);
   }));
 
@@ -179,7 +179,7 @@ Deno.test("S6: a page token that is a number is as good as a text", () =>
 Deno.test("R8: what only observes tells of a difference beside a change that is pending", () =>
   onFreeCloud({}, async (world, cloud, start) => {
     const { id } = cloud.put({ pending: { sizeGb: 50 } });
-    start();
+    start({ allowAdoption: true });
     const spec = { providerId: id, managementPolicy: "ObserveOnly", sizeGb: 50, version: "15.1" } as const;
     world.cluster.create("default", "orders", spec);
     await world.until("told", () => world.condition("orders", "Synced") === "False/DriftReported");

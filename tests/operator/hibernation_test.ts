@@ -22,7 +22,7 @@ function keeperOf(operator: Operator, name: string): Keeper {
 
 /** A resource that sleeps. */
 async function asleep(world: World, spec: Partial<ExternalDatabaseSpec> = {}) {
-  const { operator } = world.start();
+  const { operator } = world.start({ missingGraceMs: 0 });
   await inStep(world, "orders", spec);
   const keeper = keeperOf(operator, "orders");
   await world.until("it sleeps", () => keeper.hibernating, 20 * MINUTE, 1_000);
@@ -111,9 +111,10 @@ const WAKERS: Readonly<Record<string, readonly [(world: World) => void, (world: 
       (w) => w.condition("orders", "Synced") === "False/Conflict",
       2 * MINUTE,
     ],
-    "a second database with its UID": [
-      (w) => void w.cloud.insert({ tags: { ...databaseOf(w, "orders").tags } }),
-      (w) => w.condition("orders", "Synced") === "False/Duplicate",
+    "a copy of its database": [
+      (w) => void w.cloud.copy(databaseOf(w, "orders").id),
+      (w) =>
+        w.get("orders")?.status?.copies?.length === 1 && w.condition("orders", "Synced") === "True/Available",
       1.2 * PERIOD,
     ],
   };

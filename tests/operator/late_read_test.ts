@@ -84,6 +84,7 @@ Deno.test("rule 14: an adoption that waited for its turn is not sent for one tha
       read: object,
       readAgain,
       database: db({ id: "db-9", tags: {} }),
+      view: { allowAdoption: true },
       queuedMs: 10_001,
     });
     const { sent } = await rig.catch(() => ({ sent: ["modify"] }));

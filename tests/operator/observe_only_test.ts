@@ -5,7 +5,7 @@ import { assertQuiet, inStep, PERIOD } from "../support/fleet.ts";
 
 Deno.test("rule 12: databases that are only observed, which no list shows, are no mass absence, also when they go together", () =>
   inWorld({}, async (world) => {
-    const { operator } = world.start();
+    const { operator } = world.start({ allowAdoption: true });
     const names = [..."abcdef"];
     const ids = names.map((name) => world.cloud.insert({ name }).id);
     names.forEach((name, n) =>
@@ -50,7 +50,7 @@ Deno.test("L1: what was only observed a moment ago is adopted at once: nothing w
 
 Deno.test("D8: what only observes shows nothing of a database that has come to be another namespace's", () =>
   inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 30_000 });
+    world.start({ allowAdoption: true, pollIntervalMs: 30_000 });
     await world.run(2_000);
     const { id } = world.cloud.insert();
     world.cluster.create("default", "look", { providerId: id, managementPolicy: "ObserveOnly" });

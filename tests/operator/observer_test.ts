@@ -5,15 +5,12 @@ import { type DatabasePage, ProviderError } from "../../src/providers/port.ts";
 
 import { Bench, database, onBench, PERIOD } from "../support/provider_bench.ts";
 
-Deno.test("the observer lists at once, then once a period with jitter, by the tags of its cluster", () =>
+Deno.test("the observer lists at once, then once a period with jitter, by the managed-by tag", () =>
   onBench("observer", async (bench) => {
     bench.run();
     await bench.clock.advance(0);
     assertEquals(bench.rounds.length, 1);
-    assertEquals(bench.lists[0]?.options.tags, {
-      [TAG.cluster]: "cluster-1",
-      [TAG.managedBy]: OPERATOR_NAME,
-    });
+    assertEquals(bench.lists[0]?.options.tags, { [TAG.managedBy]: OPERATOR_NAME });
     await bench.clock.advance(20 * PERIOD);
     assert(bench.rounds.length >= 20 && bench.rounds.length <= 22, `${bench.rounds.length} rounds`);
     const gaps = bench.lists.slice(1).map((l, i) => l.at - bench.lists[i]!.at);
@@ -21,12 +18,16 @@ Deno.test("the observer lists at once, then once a period with jitter, by the ta
     assert(gaps.every((g) => g >= 0.95 * PERIOD && g <= 1.05 * PERIOD), gaps.join());
   }));
 
-Deno.test("the observer reads all pages, bears the time of each, and groups by UID", () =>
+Deno.test("the observer reads all pages, records the time of each, and groups this cluster's databases by UID", () =>
   onBench("observer", async (bench) => {
+    const tagged = (id: string, uid?: string, cluster = "cluster-1") => {
+      const base = database(id, uid);
+      return { ...base, tags: { ...base.tags, [TAG.cluster]: cluster } };
+    };
     const pages: Record<string, DatabasePage> = {
-      "": { items: [database("a", "u1"), database("b", "u2")], nextPageToken: "2" },
-      "2": { items: [database("c", "u1"), database("b", "u2")], nextPageToken: "3" },
-      "3": { items: [database("d")] },
+      "": { items: [tagged("a", "u1"), tagged("b", "u2")], nextPageToken: "2" },
+      "2": { items: [tagged("c", "u1"), tagged("b", "u2")], nextPageToken: "3" },
+      "3": { items: [tagged("d"), tagged("e", "u1", "cluster-2")] },
     };
     bench.page = async ({ pageToken }) => {
       await sleep(bench.clock, 100);

@@ -21,7 +21,7 @@ const withoutEndpoint = {
 Deno.test("rules 7 and 19: an adopted database whose endpoint was never shown is not replaced when it fails", () =>
   onFreeCloud(withoutEndpoint, async (world, cloud, start) => {
     const row = cloud.put({});
-    start();
+    start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: row.id, deletionPolicy: "Delete" });
     await world.until("adopted", () => world.get("orders")?.status?.providerId === row.id, MINUTE);
     row.state = "Failed";
@@ -38,7 +38,7 @@ Deno.test("rules 7 and 19: an adopted database whose endpoint was never shown is
 Deno.test("rules 7 and 19: an adopted database whose status was wiped before it failed without an endpoint is not replaced", () =>
   onFreeCloud(withoutEndpoint, async (world, cloud, start) => {
     const row = cloud.put({});
-    const first = start();
+    const first = start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: row.id });
     await world.until("adopted", () => world.get("orders")?.status?.providerId === row.id, MINUTE);
     first.crash();

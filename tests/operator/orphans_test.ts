@@ -95,7 +95,7 @@ Deno.test("rule 22: nothing is an orphan before the resources are listed, nor wh
     await world.until("reported", () => operator.orphans.orphans.length === 1, 3 * PERIOD);
   }));
 
-Deno.test("W7: a namesake makes its own database, and the old one is reported and left alone", () =>
+Deno.test("with ifExists Create, a resource that reuses a name makes its own database, and the old one is reported and left alone", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start();
     await inStep(world);
@@ -103,7 +103,7 @@ Deno.test("W7: a namesake makes its own database, and the old one is reported an
     world.cluster.breakWatches();
     world.cluster.meta("default", "orders", { finalizers: [] });
     world.cluster.delete("default", "orders");
-    world.cluster.create("default", "orders");
+    world.cluster.create("default", "orders", { ifExists: "Create" });
     world.cluster.compact();
     await world.available("orders");
     assert(databaseOf(world, "orders").id !== id);

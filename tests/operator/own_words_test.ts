@@ -69,7 +69,7 @@ for (const engine of ["postgresql", "PostgreSQL", "pgsql"]) {
 Deno.test("R6: a database that is shown by another name of its engine is adopted", () =>
   onFreeCloud({}, async (world, cloud, start) => {
     const { id } = cloud.put({ engine: "PostgreSQL" });
-    start();
+    start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: id });
     await world.until("adopted", () => world.condition("orders", "Synced") === "True/Available", PERIOD);
   }));

@@ -1,6 +1,5 @@
 /** The guards of a spec's policies in the effects, each alone: what is read or heard last has the last word. @module */
 import { assertEquals } from "@std/assert";
-import { ANNOTATION } from "../../src/api/constants.ts";
 import { adopt } from "../../src/operator/effects/adopt.ts";
 import { create } from "../../src/operator/effects/create.ts";
 import type { EffectFunction } from "../../src/operator/effects/env.ts";
@@ -9,7 +8,7 @@ import { discard, remove } from "../../src/operator/effects/remove.ts";
 import { retain } from "../../src/operator/effects/retain.ts";
 import { finalSnapshotName } from "../../src/statechart/snapshot.ts";
 import { cr, type CrChange, db, deleting, inStep, known, seen } from "../statechart/support.ts";
-import { type Answers, run } from "./effect_rig.ts";
+import { type Answers, failing, run } from "./effect_rig.ts";
 
 const NAME = finalSnapshotName(cr(), "db-1");
 const observing = { managementPolicy: "ObserveOnly" as const, providerId: "db-1" };
@@ -92,7 +91,7 @@ Deno.test("rule 14: nothing is sent for a resource that only observes now, whate
   assertEquals(await sends(discard, broken, { read: judged, database: failed }), []);
   assertEquals(await sends(discard, broken, { latest: known(judged), database: failed }), []);
   const named = known(cr({ spec: { providerId: "db-1" } }));
-  const free: Answers = { database: db({ tags: {} }) };
+  const free: Answers = { database: db({ tags: {} }), view: { allowAdoption: true } };
   assertEquals(await sends(adopt, named, { ...free, read: watcher() }), []);
   assertEquals(await sends(adopt, named, { ...free, read: named.object, latest: known(watcher()) }), []);
   const kept = doomed({ deletionPolicy: "Retain" });
@@ -101,23 +100,27 @@ Deno.test("rule 14: nothing is sent for a resource that only observes now, whate
   assertEquals(
     await sends(retain, kept, {
       read: kept.object,
-      latest: doomed({ deletionPolicy: "Retain", ...observing }),
+      latest: known(
+        deleting({
+          spec: { deletionPolicy: "Retain", ...observing },
+          status: inStep(),
+          meta: { resourceVersion: "102" },
+        }),
+      ),
     }),
     [],
   );
 });
 
-Deno.test("rule 18: what was only observed is adopted by the same consent as what is named for the first time", async () => {
+Deno.test("adopting an observed database needs a grant, like any other adoption", async () => {
   const status = inStep({ adopted: true, observeOnly: true });
   const k = known(cr({ spec: { providerId: "db-1" }, status }), { observation: seen() });
-  assertEquals(await sends(adopt, k, { read: k.object, database: db({ tags: {} }), then: db() }), [
-    "modify",
-  ]);
-  const retained = db({ tags: { "db.my.domain/uid": "before", "db.my.domain/retained": "before" } });
-  assertEquals(await sends(adopt, k, { read: k.object, database: retained, then: db() }), ["modify"]);
-  const taken = { ...db().tags, "db.my.domain/uid": "owner", "db.my.domain/cluster": "other" };
-  const refused = await run(adopt, k, { read: k.object, database: db({ tags: taken }) }).catch((e: Error) =>
-    e.message
-  );
-  assertEquals(String(refused).includes(ANNOTATION.adoptFrom), true, String(refused));
+  const retained = { "db.my.domain/uid": "before", "db.my.domain/retained": "before" };
+  const otherCluster = { ...db().tags, "db.my.domain/uid": "owner", "db.my.domain/cluster": "other" };
+  for (const tags of [{}, retained, otherCluster]) {
+    const answers = { read: k.object, database: db({ tags }), then: db() };
+    assertEquals(await sends(adopt, k, { ...answers, view: { allowAdoption: true } }), ["modify"]);
+    const refused = await failing(adopt, k, { ...answers, view: { allowAdoption: false } });
+    assertEquals(refused.errorClass, "taken");
+  }
 });

@@ -66,7 +66,7 @@ Deno.test("S4, A2: an absence is confirmed by a lookup after it, between two wor
   const confirmed = await read(confirm, missing, { database: "absent", found: [db({ id: "db-2" })] });
   assertEquals(
     confirmed.learned,
-    { observation: gone, lookup: found(db({ id: "db-2" })) } as typeof confirmed.learned,
+    { observation: gone, lookup: found(db({ id: "db-2" })), copies: ["db-2"] } as typeof confirmed.learned,
   );
   assertEquals([confirmed.asked, confirmed.told], [
     ["database", "lookup"],

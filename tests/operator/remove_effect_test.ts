@@ -101,37 +101,18 @@ Deno.test("rule 12: an absence that nobody asked for is counted, one that we ask
   assertEquals(rig.told, ["account", `absent ${UID}`, "round"], "the id that was read counts");
 });
 
-Deno.test("S1: of a superfluous database what a lookup said is put right, and the recorded one's observation stays", async () => {
-  const second = db({ id: "db-2" });
-  const dying = { ...second, state: "Deleting" as const };
+Deno.test("remove never deletes a copy of the recorded database", async () => {
+  const database = db({ id: "db-2" });
   const read = last();
-  const rig = new EffectRig();
-  const removing = (answers: Answers, k: Knowledge = both) =>
-    rig.run(remove, k, { read, decision: { database: second }, ...answers });
-  const both: Knowledge = { ...doomed, lookup: { sentAt: 0, found: [db(), second] } };
-  const seenDying = await removing({ database: dying });
-  assertEquals([seenDying.sent, seenDying.learned], [[], {
-    object: read,
-    lookup: { sentAt: 0, found: [db(), dying] },
-  }]);
-  assertEquals((await removing({ database: dying }, doomed)).learned, { object: read });
-  const absent = await removing({ database: "absent" });
-  assertEquals([absent.sent, absent.learned], [[], { object: read, removed: { id: "db-2", at: BEGIN } }]);
-  const sent = await removing({ database: second });
-  assertEquals([sent.requests, sent.learned], [[["db-2"]], {
-    object: read,
-    observation: undefined,
-    removed: { id: "db-2", at: NOW },
-  }]);
-  const superseded = await removing({ database: second, latest: known(last({ spec: { paused: true } })) });
-  assertEquals(superseded.learned, { object: read });
-  assertEquals(rig.told, [], "nothing is said of the recorded one");
+  const both: Knowledge = { ...doomed, lookup: { sentAt: 0, found: [db(), database] } };
+  const { sent, learned } = await run(remove, both, { read, database, decision: { database } });
+  assertEquals([sent, learned], [[], { object: read }]);
 });
 
-Deno.test("S3: where no database is recorded or named there is none to delete", async () => {
+Deno.test("remove deletes nothing if no ID is recorded", async () => {
   const read = { ...deleting(), status: undefined } as unknown as ExternalDatabase;
-  const error = await failing(remove, doomed, { read });
-  assertEquals(error.errorClass, "bug");
+  const { sent, learned } = await run(remove, doomed, { read, decision: { database: db() } });
+  assertEquals([sent, learned], [[], { object: read }]);
 });
 
 Deno.test("S2: the database of a CR that vanished while it was made is deleted, its id in the log; one that lives keeps its own", async () => {
@@ -200,7 +181,7 @@ Deno.test("rule 7: nothing is read at the cloud for a resource that is gone, dyi
   }
 });
 
-Deno.test("design 6: a delete that failed is learned with what was read: done where it is gone, asked for where nobody answered", async () => {
+Deno.test("a failed delete counts as requested only if its outcome is unknown", async () => {
   const read = last();
   const fails = async (refusal: Error) => {
     const error = await failing(remove, doomed, { read, refusal, slowMs: 20 });
@@ -212,8 +193,7 @@ Deno.test("design 6: a delete that failed is learned with what was read: done wh
   const absent = new ProviderError("absent", "gone");
   assertEquals((await run(remove, doomed, { read, refusal: absent, slowMs: 20 })).learned, {
     object: read,
-    observation: undefined,
-    removed: { id: "db-1", at: BEGIN + 20 },
+    observation: { ...gone, sentAt: BEGIN + 20 },
   });
 });
 
@@ -221,13 +201,13 @@ const spec = { deletionPolicy: "Retain" as const };
 const kept = known(deleting({ spec, status: inStep() }), { observation: seen() });
 const marked = db({ tags: tags({ [TAG.retained]: UID }) });
 
-Deno.test("rule 16: every database that carries the UID is marked, and what the recorded one is was learned", async () => {
+Deno.test("retain tags the recorded database and none of its copies", async () => {
   const read = last({ spec });
   const rig = new EffectRig();
   const two: Knowledge = { ...kept, lookup: { sentAt: NOW, found: [db({ id: "db-2" }), foreign] } };
   const { requests, learned } = await rig.run(retain, two, { read });
-  const tag = { tags: { [TAG.retained]: UID } };
-  assertEquals(requests, [["db-2", tag], ["db-1", tag]]);
+  const tag = { tags: { [TAG.retained]: UID, [TAG.original]: "db-1" } };
+  assertEquals(requests, [["db-1", tag]]);
   assertEquals(learned, { object: read, observation: observed(), retained: true });
   assertEquals(rig.told, [`present ${UID}`]);
 });
@@ -244,14 +224,10 @@ Deno.test("rule 16: what is marked, another's, dying or gone needs no mark, and 
   assertEquals(rig.told, ["account", `absent ${UID}`, "round"], "rule 12");
   const bare = { ...deleting({ spec }), status: undefined } as unknown as ExternalDatabase;
   const none = await run(retain, known(bare), { read: bare });
-  assertEquals([none.asked, none.learned], [["resource"], {
-    object: bare,
-    observation: undefined,
-    retained: true,
-  }]);
+  assertEquals([none.asked, none.learned], [["resource"], { object: bare }]);
   const unrecorded = { ...known(bare), lookup: { sentAt: NOW, found: [db()] } };
   const found = await run(retain, unrecorded, { read: bare });
-  assertEquals([found.sent, found.learned.observation], [["modify"], undefined]);
+  assertEquals([found.sent, found.learned.observation], [[], undefined]);
 });
 
 Deno.test("rule 13: what goes with its CRD is kept and marked, whatever its policy", async () => {
@@ -274,6 +250,10 @@ Deno.test("rule 16: a failed database that takes no tags is kept without; any ot
   });
   for (const answers of [{ refusal: busy }, { database: failed, refusal: lost }]) {
     const error = await failing(retain, kept, { read, ...answers });
-    assertEquals([error.errorClass, error.learned], [answers.refusal.errorClass, { object: read }]);
+    const pending = answers.refusal === lost ? { modify: { at: BEGIN, outcome: "unknown" as const } } : {};
+    assertEquals([error.errorClass, error.learned], [answers.refusal.errorClass, {
+      object: read,
+      ...pending,
+    }]);
   }
 });

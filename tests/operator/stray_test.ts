@@ -27,6 +27,19 @@ function lives(world: World): string[] {
     .filter((reason) => ["Created", "Recorded", "Adopted"].includes(reason));
 }
 
+/** Asserts that the resource reports a conflict and changes nothing, then restores the recorded ID. */
+async function resolveConflict(world: World, own: string, foreign: string) {
+  await world.until(
+    "the conflict",
+    () => world.condition("orders", "Synced") === "False/Conflict",
+    2 * PERIOD,
+  );
+  await world.run(2 * PERIOD);
+  assertEquals(world.get("orders")?.status?.providerId, foreign);
+  assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create"]);
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: own });
+}
+
 function assertUntouched(world: World, id: string, tags: Record<string, string>) {
   assertEquals(world.cloud.get(id)?.tags, tags);
   assertEquals(world.effects().filter((e) => e.endsWith(id)), []);
@@ -35,7 +48,7 @@ function assertUntouched(world: World, id: string, tags: Record<string, string>)
 for (const [whose, tags] of Object.entries(FOREIGN)) {
   for (const restart of [false, true]) {
     const when = restart ? ", after a restart" : "";
-    Deno.test(`S2: a status that was edited to an ${whose} database is healed by what carries the UID${when}`, () =>
+    Deno.test(`a status that names an ${whose} database is a conflict until it is corrected${when}`, () =>
       inWorld({}, async (world) => {
         const first = world.start();
         const { own, foreign } = await misled(world, tags);
@@ -44,14 +57,14 @@ for (const [whose, tags] of Object.entries(FOREIGN)) {
           world.start();
         }
         const told = lives(world).length;
-        await world.until("healed", () => world.get("orders")?.status?.providerId === own, 2 * PERIOD);
+        await resolveConflict(world, own, foreign);
         await world.available("orders");
-        assertEquals(lives(world).slice(told), ["Recorded"], "nothing was created");
+        assertEquals(lives(world).slice(told), [], "nothing was created");
         assertUntouched(world, foreign, tags);
         await assertQuiet(world, 2 * PERIOD);
       }));
 
-    Deno.test(`S2: deleted with a status that names an ${whose} database, its own goes and the other stays${when}`, () =>
+    Deno.test(`a status that names an ${whose} database blocks deletion until it is corrected${when}`, () =>
       inWorld({}, async (world) => {
         const first = world.start();
         await inStep(world);
@@ -64,19 +77,20 @@ for (const [whose, tags] of Object.entries(FOREIGN)) {
         });
         world.cluster.delete("default", "orders");
         if (restart) world.start();
+        await resolveConflict(world, own, foreign);
         await world.until("orders is gone", () => world.get("orders") === undefined, 2 * PERIOD);
         assertEquals(world.cloud.get(own), undefined);
         assertUntouched(world, foreign, tags);
       }));
   }
 
-  Deno.test(`rule 16: retained with a status that names an ${whose} database, its own is marked`, () =>
+  Deno.test(`retaining with a status that names an ${whose} database changes neither database`, () =>
     inWorld({}, async (world) => {
       world.start();
       const { own, foreign } = await misled(world, tags, { deletionPolicy: "Retain" });
       world.cluster.delete("default", "orders");
       await world.until("orders is gone", () => world.get("orders") === undefined, 2 * PERIOD);
-      assert(world.cloud.get(own)?.tags[TAG.retained] !== undefined);
+      assertEquals(world.effects(), [`create ${own}`]);
       assertUntouched(world, foreign, tags);
     }));
 
@@ -107,15 +121,15 @@ for (const retained of [false, true]) {
   const what = retained ? "all but a retained mark" : "all its tags";
   Deno.test(`rule 18: a recorded database that lost ${what} gets them again when spec.providerId names it`, () =>
     inWorld({}, async (world) => {
-      world.start();
+      world.start({ allowAdoption: true });
       await inStep(world);
       const { id, tags } = databaseOf(world, "orders");
       world.cloud.edit(id, { tags: retained ? { [TAG.retained]: tags[TAG.uid]! } : {} });
       await world.until("told", () => world.condition("orders", "Synced") === "False/Conflict", 2 * PERIOD);
-      assertMatch(message(world, "orders"), new RegExp(`set spec.providerId to .*${id}`));
+      assertMatch(message(world, "orders"), new RegExp(`spec.providerId.*${id}`));
       world.cluster.edit("default", "orders", { providerId: id });
       await world.available("orders");
-      assertEquals(databaseOf(world, "orders").tags, tags);
+      assertEquals(databaseOf(world, "orders").tags, { ...tags, [TAG.original]: id });
       assertEquals(world.get("orders")?.status?.adopted, undefined);
       await assertQuiet(world, 2 * PERIOD);
       world.cluster.delete("default", "orders");
@@ -126,7 +140,7 @@ for (const retained of [false, true]) {
 
 Deno.test("rule 18: a recorded database that carries another's UID is not taken back by spec.providerId", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ allowAdoption: true });
     await inStep(world);
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.edit(id, { tags: { ...tags, ...FOREIGN["another's"] } });

@@ -35,7 +35,7 @@ Deno.test("Rule 4: every try of a create carries the same token, over failures, 
 
 Deno.test("Rule 4: another incarnation has another token", () =>
   inWorld({}, async (world) => {
-    world.start();
+    world.start({ missingGraceMs: 0 });
     world.cluster.create("default", "orders");
     await world.available("orders");
     world.cloud.remove(world.get("orders")!.status!.providerId!);

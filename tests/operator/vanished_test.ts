@@ -179,7 +179,7 @@ Deno.test("F4, rule 12: one whose database goes by itself before it is deleted e
         counted.push(uid);
         absent(uid);
       };
-      await world.run(180_000);
+      await world.run(480_000); // Includes the grace period for a missing database.
       const defects = world.lines.filter((l) => l.fields["class"] === "bug").map((l) => l.message);
       assertEquals([defects, counted, process.operator.supervisor.size], [[], [], 0], `gone after ${ms} ms`);
     });
@@ -279,9 +279,9 @@ for (const vanishes of [true, false]) {
       inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
         const down = { status: 503, code: "Unavailable", message: "down" };
         world.cloud.faults.loseAnswer("create");
-        const end = world.cloud.faults.add({ verbs: ["list"], fault: { answer: down, effect: "none" } });
         const process = world.start({ pollIntervalMs: 30_000 });
         await world.run(1_000);
+        const end = world.cloud.faults.add({ verbs: ["list"], fault: { answer: down, effect: "none" } });
         world.cluster.create("default", "orders");
         await world.until("the create", () => world.cloud.databases().length > 0, 60_000, 1);
         await world.run(1_000);

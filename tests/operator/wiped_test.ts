@@ -75,19 +75,23 @@ Deno.test("A4: a status wiped after a second incarnation finds that one again", 
 
 for (const asleep of [false, true]) {
   Deno.test(
-    `S3: a wiped status does not bring back a database that another resource adopted since it was last seen${
+    `S3: a wiped status does not bring back a database that was tagged for another resource since it was last seen${
       asleep ? ", by an actor that slept" : ""
     } (seed 31161)`,
     () =>
       inWorld({}, async (world) => {
-        world.start({ pollIntervalMs: 60 * PERIOD, hibernateAfterMs: asleep ? 10_000 : 3_600_000 });
+        world.start({
+          allowAdoption: true,
+          pollIntervalMs: 60 * PERIOD,
+          hibernateAfterMs: asleep ? 10_000 : 3_600_000,
+        });
         await inStep(world);
         const { id, tags } = databaseOf(world, "orders");
         await world.run(60_000);
-        const { [TAG.uid]: _, ...others } = tags;
-        world.cloud.edit(id, { tags: others });
+        // Adoption refuses a database with a live owner, so an administrator moves the tags by hand.
         world.cluster.create("default", "heir", { providerId: id, driftPolicy: "Report" });
-        await world.available("heir");
+        const { uid } = world.get("heir")!.metadata;
+        world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "heir" } });
         const named: (string | undefined)[] = [];
         world.cluster.writes.length = 0;
         world.cluster.setStatus("default", "orders", {});
@@ -96,13 +100,13 @@ for (const asleep of [false, true]) {
           if (object.metadata.name === "orders") named.push(object.status?.providerId);
         }
         assertEquals(named.includes(id), false, `it named ${named}`);
-        assertEquals(world.get("heir")?.status?.providerId, id);
+        await world.until("the adoption", () => world.get("heir")?.status?.providerId === id, 2 * PERIOD);
         assertEquals(world.cloud.ledger.createEffects().length, 2);
       }),
   );
 }
 
-Deno.test("A4: a status that names a stranger's database harms nobody, and is healed by what carries the UID", () =>
+Deno.test("a status that names another resource's database changes nothing until it is cleared", () =>
   inWorld({}, async (world) => {
     world.start();
     await inStep(world, "victim");
@@ -111,6 +115,10 @@ Deno.test("A4: a status that names a stranger's database harms nobody, and is he
     const victim = databaseOf(world, "victim");
     world.cluster.setStatus("default", "orders", { ...mine, providerId: victim.id });
     world.cluster.edit("default", "orders", { sizeGb: 99 });
+    await world.run(2 * PERIOD);
+    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+    assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create", "create"]);
+    world.cluster.setStatus("default", "orders", {});
     await world.until(
       "healed",
       () => world.get("orders")?.status?.providerId === mine.providerId,
@@ -173,7 +181,7 @@ for (const lost of [false, true]) {
         world.cluster.create("default", "bills");
         await world.available("bills");
         const { uid } = world.get("bills")!.metadata;
-        world.cloud.edit(made.id, { tags: { ...made.tags, [TAG.uid]: uid } });
+        world.cloud.edit(made.id, { tags: { ...made.tags, [TAG.uid]: uid, [TAG.crName]: "bills" } });
         await world.run(120_000);
         world.cluster.fault = () => {};
         await world.until("orders is in step", () =>

@@ -101,6 +101,7 @@ Deno.test("rule 6: an id is recorded with all that is known, and told by an Even
   assertEquals(status, {
     state: "Available",
     providerId: "db-1",
+    resourceUid: UID,
     account: "acct",
     incarnation: 1,
     endpoint: "db-1.example:5432",
@@ -147,7 +148,7 @@ Deno.test("rule 6: what was read or answered of a database stays; what only a lo
   assertEquals(await heard({ lookup: undefined }), [`heard ${BEGIN.monotonic()}`]);
 });
 
-Deno.test("S1: other live databases with the CR's UID are known as duplicates of the one that is recorded", async () => {
+Deno.test("record reports the other live databases with the resource's tags as copies", async () => {
   const found = [
     db(),
     db({ id: "db-2" }),
@@ -172,21 +173,32 @@ Deno.test("rule 19: what was adopted is told as adopted", async () => {
   ]);
 });
 
-Deno.test("A4: another stands in for a recorded database only where a read shows that that is not the CR's, or no more", async () => {
-  const other = db({ id: "db-2" });
-  const k = known(cr({ status: inStep() }), { lookup: { sentAt: NOW, found: [other] } });
-  const note = 'Recorded the database "db-2", which carries this resource\'s UID, in place of "db-1"';
-  for (const database of ["absent", db({ state: "Deleting" }), db({ tags: {} })] as const) {
+Deno.test("record replaces the ID only if a read shows that the identifier moved", async () => {
+  const other = db({ id: "db-2", identifier: "orders" });
+  const k = known(cr({ status: inStep({ identifier: "orders" }) }), {
+    lookup: { sentAt: NOW, found: [other] },
+  });
+  for (
+    const database of ["absent", { ...other, state: "Deleting" }, { ...other, tags: {} }, {
+      ...other,
+      identifier: "copy",
+    }] as const
+  ) {
     const rig = new EffectRig();
-    const { patches } = await rig.run(record, k, { ...recording(other), database });
-    assertEquals(written(inStep(), patches[0])["providerId"], "db-2");
-    assertEquals(rig.events.map((e) => [e.reason, e.action, e.note]), [["Recorded", "Record", note]]);
+    const error = await rig.failing(record, k, { ...recording(other), database });
+    assertEquals([error.errorClass, rig.events], ["retryable", []]);
   }
-  const { patches, learned } = await run(record, k, recording(other));
-  assertEquals([patches, learned], [[], { observation: { kind: "present", database: db(), sentAt: NOW } }]);
+  const moved = new EffectRig();
+  const { patches } = await moved.run(record, k, { ...recording(other), database: other });
+  assertEquals(written(inStep(), patches[0])["providerId"], "db-2");
+  assertEquals(moved.events.map((e) => e.reason), ["SwitchedOver"]);
   const rig = new EffectRig();
-  assertEquals((await rig.run(record, k, recording())).asked, [], "it is the recorded one itself");
-  assertEquals(rig.events.map((e) => e.reason), ["Recorded"]);
+  assertEquals(
+    (await rig.run(record, k, recording(db({ identifier: "sales" })))).asked,
+    [],
+    "it is the recorded one itself",
+  );
+  assertEquals(rig.events.map((e) => e.reason), ["Renamed"]);
 });
 
 Deno.test("A4: what no create of this process made is told as found by its UID, not as created", async () => {
@@ -362,13 +374,15 @@ Deno.test("rule 7: a lost database is let go with all that was said of it, count
     incarnation: 2,
     observedGeneration: 1,
     losses: 1,
+    lostProviderId: "db-1",
     lastLossTime: WALL,
   });
   assertEquals(events.map(({ regarding: _, ...event }) => event), [{
     type: "Warning",
-    reason: "ExternalMissing",
+    reason: "DatabaseReplaced",
     action: "Recreate",
-    note: 'The database "db-1" is gone at the provider; creating another',
+    note:
+      'Database "db-1" is missing and its data is gone. Creating a new, empty database. Restore the data from a backup.',
   }]);
 });
 

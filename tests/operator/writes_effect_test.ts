@@ -45,7 +45,7 @@ Deno.test("S3, rule 18: another's database that was only observed is not recorde
   assertEquals((await run(record, observing, { decision, latest })).patches, []);
 });
 
-Deno.test("S3: what the record of one that only observed reads anew is not recorded as its own once it manages", async () => {
+Deno.test("an observed database is not recorded if the resource becomes managed during the effect", async () => {
   const theirs = db({ id: "db-9", tags: {} });
   const spec = { providerId: "db-9", managementPolicy: "ObserveOnly" as const };
   const watched = known(cr({ meta: { finalizers: [] }, spec }), {
@@ -54,18 +54,18 @@ Deno.test("S3: what the record of one that only observed reads anew is not recor
   // It manages since, and wants a database of its own.
   const own = cr({ meta: { resourceVersion: "102", finalizers: [FINALIZER], generation: 2 } });
   const edited = learn(watched, { object: own, heard: true }, NOW);
-  let told = false;
+  let changed = false;
   const { learned, patches } = await run(record, watched, {
-    latest: () => told ? edited : watched,
+    latest: () => changed ? edited : watched,
     database: theirs,
     decision: { database: theirs, step: "record" },
     patched: own,
-    get then() {
-      told = true; // while the database is read anew
-      return undefined as never;
+    view: () => {
+      changed = true; // The edit arrives while the effect checks the account.
+      return {};
     },
   });
-  assertEquals([told, patches], [true, []]);
+  assertEquals([changed, patches], [true, []]);
   assertNotEquals(plan(learn(edited, learned, NOW), view()).step, "record");
 });
 

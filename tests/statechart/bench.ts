@@ -144,6 +144,7 @@ export const LEADS: Readonly<
       | "setPassword"
       | "report"
       | "record"
+      | "repoint"
       | "confirm"
       | "discard"
       | "reincarnate"

@@ -16,7 +16,7 @@ for (
   const [what, object, name] of [
     ["a new one is of the default class", bare(), "default"],
     ["a new one is of the class that it names", bare({ spec: { className: "silver" } }), "silver"],
-    ['"" asks for the flags', bare({ spec: { className: "" } }), ""],
+    ["an empty className means unset", bare({ spec: { className: "" } }), "default"],
     ["a copied annotation of another life says nothing", bare({ meta: pinned }), "default"],
     ["what was begun without a class was begun by the flags", cr(), ""],
     ["also where a class is named since", cr({ spec: { className: "silver" } }), ""],
@@ -24,7 +24,16 @@ for (
     ["the status stands over all", cr({ meta: pinned, status: { className: "iron" } }), "iron"],
     ["what is recorded without class is of the flags", cr({ meta: pinned, status: inStep() }), ""],
     ["its finalizer stripped, the pin is left", bare({ meta: pinned, status: told("Creating") }), "gold"],
-    ["its finalizer stripped, and no pin", bare({ status: told("Creating") }), ""],
+    [
+      "stripping the finalizer and pin does not bypass the default",
+      bare({ status: told("Creating") }),
+      "default",
+    ],
+    [
+      "a recorded incarnation keeps the flags account",
+      bare({ status: { ...told("Creating"), incarnation: 1 } }),
+      "",
+    ],
     ["one that was held from the beginning is of the default", bare({ status: told("Paused") }), "default"],
     ["one whose class was missing is of the default", bare({ status: told("ClassMissing") }), "default"],
   ] as const

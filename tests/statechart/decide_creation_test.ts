@@ -58,32 +58,22 @@ table("creation", {
     is: "Creating/record",
     id: "db-1",
   },
-  "S1: of two the oldest": {
+  "two candidates without proof are reported": {
     k: known(cr(), {
       lookup: lookup([db({ id: "db-2", createdAt: "2026-01-01T00:00:00Z" }), db({ id: "db-1" })]),
     }),
-    is: "Creating/record",
-    id: "db-1",
+    is: "Pending/wait",
+    synced: "Duplicate",
   },
-  "S1: of two the oldest, where the provider leaves fractions out that are zero": {
-    k: known(cr(), {
-      lookup: lookup([
-        db({ id: "db-2", createdAt: "2026-01-01T00:00:00.25Z" }),
-        db({ id: "db-3", createdAt: "2026-01-01T00:00:00Z" }),
-      ]),
-    }),
+  "the proven original is recorded": {
+    k: known(cr(), { lookup: lookup([db({ original: false }), db({ id: "db-3", original: true })]) }),
     is: "Creating/record",
     id: "db-3",
   },
-  "S1: of two the oldest, where the provider tells times of several zones": {
-    k: known(cr(), {
-      lookup: lookup([
-        db({ id: "db-2", createdAt: "2026-01-01T00:30:00Z" }),
-        db({ id: "db-3", createdAt: "2026-01-01T02:00:00+02:00" }),
-      ]),
-    }),
-    is: "Creating/record",
-    id: "db-3",
+  "a sole copy is reported and not recorded": {
+    k: known(cr(), { lookup: lookup([db({ original: false })]) }),
+    is: "Pending/wait",
+    synced: "Duplicate",
   },
   "S3: what carries another UID is not taken": {
     k: known(cr(), { lookup: lookup([db({ tags: tags({ [TAG.uid]: "someone" }) })]) }),

@@ -80,12 +80,13 @@ table("deletion", {
     is: "Deleting/record",
     id: "db-1",
   },
-  "S3: so is what stands in for a database of another": {
+  "a copy does not replace a recorded database that has another owner": {
     k: known(dead(), {
       observation: seen(db({ tags: tags({ [TAG.uid]: "someone" }) }), 32_000),
       lookup: lookup([db({ id: "db-2" })], 31_000),
     }),
-    is: "Deleting/lookup",
+    is: "Deleting/confirm",
+    synced: "Conflict",
   },
   "rule 15: never created: released at once": {
     k: known(deleting(), { bornHere: true }),
@@ -200,9 +201,10 @@ table("deletion", {
     synced: "Conflict",
     message: /abandon/,
   },
-  "S2: beside a foreign one its own is looked for": {
+  "a recorded database with another owner blocks deletion": {
     k: known(dead(), { observation: seen(db({ tags: tags({ [TAG.uid]: "someone" }) })) }),
-    is: "Deleting/lookup",
+    is: "Deleting/wait",
+    synced: "Conflict",
   },
   "F3: but looked at again when a person asks": {
     k: known(dead(), { observation: seen(db({ tags: {} })), refreshSince: NOW }),
@@ -231,14 +233,14 @@ table("deletion", {
     k: known(dead(), { observation: absent(100), lookup: lookup([], 101), removals: { "db-1": 1 } }),
     is: "Deleting/confirm",
   },
-  "S1: whatever else carries the UID is deleted too": {
+  "a copy is not deleted and does not block deletion": {
     k: known(dead(), {
       observation: absent(),
       lookup: lookup([db({ id: "db-2" })]),
       removals: { "db-1": NOW - 1 },
     }),
-    is: "Deleting/remove",
-    id: "db-2",
+    is: "Deleting/release",
+    cause: "deleted",
   },
   "D9: an absence that nobody asked for is success too": {
     k: known(dead(), gone),
@@ -325,9 +327,10 @@ table("deletion", {
     k: known(deleting({ spec: { deletionPolicy: "Retain" } }), { unknownSince: NOW - 1_000 }),
     is: "Deleting/lookup",
   },
-  "rule 16: one that is found is marked": {
+  "a database is recorded before it is retained": {
     k: known(deleting({ spec: { deletionPolicy: "Retain" } }), { lookup: lookup([db()]) }),
-    is: "Deleting/retain",
+    is: "Deleting/record",
+    id: "db-1",
   },
   "rule 16: nothing found past the window: released": {
     k: known(deleting({ spec: { deletionPolicy: "Retain" } }), { lookup: lookup([]) }),

@@ -79,9 +79,10 @@ table("drift", {
     synced: "ImmutableFieldChanged",
     ready: "True/Available",
   },
-  "R5: and the other fields stay managed": {
+  "a database with another engine is not modified": {
     k: known(withId(grown), { observation: seen(db({ engine: "mysql" })) }),
-    is: "Drifted/modify",
+    is: "Drifted/idle",
+    synced: "ImmutableFieldChanged",
   },
   "R6: case and space are no difference": {
     k: known(withId(), { observation: seen(db({ engine: " PostGres " })) }),

@@ -126,19 +126,16 @@ table("missing", {
     k: known(withId({ spec: { providerId: "db-1", onMissing: "Recreate" } }), gone),
     is: "Drifted/idle",
   },
-  "another of its own is taken instead": {
+  "a copy is reported and prevents recreation": {
     k: known(withId(), { observation: absent(), lookup: lookup([db({ id: "db-7" })]) }),
-    is: "Creating/record",
-    id: "db-7",
+    is: "Drifted/wait",
+    synced: "ExternalMissing",
+    message: /"db-7"/,
   },
-  "S3: not by an old lookup: another may have adopted it since (tokenless seed 83336)": {
+  "copies are checked again after a poll interval": {
     k: known(withId(), { observation: absent(62_000), lookup: lookup([db({ id: "db-7" })], 61_000) }),
+    v: { pollMs: 60_000 },
     is: "Drifted/confirm",
-  },
-  "L1: by one that is as old as the account's last word, which comes once a minute (tokenless seed 32588)": {
-    k: known(withId(), { observation: absent(32_000), lookup: lookup([db({ id: "db-7" })], 31_000) }),
-    is: "Creating/record",
-    id: "db-7",
   },
   "rule 12: nothing is re-created in a mass absence": {
     k: known(withId(), gone),

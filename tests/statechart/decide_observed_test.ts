@@ -232,12 +232,11 @@ table("observed", {
     k: known(withId(), { observation: seen(db({ tags: {} })), refreshSince: NOW }),
     is: "Available/observe",
   },
-  "S1: more than one is reported": {
+  "copies do not make a healthy resource unsynced": {
     k: known(withId(), { observation: seen(), copies: ["db-2", "db-3"] }),
     is: "Available/idle",
-    synced: "Duplicate",
+    synced: "Available",
     ready: "True/Available",
-    message: /"db-2", "db-3"/,
   },
   "a database that dies at the provider is not ready": {
     k: known(withId(), { observation: seen(db({ state: "Deleting" })) }),

@@ -48,10 +48,10 @@ const TABLE: readonly (readonly [
   ],
   ["R5: the engine differs", {}, { engine: "mysql" }, {}, { engine: true, irreparable: 1 }],
   [
-    "R5: the engine and the size",
+    "an engine mismatch suppresses other changes",
     { sizeGb: 50 },
     { engine: "mysql" },
-    { sizeGb: 50 },
+    {},
     { engine: true, irreparable: 1 },
   ],
   ["R6: case and space", { engine: "Postgres" }, { engine: " POSTGRES " }, {}],

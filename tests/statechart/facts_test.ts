@@ -7,8 +7,8 @@ import { decide } from "../../src/statechart/decide.ts";
 import {
   isAccountConfirmed,
   isOfAnotherAccount,
+  isRetained,
   isUnseen,
-  mayBeShown,
   pollMs,
 } from "../../src/statechart/facts.ts";
 import { absent, cr, db, deleting, inStep, known, NOW, seen, tags, UID, view } from "./support.ts";
@@ -64,8 +64,7 @@ Deno.test("A4: unseen is a recorded database while another was read; where none 
   assertEquals(isUnseen(known(cr(), { observation: seen() })), false);
 });
 
-Deno.test("rule 18, D8: a retained mark gives away what carries the UID of who set it, and nothing that another has since", () => {
-  const looker = cr({ meta: { uid: "looker", namespace: "other" } });
-  const marked = (by: string) => mayBeShown(looker, db({ tags: tags({ [TAG.retained]: by }) }));
-  assertEquals([marked(UID), marked("the owner before")], [true, false]);
+Deno.test("A retained tag counts only if it matches the UID tag", () => {
+  const marked = (by: string) => isRetained(db({ tags: tags({ [TAG.retained]: by }) }));
+  assertEquals([marked(UID), marked("previous-owner")], [true, false]);
 });

@@ -42,7 +42,6 @@ const RESETS: Readonly<Record<string, Parameters<typeof cr>[0]>> = {
   "a new generation": { meta: { generation: 2 }, spec: { sizeGb: 50 } },
   "a deletion": { meta: { deletionTimestamp: "2026-01-01T00:00:00Z" } },
   "the reconcile annotation": { meta: { annotations: { [ANNOTATION.reconcile]: "1" } } },
-  "the adopt-from annotation": { meta: { annotations: { [ANNOTATION.adoptFrom]: "x" } } },
   "the confirm-absence annotation": { meta: { annotations: { [ANNOTATION.confirmAbsence]: "x" } } },
   "the abandon annotation": { meta: { annotations: { [ANNOTATION.abandon]: "x" } } },
 };

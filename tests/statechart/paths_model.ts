@@ -75,6 +75,7 @@ export const STARTS: Readonly<Record<string, DatabaseInput>> = {
   "a database that lost its tags": start(
     cr({ status: inStep({ state: "Drifted" }), spec: { providerId: "db-1" } }),
   ),
+  "a database that was renamed": start(cr({ status: inStep({ state: "Drifted", identifier: "orders" }) })),
   "a database that a person asks after": start(
     cr({ status: inStep(), meta: { annotations: { [ANNOTATION.reconcile]: "1" } } }),
   ),
@@ -93,8 +94,8 @@ export const STARTS: Readonly<Record<string, DatabaseInput>> = {
     cr({ status: inStep(), spec: { connectionSecretRef: {}, driftPolicy: "Report", sizeGb: 50 } }),
     { ...ASKED, secretsListed: true },
   ),
-  "a database without an endpoint whose Secret is there": start(
-    cr({ status: inStep({ state: "Creating", endpoint: undefined }), spec: { connectionSecretRef: {} } }),
+  "a new database whose Secret is complete": start(
+    cr({ status: inStep({ state: "Creating" }), spec: { connectionSecretRef: {} } }),
     {
       ...ASKED,
       secrets: [{
@@ -102,8 +103,9 @@ export const STARTS: Readonly<Record<string, DatabaseInput>> = {
         name: "orders-connection",
         uid: "secret-1",
         resourceVersion: "1",
+        providerId: "db-1",
         revision: "r1",
-        facts: factsText(factsOf("simulated", "postgres", { access: ACCESS })),
+        facts: factsText(factsOf("simulated", "postgres", { access: ACCESS, endpoint: db().endpoint })),
       }],
     },
   ),
@@ -124,7 +126,7 @@ export function serialize(snapshot: AnyMachineSnapshot): string {
   const { value, context: { knowledge: k, decision } } = snapshot as Snapshot;
   const { metadata, spec, status } = k.object;
   const seen = (d: ExternalState) =>
-    `${d.id} ${d.state} ${d.sizeGb} ${d.tags[TAG.uid] ?? "-"} ${d.access && d.endpoint}`;
+    `${d.id} ${d.identifier} ${d.state} ${d.sizeGb} ${d.tags[TAG.uid] ?? "-"} ${d.access && d.endpoint}`;
   return JSON.stringify([
     value,
     isEffect(decision.step) ? "" : decision.synced.reason,
@@ -241,6 +243,7 @@ function outcomes(effect: Effect, s: Snapshot): Learned[] {
     ...(k.object.spec.connectionSecretRef === undefined
       ? []
       : [see({ access: ACCESS }), see({ access: ACCESS, endpoint: undefined })]),
+    ...(status.identifier === undefined ? [] : [see({ identifier: "renamed" })]),
     see({ tags: {} }),
     see({ tags: tags({ [TAG.uid]: "someone" }) }),
   ];
@@ -260,6 +263,8 @@ function outcomes(effect: Effect, s: Snapshot): Learned[] {
       return [...reads, { ...absent, ...lookup() }, { ...absent, ...lookup(db({ id: "db-2" })) }];
     case "adopt":
       return [{ ...see({ id: "db-9" }), tagged: { id: "db-9", at: OLD } }, { object: newer(k, {}) }];
+    case "repoint":
+      return [{ object: newer(k, { status: { ...status, providerId: spec.providerId } }) }];
     case "create":
       return [{ ...see({ state: "Provisioning" }), create: { outcome: "answered", at: NOW } }];
     case "record":
@@ -302,6 +307,7 @@ function secret({ context: { knowledge, world } }: Snapshot, n: number): SecretS
     name: "orders-connection",
     uid: "secret-1",
     resourceVersion: String(n),
+    providerId: knowledge.object.status?.providerId,
     revision: `r${n}`,
     facts: factsText(wantedFacts(knowledge, world.view(knowledge.object))),
   };
