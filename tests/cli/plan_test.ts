@@ -1,14 +1,6 @@
 /** `plan` over a whole cluster: each kind of thing that an operator would do, and that nothing is done. @module */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import {
-  ANNOTATION,
-  API_VERSION,
-  CLASS_KIND,
-  CLASS_PLURAL,
-  GROUP,
-  TAG,
-  VERSION,
-} from "../../src/api/constants.ts";
+import { API_VERSION, CLASS_KIND, CLASS_PLURAL, GROUP, TAG, VERSION } from "../../src/api/constants.ts";
 import { classResourceDefinition } from "../../src/api/crd.ts";
 import { systemClock } from "../../src/core/clock.ts";
 import { systemRandom } from "../../src/core/random.ts";
