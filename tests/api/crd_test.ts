@@ -65,9 +65,7 @@ Deno.test("A map of strings passes, and what is Kubernetes' own passes through",
 
 Deno.test("Every rule names its field in the message and at its path", () => {
   for (const rule of [...RULES, ...SPEC_RULES.map((r) => ({ ...r, fieldPath: `.spec${r.fieldPath}` }))]) {
-    assertEquals(rule.message.startsWith(rule.fieldPath.slice(1)), true, rule.message);
-    const expression = `'${rule.message}'`;
-    assertEquals(expression.startsWith(`'${rule.fieldPath.slice(1)} `), true, expression);
+    assertEquals(rule.message.startsWith(`${rule.fieldPath.slice(1)} `), true, rule.message);
   }
 });
 
