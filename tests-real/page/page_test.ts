@@ -72,6 +72,8 @@ Deno.test("the page shows fleet, chart and one database, and a drift made at the
   );
 
   await step("by the keyboard alone: from row to row, and into one", async () => {
+    // Navigation moves the focus to the heading after rendering, which would take it from the row.
+    await page.waitForFunction(() => document.activeElement?.tagName === "H1");
     await page.focus('.tbody [data-row="0"] a');
     await page.keyboard.press("ArrowDown");
     await waitForFocus(page, 1);
