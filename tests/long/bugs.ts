@@ -103,7 +103,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "adoption needs no grant": {
     file: "operator/effects/authorize.ts",
-    edit: ["!byGrant && !local", "false"],
+    edit: ["!byGrant && !(local && sameClass)", "false"],
     test: "operator/data_safety_test.ts",
   },
   "a copy is adopted without a grant": {
