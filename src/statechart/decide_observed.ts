@@ -187,7 +187,7 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
   const changes = describeChange(drift.change, database);
   // What is pending may wait for a window of the provider's: no reason to keep the rest from it (L1).
   if (database.state === "Modifying" || drift.pending && isEmpty(drift.change)) {
-    if (isEmpty(drift.change) && !drift.pending && k.object.status?.state === "Available") {
+    if (isEmpty(drift.change) && !drift.pending && !drift.engine && k.object.status?.state === "Available") {
       // The provider's own upkeep: in step all the while, so nothing is written; only looked at more often.
       return poll(k, view, "Available", { ready, synced: inStep(k, view) });
     }

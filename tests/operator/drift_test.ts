@@ -292,3 +292,15 @@ for (const word of ["Stopped", "rebooting"]) {
       assertEquals(databaseOf(world, "orders").sizeGb, 50);
     }));
 }
+
+Deno.test("An engine mismatch is not reported as synced while the database is being modified", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 10_000 });
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    world.cloud.edit(world.get("orders")!.status!.providerId!, { state: "Modifying" });
+    await world.run(15_000);
+    world.cluster.edit("default", "orders", { engine: "mysql" });
+    await world.run(5_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Updating");
+  }));
