@@ -47,7 +47,7 @@ export class ForecastProvider implements DatabaseProvider {
     this.#tell = tell;
   }
 
-  /** Reads all databases at once, as the operator's own list does, so that not each need be read alone. */
+  /** Lists and caches all managed databases, which avoids one read per resource. */
   async readAhead(options: CallOptions): Promise<Database[]> {
     const tags = { [TAG.managedBy]: OPERATOR_NAME };
     let pageToken: string | undefined;
