@@ -5,7 +5,7 @@
  */
 import { stringify } from "yaml";
 import type { ExternalDatabase } from "../src/api/schema.ts";
-import type { Kube } from "../tests-real/support/kube.ts";
+import type { Kube } from "../tests/e2e/support/kube.ts";
 
 /** Requests in flight, for the bare loop and for the load alike. */
 export const IN_FLIGHT = 64;

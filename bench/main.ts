@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { startKube } from "../tests-real/support/kube.ts";
+import { startKube } from "../tests/e2e/support/kube.ts";
 import { type Scale, scale } from "./scale.ts";
 
 /** What is promised for a thousand resources. */

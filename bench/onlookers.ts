@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { denoFlags } from "../tests/cli/support.ts";
+import { denoFlags } from "../tests/unit/cli/support.ts";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 

@@ -5,15 +5,15 @@
  * @module
  */
 import { fleetView } from "../src/cli/fleet_view.ts";
-import { systemClock } from "../src/core/clock.ts";
-import { noMetrics } from "../src/core/metrics.ts";
-import { seededRandom } from "../src/core/random.ts";
-import { sleep } from "../src/core/wait.ts";
-import { History } from "../src/operator/history/history.ts";
-import { createOperator } from "../src/operator/operator.ts";
+import { systemClock } from "../src/util/clock.ts";
+import { noMetrics } from "../src/telemetry/metrics.ts";
+import { seededRandom } from "../src/util/random.ts";
+import { sleep } from "../src/util/wait.ts";
+import { History } from "../src/actor/history/history.ts";
+import { createOperator } from "../src/controller/manager.ts";
 import { SimulatedCloud } from "../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../src/providers/simulated/provider.ts";
-import { serveOperator } from "../src/server/http.ts";
+import { serveOperator } from "../src/dashboard/server/http.ts";
 import { FleetCluster } from "./fleet_cluster.ts";
 import { usageOf } from "./process.ts";
 

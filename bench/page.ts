@@ -5,10 +5,10 @@
  *
  * @module
  */
-import { FakeOperator } from "../tests/page/fake_operator.ts";
-import { sampleFleet } from "../tests/page/samples.ts";
-import { openBrowser, openPage, waitForText } from "../tests-real/page/browser.ts";
-import { buildPage } from "../tools/page.ts";
+import { FakeOperator } from "../tests/unit/dashboard/ui/fake_operator.ts";
+import { sampleFleet } from "../tests/unit/dashboard/ui/samples.ts";
+import { openBrowser, openPage, waitForText } from "../tests/e2e/dashboard/browser.ts";
+import { buildPage } from "../tools/build_dashboard.ts";
 import { say } from "../tools/say.ts";
 
 /** What was seen. Times are in milliseconds; parts are of 1. */

@@ -4,13 +4,13 @@
  *
  * @module
  */
-import { systemClock } from "../src/core/clock.ts";
-import { seededRandom } from "../src/core/random.ts";
+import { systemClock } from "../src/util/clock.ts";
+import { seededRandom } from "../src/util/random.ts";
 import { SimulatedCloud } from "../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../src/providers/simulated/server.ts";
-import { installCrd } from "../tests-real/support/crd.ts";
-import { freshNamespace, type Kube } from "../tests-real/support/kube.ts";
-import { denoArgs } from "../tests/cli/support.ts";
+import { installCrd } from "../tests/e2e/support/crd.ts";
+import { freshNamespace, type Kube } from "../tests/e2e/support/kube.ts";
+import { denoArgs } from "../tests/unit/cli/support.ts";
 import { countReady, countResources, createResource, deleteResource, each, patch } from "./api.ts";
 import { type Usage, usageOf } from "./process.ts";
 

@@ -14,8 +14,8 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import type { Clock } from "../src/core/clock.ts";
-import { withDeadline } from "../src/core/wait.ts";
+import type { Clock } from "../src/util/clock.ts";
+import { withDeadline } from "../src/util/wait.ts";
 import { ACTIONS, type CallVerb, lostClass, printable } from "../src/providers/classify.ts";
 import type {
   CallOptions,
@@ -23,8 +23,8 @@ import type {
   Database,
   DatabaseProvider,
   UnreadableDatabase,
-} from "../src/providers/port.ts";
-import { ProviderError, type ProviderErrorClass } from "../src/providers/port.ts";
+} from "../src/providers/provider.ts";
+import { ProviderError, type ProviderErrorClass } from "../src/providers/provider.ts";
 
 /** What {@linkcode createFileProvider} takes. */
 export interface FileProviderOptions {

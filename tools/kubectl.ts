@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { messageOf } from "../src/core/text.ts";
+import { messageOf } from "../src/util/text.ts";
 import { parseArgs } from "node:util";
 import { parseAllDocuments, stringify } from "yaml";
 

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { escapeUnsafe } from "../core/text.ts";
+import { escapeUnsafe } from "../util/text.ts";
 import { parseDuration } from "./duration.ts";
 import { type ExternalDatabaseSpec, POLL_INTERVAL_MS, specSchema } from "./schema.ts";
 

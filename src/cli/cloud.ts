@@ -3,11 +3,11 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import { type Random, seededRandom } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
-import { aborted } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { type Random, seededRandom } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
+import { aborted } from "../util/wait.ts";
 import { SimulatedCloud } from "../providers/simulated/cloud.ts";
 import { loadFile, saveFile, StateFile } from "../providers/simulated/disk.ts";
 import { serveCloud } from "../providers/simulated/server.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { aborted } from "../core/wait.ts";
+import { aborted } from "../util/wait.ts";
 import { openLocalProvider } from "../providers/local/provider.ts";
 import { createApiHandler, serveHandler } from "../providers/served/http.ts";
 import { answeringBy } from "../providers/served/provider.ts";

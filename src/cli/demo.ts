@@ -8,22 +8,22 @@
  * @module
  */
 import { customResourceDefinition } from "../api/crd.ts";
-import type { Clock } from "../core/clock.ts";
-import { sleep } from "../core/wait.ts";
-import type { EmbeddedApi } from "../embedded/api.ts";
-import { serveEmbeddedApi } from "../embedded/serve.ts";
+import type { Clock } from "../util/clock.ts";
+import { sleep } from "../util/wait.ts";
+import type { EmbeddedApi } from "../demo/kube_api/api.ts";
+import { serveEmbeddedApi } from "../demo/kube_api/serve.ts";
 import { loadClusterConfig } from "../kube/config.ts";
 import { createApiHandler, serveHandler } from "../providers/served/http.ts";
-import { type DemoCloud, openDemoCloud } from "./demo_cloud.ts";
-import { openDemoDirectory } from "./demo_directory.ts";
-import { introduction, login, table } from "./demo_text.ts";
+import { type DemoCloud, openDemoCloud } from "../demo/cloud.ts";
+import { openDemoDirectory } from "../demo/directory.ts";
+import { introduction, login, table } from "../demo/instructions.ts";
 import { fleetRows } from "./fleet_rows.ts";
 import { type HostEnvironment, hostOperator } from "./host.ts";
 import { hostOf, listening } from "./listening.ts";
 import type { DemoOptions } from "./options.ts";
-import { sampleDatabases } from "./samples.ts";
-import type { Operator } from "../operator/operator.ts";
-import type { OperatorServer } from "../server/http.ts";
+import { sampleDatabases } from "../demo/samples.ts";
+import type { Operator } from "../controller/manager.ts";
+import type { OperatorServer } from "../dashboard/server/http.ts";
 
 /** What the demo takes from outside. */
 export interface DemoEnvironment extends HostEnvironment {

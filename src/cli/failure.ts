@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { maskUrls } from "../server/mask.ts";
+import { maskUrls } from "../telemetry/mask.ts";
 
 /** How many causes are followed. */
 const MAX_CAUSES = 4;

@@ -7,7 +7,7 @@
  */
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
-import { messageOf } from "../core/text.ts";
+import { messageOf } from "../util/text.ts";
 
 /** One flag of a command. */
 export interface Flag {

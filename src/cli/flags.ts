@@ -6,8 +6,8 @@
  * @module
  */
 import { Command, CommanderError } from "commander";
-import { messageOf } from "../core/text.ts";
-import { maskUrls } from "../server/mask.ts";
+import { messageOf } from "../util/text.ts";
+import { maskUrls } from "../telemetry/mask.ts";
 import type { CloudOptions } from "./cloud.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";

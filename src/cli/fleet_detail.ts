@@ -4,14 +4,14 @@
  * @module
  */
 import { isDuration } from "../api/duration.ts";
-import type { Clock } from "../core/clock.ts";
-import { maskUrls } from "../server/mask.ts";
-import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../server/api/types.ts";
-import { pathOf } from "../operator/history/route.ts";
-import { type Compared, driftOf } from "../statechart/drift.ts";
+import type { Clock } from "../util/clock.ts";
+import { maskUrls } from "../telemetry/mask.ts";
+import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../dashboard/server/api/types.ts";
+import { pathOf } from "../actor/history/route.ts";
+import { type Compared, driftOf } from "../statechart/model/drift.ts";
 import { policiesOf, presentDatabase, specOf, specProblem } from "../statechart/facts.ts";
 import type { Knowledge } from "../statechart/knowledge.ts";
-import { oneLine } from "../statechart/verdicts.ts";
+import { oneLine } from "../statechart/conditions.ts";
 import { nextTryAt, type ShownKeeper, toRow, verdictOf, wallTime, writtenCondition } from "./fleet_rows.ts";
 
 /** One resource, whole. */

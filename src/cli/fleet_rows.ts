@@ -5,11 +5,11 @@
  */
 import { TAG } from "../api/constants.ts";
 import type { Condition } from "../api/schema.ts";
-import type { Clock } from "../core/clock.ts";
-import { pathOf } from "../operator/history/route.ts";
-import type { Keeper } from "../operator/keeper.ts";
-import type { Database } from "../providers/port.ts";
-import type { FleetRow, OrphanRow } from "../server/fleet.ts";
+import type { Clock } from "../util/clock.ts";
+import { pathOf } from "../actor/history/route.ts";
+import type { Keeper } from "../actor/runner.ts";
+import type { Database } from "../providers/provider.ts";
+import type { FleetRow, OrphanRow } from "../dashboard/server/fleet.ts";
 import { waitsForPerson } from "../statechart/attention.ts";
 import type { Verdict } from "../statechart/decision.ts";
 import type { Knowledge } from "../statechart/knowledge.ts";

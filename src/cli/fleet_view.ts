@@ -3,15 +3,15 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { History } from "../operator/history/history.ts";
-import { historyOf } from "../operator/history/words.ts";
-import type { Operator } from "../operator/operator.ts";
-import type { ProviderSite } from "../operator/site.ts";
-import type { Phase } from "../operator/tenure.ts";
-import type { AccountSummary, DatabaseDetail, HistoryAnswer } from "../server/api/types.ts";
-import type { FleetView, FleetWhole } from "../server/api/view.ts";
-import type { FleetRow } from "../server/fleet.ts";
+import type { Clock } from "../util/clock.ts";
+import type { History } from "../actor/history/history.ts";
+import { historyOf } from "../actor/history/words.ts";
+import type { Operator } from "../controller/manager.ts";
+import type { ProviderSite } from "../account/account.ts";
+import type { Phase } from "../controller/leader_runner.ts";
+import type { AccountSummary, DatabaseDetail, HistoryAnswer } from "../dashboard/server/api/types.ts";
+import type { FleetView, FleetWhole } from "../dashboard/server/api/view.ts";
+import type { FleetRow } from "../dashboard/server/fleet.ts";
 import { detailOf } from "./fleet_detail.ts";
 import { fleetRows, orphanRows, toRow, wallTime } from "./fleet_rows.ts";
 

@@ -7,11 +7,11 @@
  * @module
  */
 import project from "../../deno.json" with { type: "json" };
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import type { Random } from "../core/random.ts";
-import type { Tracing } from "../core/tracing.ts";
-import { messageOf } from "../core/text.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Random } from "../util/random.ts";
+import type { Tracing } from "../telemetry/tracing.ts";
+import { messageOf } from "../util/text.ts";
 import type { ClusterConfig } from "../kube/config.ts";
 import { createClasses } from "../kube/classes.ts";
 import { createCluster } from "../kube/client.ts";
@@ -19,17 +19,17 @@ import { createSecrets } from "../kube/secrets.ts";
 import { createEventRecorder, createEventsPort } from "../kube/events.ts";
 import { createLeasePort } from "../kube/lease_port.ts";
 import { Transport } from "../kube/transport.ts";
-import type { ClassesDeps } from "../operator/classes.ts";
-import { toldOnce } from "../operator/history/failure.ts";
-import { History } from "../operator/history/history.ts";
-import { createOperator, type Operator } from "../operator/operator.ts";
-import { Tenure } from "../operator/tenure.ts";
-import type { DatabaseProvider } from "../providers/port.ts";
-import { type OperatorServer, serveOperator } from "../server/http.ts";
-import { startLoopMonitor } from "../server/loop.ts";
-import { createMetrics } from "../server/metrics.ts";
+import type { ClassesDeps } from "../controller/classes/registry.ts";
+import { toldOnce } from "../actor/history/failure.ts";
+import { History } from "../actor/history/history.ts";
+import { createOperator, type Operator } from "../controller/manager.ts";
+import { Tenure } from "../controller/leader_runner.ts";
+import type { DatabaseProvider } from "../providers/provider.ts";
+import { type OperatorServer, serveOperator } from "../dashboard/server/http.ts";
+import { startLoopMonitor } from "../telemetry/event_loop.ts";
+import { createMetrics } from "../telemetry/prometheus.ts";
 import { readOperator } from "./readings.ts";
-import { databaseChart } from "../server/api/database_chart.ts";
+import { databaseChart } from "../dashboard/server/api/database_chart.ts";
 import { fleetView } from "./fleet_view.ts";
 import type { HttpOptions } from "./http_options.ts";
 import { hostOf, listening } from "./listening.ts";
@@ -78,7 +78,7 @@ export interface HostEnvironment {
   readonly onListen?: (address: OperatorServer["address"], operator: Operator) => void;
 }
 
-/** Where `tools/page.ts` puts the page. */
+/** Where `tools/build_dashboard.ts` puts the page. */
 const PAGE_FOLDER = fromFileUrl("../../dist/page");
 /** How long Events may take at the end, in milliseconds. */
 const FLUSH_MS = 2_000;

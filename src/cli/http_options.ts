@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { PairFiles } from "../server/certificate.ts";
+import type { PairFiles } from "../dashboard/server/certificate.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { type ListenAddress, listenAddress } from "./values.ts";
 

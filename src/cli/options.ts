@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { LogLevel } from "../core/log.ts";
+import type { LogLevel } from "../telemetry/log.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toHttpOptions } from "./http_options.ts";
 import type { ListenAddress } from "./values.ts";

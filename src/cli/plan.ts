@@ -1,25 +1,25 @@
 /**
  * `plan`: what the operator would do now, and why, without doing it.
  *
- * Nothing is changed: provider and cluster are reached through ports that can only read (`src/plan/read_only.ts`).
+ * Nothing is changed: provider and cluster are reached through ports that can only read (`src/cli/plan/read_only.ts`).
  *
  * @module
  */
 import { type ExternalDatabase, keyText } from "../api/schema.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Random } from "../core/random.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Random } from "../util/random.ts";
 import { createClasses } from "../kube/classes.ts";
 import { createCluster } from "../kube/client.ts";
 import { type ClusterConfig, loadClusterConfig } from "../kube/config.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
 import { createSecrets } from "../kube/secrets.ts";
 import { Transport } from "../kube/transport.ts";
-import { Accounts } from "../plan/accounts.ts";
-import { type Asked, Forecast } from "../plan/forecast.ts";
-import { ForecastCluster } from "../plan/forecast_cluster.ts";
-import { Applier, type Manifests, readManifests, refusedName } from "../plan/manifests.ts";
-import { planText } from "../plan/text.ts";
-import type { Plan, PlannedAction, PlannedResource } from "../plan/types.ts";
+import { Accounts } from "./plan/accounts.ts";
+import { type Asked, Forecast } from "./plan/forecast.ts";
+import { ForecastCluster } from "./plan/forecast_cluster.ts";
+import { Applier, type Manifests, readManifests, refusedName } from "./plan/manifests.ts";
+import { planText } from "./plan/text.ts";
+import type { Plan, PlannedAction, PlannedResource } from "./plan/types.ts";
 import { createClassProvider } from "../providers/from_class.ts";
 import { createProvider } from "../providers/registry.ts";
 import type { Reason } from "../statechart/vocabulary.ts";

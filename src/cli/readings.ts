@@ -3,12 +3,12 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { Keeper } from "../operator/keeper.ts";
-import type { Operator } from "../operator/operator.ts";
-import type { ProviderSite } from "../operator/site.ts";
-import type { Phase } from "../operator/tenure.ts";
-import type { AccountReading, ActorReading, Readings } from "../server/readings.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Keeper } from "../actor/runner.ts";
+import type { Operator } from "../controller/manager.ts";
+import type { ProviderSite } from "../account/account.ts";
+import type { Phase } from "../controller/leader_runner.ts";
+import type { AccountReading, ActorReading, Readings } from "../telemetry/readings.ts";
 import { sayingMost, waitsForPerson } from "../statechart/attention.ts";
 import { replacementOf, stateOf, verdictOf } from "./fleet_rows.ts";
 

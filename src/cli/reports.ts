@@ -3,11 +3,11 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { Operator } from "../operator/operator.ts";
-import type { Phase } from "../operator/tenure.ts";
-import type { HealthReport, ReadyReport } from "../server/http.ts";
-import type { LoopMonitor } from "../server/loop.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Operator } from "../controller/manager.ts";
+import type { Phase } from "../controller/leader_runner.ts";
+import type { HealthReport, ReadyReport } from "../dashboard/server/http.ts";
+import type { LoopMonitor } from "../telemetry/event_loop.ts";
 
 /** The part of an operator that the reports read. */
 export interface Reported {

@@ -4,11 +4,11 @@
  * @module
  */
 import project from "../../deno.json" with { type: "json" };
-import { systemClock } from "../core/clock.ts";
-import { systemRandom } from "../core/random.ts";
-import { noTracing, type Tracing } from "../core/tracing.ts";
-import { createLogger, stdoutWriter } from "../server/logger.ts";
-import { loadTracing } from "../server/tracing.ts";
+import { systemClock } from "../util/clock.ts";
+import { systemRandom } from "../util/random.ts";
+import { noTracing, type Tracing } from "../telemetry/tracing.ts";
+import { createLogger, stdoutWriter } from "../telemetry/logger.ts";
+import { loadTracing } from "../telemetry/opentelemetry.ts";
 import { describeFailure } from "./failure.ts";
 import type { Invocation } from "./flags.ts";
 import { EXIT_USAGE, parseCommandLine } from "./flags.ts";

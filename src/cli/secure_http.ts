@@ -3,14 +3,14 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
 import { createReviews } from "../kube/reviews.ts";
 import type { Transport } from "../kube/transport.ts";
-import { AccessGate } from "../server/access.ts";
-import { followPair, type Pair, readPair } from "../server/certificate.ts";
-import { isLoopback } from "../server/http.ts";
-import type { PrometheusMetrics } from "../server/metrics.ts";
+import { AccessGate } from "../dashboard/server/access.ts";
+import { followPair, type Pair, readPair } from "../dashboard/server/certificate.ts";
+import { isLoopback } from "../dashboard/server/http.ts";
+import type { PrometheusMetrics } from "../telemetry/prometheus.ts";
 import type { HttpOptions } from "./http_options.ts";
 
 /** The guards of one server. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Clock } from "../core/clock.ts";
+import type { Clock } from "../util/clock.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 

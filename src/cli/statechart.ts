@@ -10,10 +10,10 @@ import type { StatechartOptions } from "./statechart_options.ts";
 export async function drawStatechart(options: StatechartOptions): Promise<string> {
   switch (options.format) {
     case "mermaid":
-      return (await import("../statechart/draw/mermaid.ts")).toMermaid(databaseMachine);
+      return (await import("../dashboard/chart/mermaid.ts")).toMermaid(databaseMachine);
     case "svg":
-      return await (await import("../statechart/draw/svg.ts")).toSvg(databaseMachine);
+      return await (await import("../dashboard/chart/svg.ts")).toSvg(databaseMachine);
     case "json":
-      return (await import("../statechart/draw/json.ts")).toJson(databaseMachine);
+      return (await import("../dashboard/chart/json.ts")).toJson(databaseMachine);
   }
 }

@@ -5,14 +5,14 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import { spell } from "../core/spell.ts";
-import { escapeUnsafe } from "../core/text.ts";
-import { withDeadline } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import { spell } from "../util/format_duration.ts";
+import { escapeUnsafe } from "../util/text.ts";
+import { withDeadline } from "../util/wait.ts";
 import { readTokenFile } from "../providers/token.ts";
 import { innermostReason } from "../providers/transport.ts";
-import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../server/api/types.ts";
-import { type ChartState, toChart } from "../statechart/draw/chart.ts";
+import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../dashboard/server/api/types.ts";
+import { type ChartState, toChart } from "../dashboard/chart/chart.ts";
 import { databaseMachine } from "../statechart/machine.ts";
 
 /** Which resource, and where the operator serves. */

@@ -8,7 +8,7 @@
  * @module
  */
 import { type Cluster, KubeConfig, type User } from "@kubernetes/client-node";
-import type { Clock } from "../core/clock.ts";
+import type { Clock } from "../util/clock.ts";
 import { ConfigError, readText, type TlsMaterial } from "./config_file.ts";
 import { type Credentials, fileToken, pluginCredentials, staticCredentials } from "./credentials.ts";
 import { readKubeconfig } from "./kubeconfig.ts";

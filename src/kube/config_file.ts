@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { messageOf } from "../core/text.ts";
+import { messageOf } from "../util/text.ts";
 
 /** The cluster's configuration is missing or cannot be used. Its message is one line that says what to do or where to look. */
 export class ConfigError extends Error {

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
+import type { Clock } from "../util/clock.ts";
 import type { ClusterConfig } from "./config.ts";
 import type { TlsMaterial } from "./config_file.ts";
 import type { Identity } from "./credentials.ts";

@@ -4,9 +4,9 @@
  * @module
  */
 import { type Cluster, KubeConfig, type User } from "@kubernetes/client-node";
-import type { Clock } from "../core/clock.ts";
-import { messageOf } from "../core/text.ts";
-import { withDeadline } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import { messageOf } from "../util/text.ts";
+import { withDeadline } from "../util/wait.ts";
 import { ConfigError, readText } from "./config_file.ts";
 
 /** How long a token is used before its file or plugin is asked again, in milliseconds (client-go: one minute). */

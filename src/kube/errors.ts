@@ -7,7 +7,7 @@
  * @module
  */
 import { ApiException } from "@kubernetes/client-node";
-import { DeadlineError } from "../core/wait.ts";
+import { DeadlineError } from "../util/wait.ts";
 import { KubeError, type KubeErrorKind } from "./port.ts";
 
 /** `Retry-After` is clamped to this, in milliseconds (safety.md L3). */

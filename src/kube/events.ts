@@ -10,11 +10,11 @@
  */
 import { EventsV1Api, V1MicroTime } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../api/constants.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Logger, LogLevel } from "../core/log.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
-import { sleep } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger, LogLevel } from "../telemetry/log.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
+import { sleep } from "../util/wait.ts";
 import { apiConfiguration, normalised, perCall } from "./client.ts";
 import { type EventRecord, type EventRecorder, KubeError } from "./port.ts";
 import type { Transport } from "./transport.ts";

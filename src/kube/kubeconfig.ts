@@ -9,7 +9,7 @@
 import { dirname, isAbsolute, join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { parse } from "yaml";
-import { messageOf } from "../core/text.ts";
+import { messageOf } from "../util/text.ts";
 import { ConfigError, fileProblem, readText } from "./config_file.ts";
 
 /** What was read. */

@@ -11,12 +11,12 @@
  *
  * @module
  */
-import { backoffMs } from "../core/backoff.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import { jitter, type Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
-import { sleep, withDeadline } from "../core/wait.ts";
+import { backoffMs } from "../util/backoff.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { jitter, type Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
+import { sleep, withDeadline } from "../util/wait.ts";
 import type { LeasePort, LeaseRecord, LeaseWrite } from "./lease_port.ts";
 import { KubeError } from "./port.ts";
 

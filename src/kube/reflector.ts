@@ -11,11 +11,11 @@
  * @module
  */
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import type { Metrics } from "../core/metrics.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Metrics } from "../telemetry/metrics.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
 import type { Source, Watched } from "./port.ts";
 import { ReflectorLoop } from "./reflector_loop.ts";
 import type { ReflectorTimes } from "./reflector_parts.ts";

@@ -11,10 +11,10 @@
  */
 import { isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { backoffMs } from "../core/backoff.ts";
-import { MAX_TIMER_MS } from "../core/clock.ts";
-import { messageOf } from "../core/text.ts";
-import { sleep } from "../core/wait.ts";
+import { backoffMs } from "../util/backoff.ts";
+import { MAX_TIMER_MS } from "../util/clock.ts";
+import { messageOf } from "../util/text.ts";
+import { sleep } from "../util/wait.ts";
 import { KubeError, type Watched, type WatchEvent } from "./port.ts";
 import { isObstructed, type LoopOptions, reasonOf, SilentWatchError } from "./reflector_parts.ts";
 import { type ReflectorList, ReflectorScope } from "./reflector_scope.ts";

@@ -5,11 +5,11 @@
  */
 import { CRD_NAME } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import type { Metrics } from "../core/metrics.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Metrics } from "../telemetry/metrics.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
 import { KubeError, type KubeErrorKind, type Source, type Watched } from "./port.ts";
 import type { ReflectorStore } from "./reflector_store.ts";
 

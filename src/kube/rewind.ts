@@ -13,8 +13,8 @@
  */
 import { isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { equal } from "../core/equal.ts";
-import type { Logger } from "../core/log.ts";
+import { equal } from "../util/equal.ts";
+import type { Logger } from "../telemetry/log.ts";
 import { KubeError, type Source, type Watched } from "./port.ts";
 
 /** What an arriving copy is to what is held of its UID. */

@@ -10,10 +10,10 @@
  */
 import { type RequestContext, ResponseContext } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../api/constants.ts";
-import type { Clock } from "../core/clock.ts";
-import { type Metrics, noMetrics } from "../core/metrics.ts";
-import { noTracing, type Tracing } from "../core/tracing.ts";
-import { DeadlineError, withDeadline } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import { type Metrics, noMetrics } from "../telemetry/metrics.ts";
+import { noTracing, type Tracing } from "../telemetry/tracing.ts";
+import { DeadlineError, withDeadline } from "../util/wait.ts";
 import { type ClusterConfig, ConfigError } from "./config.ts";
 import { Connection, type CreateHttpClient, type HttpClient, type Lease } from "./connection.ts";
 import { fromAnswer, fromThrown, isTlsFault } from "./errors.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { uriSchemeOf } from "../api/engines.ts";
-import type { Database } from "./port.ts";
+import type { Database } from "./provider.ts";
 
 /** The login that a create asks for (`masterUsername`): no engine reserves the word, as some do `admin` or `postgres`. */
 export const MASTER_USERNAME = "dbadmin";

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { beginningOf } from "../core/text.ts";
-import { ProviderError, type ProviderErrorClass } from "./port.ts";
+import { beginningOf } from "../util/text.ts";
+import { ProviderError, type ProviderErrorClass } from "./provider.ts";
 
 /** The calls of the port. */
 export type CallVerb = "info" | "get" | "list" | "create" | "modify" | "delete";

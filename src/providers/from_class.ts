@@ -6,14 +6,14 @@
  */
 import { z } from "zod";
 import type { ClassProvider } from "../api/constants.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
 import { parseRdsParameters } from "./aws-rds/parameters.ts";
-import { createHttpProvider } from "./http.ts";
+import { createHttpProvider } from "./http/provider.ts";
 import { createLazyProvider } from "./lazy.ts";
-import { type DatabaseProvider, ProviderError } from "./port.ts";
+import { type DatabaseProvider, ProviderError } from "./provider.ts";
 import { SimulatedCloud } from "./simulated/cloud.ts";
 import { createSimulatedProvider } from "./simulated/provider.ts";
 import type { Fetch } from "./transport.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { InfoField, ProviderInfo } from "./port.ts";
+import type { InfoField, ProviderInfo } from "./provider.ts";
 
 /** What an account says of itself by cloud-api.md. */
 export const INFO_FIELDS = [

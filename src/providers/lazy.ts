@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { DatabaseProvider } from "./port.ts";
+import type { DatabaseProvider } from "./provider.ts";
 
 /** Makes a provider of that name; `load` runs once, or again after it failed. */
 export function createLazyProvider(name: string, load: () => Promise<DatabaseProvider>): DatabaseProvider {

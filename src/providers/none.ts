@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type DatabaseProvider, ProviderError } from "./port.ts";
+import { type DatabaseProvider, ProviderError } from "./provider.ts";
 
 /** Its name, by which it is known. */
 export const NO_PROVIDER = "none";

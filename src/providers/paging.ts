@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { Database, DatabasePage, DatabaseProvider, ListOptions } from "./port.ts";
-import { ProviderError } from "./port.ts";
+import type { Database, DatabasePage, DatabaseProvider, ListOptions } from "./provider.ts";
+import { ProviderError } from "./provider.ts";
 
 /** Most pages of one list: with 100 a page a million databases. */
 const MAX_PAGES = 10_000;

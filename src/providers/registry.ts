@@ -3,15 +3,15 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import type { Logger } from "../core/log.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
-import { createHttpProvider } from "./http.ts";
+import type { Clock } from "../util/clock.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
+import { createHttpProvider } from "./http/provider.ts";
 import { createLazyProvider } from "./lazy.ts";
 import { createNoProvider } from "./none.ts";
-import type { DatabaseProvider } from "./port.ts";
-import { ProviderError } from "./port.ts";
+import type { DatabaseProvider } from "./provider.ts";
+import { ProviderError } from "./provider.ts";
 import { SimulatedCloud } from "./simulated/cloud.ts";
 import { createSimulatedProvider } from "./simulated/provider.ts";
 import type { Fetch } from "./transport.ts";

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { Clock } from "../core/clock.ts";
-import { DeadlineError, withDeadline } from "../core/wait.ts";
+import type { Clock } from "../util/clock.ts";
+import { DeadlineError, withDeadline } from "../util/wait.ts";
 
 /** How long a token from a file is used before the file is read again, in milliseconds. */
 const FRESH_MS = 60_000;

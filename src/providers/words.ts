@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Database, DatabaseState } from "./port.ts";
+import type { Database, DatabaseState } from "./provider.ts";
 
 const WORDS: readonly (readonly [RegExp, DatabaseState])[] = [
   [/^(provisioning|creating|pending|requested|building|starting-first-time)$/, "Provisioning"],

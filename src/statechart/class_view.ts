@@ -9,13 +9,13 @@ import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_sch
 import { isSameEngine } from "../api/engines.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Decision, isEffect, type Verdict } from "./decision.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import { classAsked, isObserveOnly, specOf } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
-import { hasFinalizer, isNew, isUnbegun } from "./resource.ts";
-import { no, unknown } from "./verdicts.ts";
+import { hasFinalizer, isNew, isUnbegun } from "./model/resource.ts";
+import { no, unknown } from "./conditions.ts";
 import type { View } from "./view.ts";
-import { equal } from "../core/equal.ts";
+import { equal } from "../util/equal.ts";
 
 /** The class of one CR, as it is now. */
 export interface ClassView {

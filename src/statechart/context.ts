@@ -4,7 +4,7 @@
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { Random } from "../core/random.ts";
+import type { Random } from "../util/random.ts";
 import type { Decision } from "./decision.ts";
 import type { Kept, Knowledge } from "./knowledge.ts";
 import type { View } from "./view.ts";

@@ -28,7 +28,7 @@ import {
   unrecordedDatabase,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { hasFinalizer, isNew } from "./resource.ts";
+import { hasFinalizer, isNew } from "./model/resource.ts";
 import { statusChange, statusDiffers, statusOf } from "./status.ts";
 import {
   failureVerdict,
@@ -39,13 +39,13 @@ import {
   silenceReason,
   unknown,
   unknownAsTold,
-} from "./verdicts.ts";
+} from "./conditions.ts";
 import type { View } from "./view.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import { vanished, withoutResource } from "./vanished.ts";
 import type { TopState } from "./vocabulary.ts";
 import { decideSwitchover } from "./decide_switchover.ts";
-import { repointTarget } from "./ownership.ts";
+import { repointTarget } from "./model/ownership.ts";
 
 /** The next thing to do. A failed effect is not tried again before its time, and a rest first says what it is about. */
 export function decide(known: Knowledge, view: View): Decision {

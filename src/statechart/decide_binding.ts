@@ -17,11 +17,11 @@ import {
   straySecrets,
   wantedFacts,
 } from "./binding.ts";
-import { isComplete } from "../binding/facts.ts";
+import { isComplete } from "./model/connection_secret.ts";
 import { type Decision, isEffect, type Verdict } from "./decision.ts";
 import { ownership, presentDatabase } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
-import { failureVerdict, lastReady, no } from "./verdicts.ts";
+import { failureVerdict, lastReady, no } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** How long the first list of Secrets is waited for before each is read alone, in milliseconds. */

@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { type BackoffPolicy, growingMs } from "../core/backoff.ts";
+import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
 import type { Decision } from "./decision.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import { ownership, presentDatabase } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { no } from "./verdicts.ts";
+import { no } from "./conditions.ts";
 import type { View } from "./view.ts";
-import { asksToAdopt, mayReclaim } from "./ownership.ts";
+import { asksToAdopt, mayReclaim } from "./model/ownership.ts";
 
 /** First and longest wait between reads of a database that holds a deletion up. */
 const REREAD: BackoffPolicy = { baseMs: 30_000, capMs: 300_000 };

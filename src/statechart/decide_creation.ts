@@ -5,7 +5,7 @@
  */
 import { TAG } from "../api/constants.ts";
 import type { Decision, Verdict } from "./decision.ts";
-import { quote, quoteAll } from "./drift.ts";
+import { quote, quoteAll } from "./model/drift.ts";
 import {
   ifExistsOf,
   incarnationOf,
@@ -19,9 +19,9 @@ import {
 } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
-import { failureVerdict, no, silenceReason, unknown, unknownAsTold } from "./verdicts.ts";
+import { failureVerdict, no, silenceReason, unknown, unknownAsTold } from "./conditions.ts";
 import type { View } from "./view.ts";
-import { isOriginal, ownedAmong, taggedDatabases } from "./ownership.ts";
+import { isOriginal, ownedAmong, taggedDatabases } from "./model/ownership.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 
 /** Pending or Creating. */

@@ -9,7 +9,7 @@ import { boundReadiness } from "./decide_binding.ts";
 import type { Decision, ReleaseCause, Verdict } from "./decision.ts";
 import { strayOf, strayRereadMs } from "./decide_conflict.ts";
 import { every, removeOne, type Said } from "./decide_removal.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import {
   absenceConfirmed,
   absenceSettledAt,
@@ -36,11 +36,11 @@ import {
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
-import { hasFinalizer } from "./resource.ts";
-import { listedReadiness, no, silenceReason, unknownAsTold } from "./verdicts.ts";
+import { hasFinalizer } from "./model/resource.ts";
+import { listedReadiness, no, silenceReason, unknownAsTold } from "./conditions.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
 import { decideSwitchover } from "./decide_switchover.ts";
-import { candidates, taggedDatabases } from "./ownership.ts";
+import { candidates, taggedDatabases } from "./model/ownership.ts";
 import { unprovenOwnership } from "./decide_creation.ts";
 import { lookAgain } from "./decide_account.ts";
 import { awaitGracePeriod } from "./decide_missing.ts";

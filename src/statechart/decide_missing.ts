@@ -5,7 +5,7 @@
  */
 import { lookAgain } from "./decide_account.ts";
 import type { Decision } from "./decision.ts";
-import { quote, quoteAll } from "./drift.ts";
+import { quote, quoteAll } from "./model/drift.ts";
 import {
   absenceConfirmed,
   absenceSettledAt,
@@ -20,8 +20,8 @@ import {
   transitionalPollMs,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { lossesInARow, recreationWaitMs } from "./losses.ts";
-import { no } from "./verdicts.ts";
+import { lossesInARow, recreationWaitMs } from "./model/recreation.ts";
+import { no } from "./conditions.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
 import { blockingDatabases } from "./decide_creation.ts";
 import { every, type Said } from "./decide_removal.ts";

@@ -11,10 +11,10 @@
  */
 import type { Decision } from "./decision.ts";
 import { idle, inStep, observe, poll, staleSpec, top, unobserved } from "./decide_observed.ts";
-import { describeChange, driftOf, isEmpty, quote } from "./drift.ts";
+import { describeChange, driftOf, isEmpty, quote } from "./model/drift.ts";
 import { everAvailable, isRefreshDue, mayBeShown, observedId, pollMs, presentDatabase } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { isRefusal, no, readiness, unknown } from "./verdicts.ts";
+import { isRefusal, no, readiness, unknown } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** Pending until the database was seen; then Creating, Available or Drifted. */

@@ -7,7 +7,7 @@ import type { Decision } from "./decision.ts";
 import { decideStray, strayOf } from "./decide_conflict.ts";
 import { decideMissing } from "./decide_missing.ts";
 import { afterFutile } from "./decide_removal.ts";
-import { describeChange, type Drift, driftOf, isEmpty, quote } from "./drift.ts";
+import { describeChange, type Drift, driftOf, isEmpty, quote } from "./model/drift.ts";
 import {
   everAvailable,
   isRefreshDue,
@@ -20,9 +20,9 @@ import {
   transitionalPollMs,
 } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { reconcileDue } from "./resource.ts";
-import { permitted } from "./repair.ts";
-import { isRemovalSaid } from "./snapshot.ts";
+import { reconcileDue } from "./model/resource.ts";
+import { permitted } from "./model/update_attempts.ts";
+import { isRemovalSaid } from "./model/snapshot.ts";
 import {
   failureVerdict,
   isUnread,
@@ -33,10 +33,10 @@ import {
   unknownAsTold,
   UNREAD,
   UNREAD_PERIODS,
-} from "./verdicts.ts";
+} from "./conditions.ts";
 import type { View } from "./view.ts";
 import type { Reason, TopState } from "./vocabulary.ts";
-import { repointTarget } from "./ownership.ts";
+import { repointTarget } from "./model/ownership.ts";
 
 /** Databases in a row that may fail before they were ever available (rule 7). */
 export const MAX_PROVISIONING_FAILURES = 3;

@@ -4,13 +4,13 @@
  *
  * @module
  */
-import { type BackoffPolicy, growingMs } from "../core/backoff.ts";
+import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
 import type { Decision } from "./decision.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import { isRemovalAsked, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { isRemovalSaid, isSnapshotSaid, snapshotOf } from "./snapshot.ts";
-import { no } from "./verdicts.ts";
+import { isRemovalSaid, isSnapshotSaid, snapshotOf } from "./model/snapshot.ts";
+import { no } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** What a deletion says whatever it does next. */

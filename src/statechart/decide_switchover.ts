@@ -6,11 +6,11 @@
 import { ANNOTATION } from "../api/constants.ts";
 import { every } from "./decide_removal.ts";
 import type { Decision } from "./decision.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import { isRemovalAsked, ownership, POLL_CAP_MS, presentDatabase } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { isSuccessor, taggedDatabases } from "./ownership.ts";
-import { no } from "./verdicts.ts";
+import { isSuccessor, taggedDatabases } from "./model/ownership.ts";
+import { no } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** Returns the next step, or `undefined` if the recorded database still has the recorded identifier. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Change } from "./drift.ts";
+import type { Change } from "./model/drift.ts";
 import type { ExternalState } from "./knowledge.ts";
 import type { Effect, Reason, TopState } from "./vocabulary.ts";
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { SecretSeen } from "../binding/facts.ts";
+import type { SecretSeen } from "./model/connection_secret.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { ExternalState } from "./knowledge.ts";
 

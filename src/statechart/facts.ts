@@ -7,7 +7,7 @@ import { ANNOTATION, TAG } from "../api/constants.ts";
 import { isDuration, parseDuration } from "../api/duration.ts";
 import { validateSpec } from "../api/validate.ts";
 import { type ExternalDatabase, type ExternalDatabaseSpec, POLL_INTERVAL_MS } from "../api/schema.ts";
-import { quote } from "./drift.ts";
+import { quote } from "./model/drift.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { ACCOUNT_BRACKET_MS, settleMs, type View } from "./view.ts";
 

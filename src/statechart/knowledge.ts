@@ -7,9 +7,9 @@
  *
  * @module
  */
-import type { SecretSeen } from "../binding/facts.ts";
+import type { SecretSeen } from "./model/connection_secret.ts";
 import type { ExternalDatabase, Repair } from "../api/schema.ts";
-import { isNew, reconcileDue } from "./resource.ts";
+import { isNew, reconcileDue } from "./model/resource.ts";
 import type { Effect, TopState } from "./vocabulary.ts";
 
 /** One external database as a provider shows it. Structurally the provider port's `Database`. */

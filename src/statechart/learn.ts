@@ -9,8 +9,8 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { isAboutToken } from "./facts.ts";
 import { type Draft, learnSecret } from "./learn_secret.ts";
 import { type ExternalState, initialKnowledge, type Knowledge, type Observation } from "./knowledge.ts";
-import type { Learned } from "./learned.ts";
-import { hasFinalizer, isNew, isStimulus, isUnbegun, reconcileDue } from "./resource.ts";
+import type { Learned } from "./operation_result.ts";
+import { hasFinalizer, isNew, isStimulus, isUnbegun, reconcileDue } from "./model/resource.ts";
 import type { Effect, TopState } from "./vocabulary.ts";
 
 /** Annotations whose change resets back-off (rules 12, 16, 18, 23). */

@@ -4,10 +4,10 @@
  * @module
  */
 import { isOlderVersion } from "../api/resource_version.ts";
-import type { SecretSeen } from "../binding/facts.ts";
+import type { SecretSeen } from "./model/connection_secret.ts";
 import { secretName } from "./binding.ts";
 import type { Knowledge } from "./knowledge.ts";
-import type { Learned } from "./learned.ts";
+import type { Learned } from "./operation_result.ts";
 
 /** Knowledge that is being changed. */
 export type Draft = { -readonly [K in keyof Knowledge]: Knowledge[K] };

@@ -11,9 +11,9 @@
  * @module
  */
 import { assign, type DoneActorEvent, type ErrorActorEvent, fromPromise, setup } from "xstate";
-import { MAX_TIMER_MS } from "../core/clock.ts";
-import type { Random } from "../core/random.ts";
-import { messageOf } from "../core/text.ts";
+import { MAX_TIMER_MS } from "../util/clock.ts";
+import type { Random } from "../util/random.ts";
+import { messageOf } from "../util/text.ts";
 import { secretName } from "./binding.ts";
 import { inheriting } from "./class_view.ts";
 import { decide } from "./decide.ts";
@@ -21,10 +21,10 @@ import { type Decision, isEffect } from "./decision.ts";
 import type { DatabaseContext, DatabaseInput, EffectInput } from "./context.ts";
 import type { DatabaseEvent } from "./events.ts";
 import { initialKnowledge, type Knowledge } from "./knowledge.ts";
-import type { Learned } from "./learned.ts";
+import type { Learned } from "./operation_result.ts";
 import { fail, learn, succeed } from "./learn.ts";
-import { EFFECT_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./meanings.ts";
-import { retryDelayMs, StepError } from "./step_error.ts";
+import { EFFECT_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./descriptions.ts";
+import { retryDelayMs, StepError } from "./operation_error.ts";
 import { type Effect, EFFECTS, MUTATING, type TopState } from "./vocabulary.ts";
 
 /** Effects within a second before the machine makes itself wait: a whole life from new to Available takes fewer. */

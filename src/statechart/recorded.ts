@@ -10,7 +10,7 @@ import { incarnationOf, isAdopted, isObserveOnly, isRetained, specOf, wasAdopted
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { statusOf, type TimelessStatus } from "./status.ts";
 import type { View } from "./view.ts";
-import { isSuccessor, repointTarget } from "./ownership.ts";
+import { isSuccessor, repointTarget } from "./model/ownership.ts";
 import type { ExternalDatabaseStatus } from "../api/schema.ts";
 
 /** The status once `database` is recorded as this CR's, and the decision it speaks for. */

@@ -5,9 +5,9 @@
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { hasFinalizer } from "./resource.ts";
+import { hasFinalizer } from "./model/resource.ts";
 import { statusOf, type TimelessStatus } from "./status.ts";
-import { no } from "./verdicts.ts";
+import { no } from "./conditions.ts";
 
 /**
  * The last status of a released CR: nobody waits for a database that is gone or kept (L4). `undefined` where no other's

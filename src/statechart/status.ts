@@ -5,10 +5,10 @@
  */
 import { ANNOTATION, TAG } from "../api/constants.ts";
 import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
-import { equal } from "../core/equal.ts";
+import { equal } from "../util/equal.ts";
 import { bindingStatus } from "./binding.ts";
 import type { Decision, Verdict } from "./decision.ts";
-import { driftOf } from "./drift.ts";
+import { driftOf } from "./model/drift.ts";
 import {
   defaultDeletionPolicy,
   isReadDue,
@@ -20,10 +20,10 @@ import {
   specProblem,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { hasFinalizer } from "./resource.ts";
-import { pendingRepairs } from "./repair.ts";
-import { quotaVerdict } from "./quota.ts";
-import { oneLine } from "./verdicts.ts";
+import { hasFinalizer } from "./model/resource.ts";
+import { pendingRepairs } from "./model/update_attempts.ts";
+import { quotaVerdict } from "./model/quota.ts";
+import { oneLine } from "./conditions.ts";
 import { CONDITION_TYPES, type ConditionType } from "./vocabulary.ts";
 import { saysTheSame } from "./wording.ts";
 

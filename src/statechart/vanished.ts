@@ -12,10 +12,10 @@
 import type { Decision } from "./decision.ts";
 import { incarnationOf, isAdopted, isObserveOnly, policiesOf, specOf, wasAdopted } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { hasFinalizer } from "./resource.ts";
+import { hasFinalizer } from "./model/resource.ts";
 import { forbiddenDeletion } from "./class_view.ts";
-import { finalSnapshotName } from "./snapshot.ts";
-import { ownedAmong } from "./ownership.ts";
+import { finalSnapshotName } from "./model/snapshot.ts";
+import { ownedAmong } from "./model/ownership.ts";
 
 /**
  * What is known, as if the vanished CR were being deleted and named its database; `undefined` where it did not vanish

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { SecretSeen } from "../binding/facts.ts";
+import type { SecretSeen } from "./model/connection_secret.ts";
 import type { ClassView } from "./class_view.ts";
 
 /** A moment's view of clock, provider and account. All times are monotonic milliseconds. */

@@ -54,7 +54,7 @@ Deno.test("every page of docs/how-to works as it is written", async (t) => {
     const pages = [...Deno.readDirSync(new URL("../../docs/how-to/", import.meta.url))].map(({ name }) =>
       name
     );
-    // tests-real runs the guides that need RDS or two clusters.
+    // tests/e2e runs the guides that need RDS or two clusters.
     assertEquals(
       pages.toSorted(),
       [...HOW_TO, "blue-green", "migrate-cluster", "restore-cluster-backup"].map((name) => `${name}.md`)

@@ -4,11 +4,11 @@
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
-import { systemClock } from "../../src/core/clock.ts";
-import { seededRandom } from "../../src/core/random.ts";
+import { systemClock } from "../../src/util/clock.ts";
+import { seededRandom } from "../../src/util/random.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../src/providers/simulated/server.ts";
-import { cleanEnv, denoFlags } from "../cli/support.ts";
+import { cleanEnv, denoFlags } from "../unit/cli/support.ts";
 
 const TOOL = new URL("../../tools/console.ts", import.meta.url).pathname;
 

@@ -4,9 +4,9 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { COMMAND_FLAGS, helpOf } from "../../tools/pages/flags.ts";
-import { PAGES } from "../../tools/pages/mod.ts";
-import { flatten, toChart } from "../../src/statechart/draw/chart.ts";
+import { COMMAND_FLAGS, helpOf } from "../../tools/reference/flags.ts";
+import { PAGES } from "../../tools/reference/mod.ts";
+import { flatten, toChart } from "../../src/dashboard/chart/chart.ts";
 import { databaseMachine } from "../../src/statechart/machine.ts";
 import { reasonAnchor } from "../../src/statechart/reasons.ts";
 import { type Reason, REASONS } from "../../src/statechart/vocabulary.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { serveEmbeddedApi } from "../../src/embedded/serve.ts";
-import { cleanEnv, denoFlags } from "../cli/support.ts";
+import { serveEmbeddedApi } from "../../src/demo/kube_api/serve.ts";
+import { cleanEnv, denoFlags } from "../unit/cli/support.ts";
 import { read } from "./support.ts";
 
 const TOOL = new URL("../../tools/kubectl.ts", import.meta.url).pathname;

@@ -12,8 +12,8 @@ Deno.test("the table of proofs in providers.md names tests whose titles begin wi
     cells!.split("|").forEach((cell, column) => {
       for (const [, name] of cell.matchAll(/`([^`]+)`/g)) {
         const file = name === "suite"
-          ? "tests-real/behaviours/suite.ts"
-          : `tests-real/${COLUMNS[column]}/${name}`;
+          ? "tests/e2e/providers/suite.ts"
+          : `tests/e2e/${COLUMNS[column]}/${name}`;
         if (!known.some((title) => title.file === file && title.numbers.includes(number!))) {
           wrong.push(`${number}: ${file}`);
         }

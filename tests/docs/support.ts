@@ -62,7 +62,7 @@ export async function exists(path: string): Promise<boolean> {
 /** Paths in backticks: of files, and of what lies in one of the repository's folders. */
 export function paths(text: string): string[] {
   const tokens = [...text.matchAll(/`([^`\s]+)`/g)].map((m) => m[1] ?? "");
-  const folder = /^(?:src|tests|tests-real|tools|deploy|crds|bench|docs|\.ci)\//;
+  const folder = /^(?:src|tests|tests/e2e|tools|deploy|crds|bench|docs|\.ci)\//;
   return tokens.filter((token) =>
     folder.test(token) || /^[\w.-]+\/[\w./-]*\.(?:ts|md|ya?ml|json)$/.test(token)
   );
@@ -109,7 +109,7 @@ const NUMBERS = new RegExp(`^${NUMBER}(?:(?:, | and |/)(?:${NUMBER}|\\d+))*:`);
 /** The numbered titles of all tests, fast and real. */
 export async function titles(): Promise<Title[]> {
   const found: Title[] = [];
-  for (const folder of ["tests/", "tests-real/"]) {
+  for (const folder of ["tests/", "tests/e2e/"]) {
     for await (const file of modules(folder)) {
       for (const [, title] of (await read(file)).matchAll(/(?:test|step)\(\s*["`]([^"`]*)/g)) {
         const prefix = NUMBERS.exec(title ?? "")?.[0];
@@ -140,12 +140,12 @@ async function* modules(folder: string): AsyncGenerator<string> {
  * Tests of doubles: they show that a double can play a situation, not what the operator does in it.
  */
 const DOUBLES =
-  /^tests\/(?:providers\/(?:simulated_cloud|server)_test|embedded|contract\/kube)|^tests-real\/embedded/;
+  /^tests\/(?:providers\/(?:simulated_cloud|server)_test|embedded|contract\/kube)|^tests/e2e\/embedded/;
 
 /** The files whose tests prove a behaviour, the real ones last. */
 export function proofsOf(tests: readonly Title[], number: string): string[] {
   const files = tests.filter((t) => t.numbers.includes(number) && !DOUBLES.test(t.file)).map((t) => t.file);
-  const rank = (file: string) => `${file.startsWith("tests-real/") ? 1 : 0}${file}`;
+  const rank = (file: string) => `${file.startsWith("tests/e2e/") ? 1 : 0}${file}`;
   return [...new Set(files)].sort((a, b) => rank(a) < rank(b) ? -1 : 1);
 }
 

@@ -7,21 +7,21 @@
 import { GROUP, PLURAL, VERSION } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import { fleetRows } from "../../src/cli/fleet_rows.ts";
-import { systemClock } from "../../src/core/clock.ts";
-import { noMetrics } from "../../src/core/metrics.ts";
-import { seededRandom } from "../../src/core/random.ts";
-import { createEmbeddedApi } from "../../src/embedded/api.ts";
+import { systemClock } from "../../src/util/clock.ts";
+import { noMetrics } from "../../src/telemetry/metrics.ts";
+import { seededRandom } from "../../src/util/random.ts";
+import { createEmbeddedApi } from "../../src/demo/kube_api/api.ts";
 import { createCluster } from "../../src/kube/client.ts";
 import { createSecrets } from "../../src/kube/secrets.ts";
 import { createEventRecorder, createEventsPort } from "../../src/kube/events.ts";
 import { Transport } from "../../src/kube/transport.ts";
-import { createOperator, type Operator } from "../../src/operator/operator.ts";
+import { createOperator, type Operator } from "../../src/controller/manager.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
-import { createLogger } from "../../src/server/logger.ts";
+import { createLogger } from "../../src/telemetry/logger.ts";
 import { viewOf } from "../support/fleet_view.ts";
 import { serveView } from "../support/served.ts";
-import { loopbackConfig } from "../kube/support.ts";
+import { loopbackConfig } from "../unit/kube/support.ts";
 
 /** Everything that runs. */
 export interface FuzzRig {

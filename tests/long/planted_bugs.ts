@@ -5,7 +5,7 @@
  * @module
  */
 import { cp } from "node:fs/promises";
-import { mapFlags } from "../cli/support.ts";
+import { mapFlags } from "../unit/cli/support.ts";
 import { checkOut } from "../docs/run.ts";
 import { type Bug, BUGS } from "./bugs.ts";
 
@@ -15,7 +15,7 @@ const passing = new Set<string>();
 /** Runs a test file in the copy. A timeout or a module that does not load is `broken`, and catches nothing. */
 async function runTest(file: string): Promise<"passed" | "failed" | "broken"> {
   const { success, stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), `tests/${file}`],
+    args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), file],
     cwd: copy,
     env: { NO_COLOR: "1", LONG_TESTS: "0" },
     signal: AbortSignal.timeout(300_000),
@@ -26,9 +26,9 @@ async function runTest(file: string): Promise<"passed" | "failed" | "broken"> {
 
 /** Returns why the bug was not caught, or `undefined` if it was. */
 async function check({ file, edit: [before, after], test }: Bug): Promise<string | undefined> {
-  const path = `${copy}/src/${file}`;
+  const path = `${copy}/${file}`;
   const source = await Deno.readTextFile(path).catch(() => "");
-  if (!source.includes(before)) return `src/${file} no longer contains this code. Update bugs.ts`;
+  if (!source.includes(before)) return `${file} no longer contains this code. Update bugs.ts`;
   if (!passing.has(test) && await runTest(test) !== "passed") return `${test} fails without the bug`;
   passing.add(test);
   await Deno.writeTextFile(path, source.split(before).join(after));

@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { Child } from "../cli/support.ts";
+import { Child } from "../unit/cli/support.ts";
 import { eventually } from "../support/eventually.ts";
 import { metricNames, readAlerts } from "../support/monitoring/rules.ts";
 

@@ -4,7 +4,7 @@ import { Ajv } from "ajv";
 import { loadedByMain } from "../../tools/release/graph.ts";
 import { imageSteps } from "../../tools/release/image.ts";
 import { readVersions } from "../../tools/release/versions.ts";
-import { cleanEnv, mapFlags } from "../cli/support.ts";
+import { cleanEnv, mapFlags } from "../unit/cli/support.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const read = (file: string) => Deno.readTextFile(new URL(file, ROOT));
@@ -100,7 +100,7 @@ Deno.test("what the Dockerfile runs finds its modules among the files that .dock
     .map((line) => line.slice(1));
   const dockerfile = await read("Dockerfile");
   const programs = [...new Set(dockerfile.match(/\b(?:tools\/)?[a-z]+\.ts\b/g))];
-  assertEquals(programs.toSorted(), ["main.ts", "tools/page.ts", "tools/std.ts"]);
+  assertEquals(programs.toSorted(), ["main.ts", "tools/build_dashboard.ts", "tools/std.ts"]);
   for (const program of programs) {
     const { success, stdout } = await new Deno.Command(Deno.execPath(), {
       args: ["info", "--json", `--import-map=npm.import_map.json`, program],

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { each, MINUTE, play, SECOND, type Stage } from "./behaviours/support.ts";
+import { each, MINUTE, play, SECOND, type Stage } from "./scenarios/support.ts";
 
 function switchTo(stage: Stage, account: string): void {
   stage.cloud.configure({ account });

@@ -4,9 +4,9 @@
  * @module
  */
 import { assertEquals, assertRejects } from "@std/assert";
-import type { DatabaseProvider } from "../../src/providers/port.ts";
-import { drawPlan } from "../../src/simulation/draw.ts";
-import { runPlan } from "../../src/simulation/run.ts";
+import type { DatabaseProvider } from "../../src/providers/provider.ts";
+import { drawPlan } from "./harness/draw.ts";
+import { runPlan } from "./harness/run.ts";
 
 const STRAYS: Readonly<Record<string, () => unknown>> = {
   setTimeout: () => setTimeout(() => {}, 1),

@@ -5,12 +5,12 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { runArticle, tallyArticle } from "../../src/simulation/article/tally.ts";
-import { articlePlan } from "../../src/simulation/article/subject.ts";
-import { drawPlan } from "../../src/simulation/draw.ts";
-import { PLAIN_PLAN, type Plan } from "../../src/simulation/plan.ts";
-import { runPlan } from "../../src/simulation/run.ts";
-import { ARTICLE_PROMISES, createArticle, judgeArticle } from "../../src/simulation/article/subject.ts";
+import { runArticle, tallyArticle } from "./harness/article/tally.ts";
+import { articlePlan } from "./harness/article/subject.ts";
+import { drawPlan } from "./harness/draw.ts";
+import { PLAIN_PLAN, type Plan } from "./harness/plan.ts";
+import { runPlan } from "./harness/run.ts";
+import { ARTICLE_PROMISES, createArticle, judgeArticle } from "./harness/article/subject.ts";
 import { LONG } from "../support/long.ts";
 
 const SEEDS = LONG ? 100 : 20;

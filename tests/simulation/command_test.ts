@@ -5,19 +5,19 @@
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { REFUSALS } from "../../src/providers/simulated/faults.ts";
-import { drawPlan } from "../../src/simulation/draw.ts";
-import { parsePin, pinFlags, pinned, type Pins } from "../../src/simulation/pins.ts";
-import { runPlan } from "../../src/simulation/run.ts";
-import type { World } from "../../src/simulation/world.ts";
-import { coverageProblems } from "../../src/simulation/coverage_table.ts";
-import { Coverage } from "../../src/simulation/coverage.ts";
+import { drawPlan } from "./harness/draw.ts";
+import { parsePin, pinFlags, pinned, type Pins } from "./harness/pins.ts";
+import { runPlan } from "./harness/run.ts";
+import type { World } from "./harness/world.ts";
+import { coverageProblems } from "./harness/coverage_table.ts";
+import { Coverage } from "./harness/coverage.ts";
 import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
-import { EXCUSES, RARE, RARE_SEEDS } from "../../src/simulation/excuses.ts";
-import { FAULTS } from "../../src/simulation/faults.ts";
-import { parseFlags } from "../../tools/simulate/flags.ts";
-import type { Job } from "../../tools/simulate/job.ts";
-import { runJobs } from "../../tools/simulate/pool.ts";
-import { progressLine } from "../../tools/simulate/progress.ts";
+import { EXCUSES, RARE, RARE_SEEDS } from "./harness/excuses.ts";
+import { FAULTS } from "./harness/faults.ts";
+import { parseFlags } from "./cli/flags.ts";
+import type { Job } from "./cli/job.ts";
+import { runJobs } from "./cli/pool.ts";
+import { progressLine } from "./cli/progress.ts";
 import { LONG } from "../support/long.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
@@ -38,7 +38,7 @@ async function simulate(...args: readonly string[]): Promise<{ code: number; lin
       "--allow-env",
       "--allow-read",
       ...shims,
-      "tools/simulate.ts",
+      "tests/simulation/cli/main.ts",
       ...args,
     ],
     cwd: ROOT,

@@ -4,10 +4,10 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { runAndCompare } from "../../src/simulation/compare.ts";
-import { drawPlan } from "../../src/simulation/draw.ts";
-import type { Plan } from "../../src/simulation/plan.ts";
-import { pinned } from "../../src/simulation/pins.ts";
+import { runAndCompare } from "./harness/compare.ts";
+import { drawPlan } from "./harness/draw.ts";
+import type { Plan } from "./harness/plan.ts";
+import { pinned } from "./harness/pins.ts";
 
 const SEEDS: Readonly<Record<number, string>> = {
   4_161:

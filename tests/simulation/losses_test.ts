@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { MINUTE, play, SECOND } from "./behaviours/support.ts";
+import { MINUTE, play, SECOND } from "./scenarios/support.ts";
 
 Deno.test("rule 7: a database that somebody deletes again and again is created anew in ever longer steps, over restarts too", () =>
   play({ minutes: 120, plan: { pollMs: 10 * SECOND } }, async (stage) => {

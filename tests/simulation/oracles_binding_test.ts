@@ -4,10 +4,10 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { KIND_CLUSTER } from "../../src/simulation/kube_port.ts";
-import { type Action, PLAIN_PLAN, type Plan } from "../../src/simulation/plan.ts";
-import { runPlan } from "../../src/simulation/run.ts";
-import type { World } from "../../src/simulation/world.ts";
+import { KIND_CLUSTER } from "./harness/kube_port.ts";
+import { type Action, PLAIN_PLAN, type Plan } from "./harness/plan.ts";
+import { runPlan } from "./harness/run.ts";
+import type { World } from "./harness/world.ts";
 
 const MINUTE = 60_000;
 const KEY = { namespace: "default", name: "a" };

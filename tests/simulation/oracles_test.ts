@@ -6,15 +6,15 @@
 import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
-import { type DatabaseProvider, ProviderError } from "../../src/providers/port.ts";
-import { runSeeds } from "../../src/simulation/campaign.ts";
-import { runAndCompare } from "../../src/simulation/compare.ts";
-import { SETTLE_BOUND_MS } from "../../src/simulation/ending.ts";
-import { KIND_CLUSTER } from "../../src/simulation/kube_port.ts";
-import { type Action, PLAIN_PLAN, type Plan } from "../../src/simulation/plan.ts";
-import type { Mutation } from "../../src/simulation/gates.ts";
-import { type RunOptions, runPlan } from "../../src/simulation/run.ts";
-import type { World } from "../../src/simulation/world.ts";
+import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
+import { runSeeds } from "./harness/campaign.ts";
+import { runAndCompare } from "./harness/compare.ts";
+import { SETTLE_BOUND_MS } from "./harness/ending.ts";
+import { KIND_CLUSTER } from "./harness/kube_port.ts";
+import { type Action, PLAIN_PLAN, type Plan } from "./harness/plan.ts";
+import type { Mutation } from "./harness/gates.ts";
+import { type RunOptions, runPlan } from "./harness/run.ts";
+import type { World } from "./harness/world.ts";
 
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const KEY = { namespace: "default", name: "a" };

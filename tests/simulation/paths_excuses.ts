@@ -1,7 +1,7 @@
 /**
  * Transitions that the worlds of the paths test may or may not take, each with the reason: a moment that comes once in
  * some hundred worlds comes and goes with every change of the operator's timing. The pure machine takes all of them
- * (`tests/statechart/paths_test.ts`).
+ * (`tests/unit/statechart/paths_test.ts`).
  *
  * @module
  */

@@ -6,9 +6,9 @@
  */
 import { assertEquals } from "@std/assert";
 import { databaseMachine } from "../../src/statechart/machine.ts";
-import type { Plan } from "../../src/simulation/plan.ts";
-import { runPlan } from "../../src/simulation/run.ts";
-import { leavesOf, Taken, transitionsOf } from "../statechart/transitions.ts";
+import type { Plan } from "./harness/plan.ts";
+import { runPlan } from "./harness/run.ts";
+import { leavesOf, Taken, transitionsOf } from "../unit/statechart/transitions.ts";
 import { RARE, SWITCHOVER } from "./paths_excuses.ts";
 import { drawRestless } from "./restless.ts";
 import { Striker } from "./striker.ts";

@@ -2,10 +2,10 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import { PolicyJudge } from "../../src/simulation/policies.ts";
-import type { Mutation } from "../../src/simulation/gates.ts";
-import { cr, deleting, inStep, UID } from "../statechart/support.ts";
-import { play } from "./behaviours/support.ts";
+import { PolicyJudge } from "./harness/policies.ts";
+import type { Mutation } from "./harness/gates.ts";
+import { cr, deleting, inStep, UID } from "../unit/statechart/support.ts";
+import { play } from "./scenarios/support.ts";
 
 interface Scene {
   /** What the cluster holds. */

@@ -4,10 +4,10 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { createOperator } from "../../src/operator/operator.ts";
-import { type Action, keyOf, PLAIN_PLAN, type Plan } from "../../src/simulation/plan.ts";
-import { type RunOptions, runPlan } from "../../src/simulation/run.ts";
-import type { World } from "../../src/simulation/world.ts";
+import { createOperator } from "../../src/controller/manager.ts";
+import { type Action, keyOf, PLAIN_PLAN, type Plan } from "./harness/plan.ts";
+import { type RunOptions, runPlan } from "./harness/run.ts";
+import type { World } from "./harness/world.ts";
 
 const spec = { engine: "postgres", version: "14.2", sizeGb: 20, connectionSecretRef: {} };
 const created: Action = {

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
-import { sleep } from "../../src/core/wait.ts";
+import { sleep } from "../../src/util/wait.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { inWorld } from "../support/world.ts";
 

@@ -6,9 +6,9 @@
  */
 import { ANNOTATION } from "../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
-import { KIND_CLUSTER } from "../../src/simulation/kube_port.ts";
-import type { Action, Deed, Plan } from "../../src/simulation/plan.ts";
-import { Dice } from "../../src/simulation/random.ts";
+import { KIND_CLUSTER } from "./harness/kube_port.ts";
+import type { Action, Deed, Plan } from "./harness/plan.ts";
+import { Dice } from "./harness/random.ts";
 
 const MINUTE = 60_000;
 const NAMES = ["a", "b", "c", "d"];

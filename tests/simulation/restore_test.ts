@@ -7,9 +7,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
-import { Operator } from "../../src/operator/operator.ts";
-import { KIND_CLUSTER } from "../../src/simulation/kube_port.ts";
-import { each, MINUTE, play, SECOND, type Stage } from "./behaviours/support.ts";
+import { Operator } from "../../src/controller/manager.ts";
+import { KIND_CLUSTER } from "./harness/kube_port.ts";
+import { each, MINUTE, play, SECOND, type Stage } from "./scenarios/support.ts";
 
 const BUMPS: Readonly<Record<string, number>> = {
   "its version raised": 1_000_000,

@@ -4,13 +4,13 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import type { DatabaseProvider, ProviderInfo } from "../../src/providers/port.ts";
-import { runSeeds } from "../../src/simulation/campaign.ts";
-import { drawPlan } from "../../src/simulation/draw.ts";
-import { schedules } from "../../src/simulation/exhaustive.ts";
-import type { Plan } from "../../src/simulation/plan.ts";
-import { type RunOptions, runPlan } from "../../src/simulation/run.ts";
-import { shrink } from "../../src/simulation/shrink.ts";
+import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
+import { runSeeds } from "./harness/campaign.ts";
+import { drawPlan } from "./harness/draw.ts";
+import { schedules } from "./harness/exhaustive.ts";
+import type { Plan } from "./harness/plan.ts";
+import { type RunOptions, runPlan } from "./harness/run.ts";
+import { shrink } from "./harness/shrink.ts";
 import { LONG } from "../support/long.ts";
 
 /** How long the seeds may take, in milliseconds. */
@@ -56,8 +56,8 @@ Deno.test("The same seed gives the same trace, twice and with either way of drai
 
 Deno.test("The same seed gives the same trace in another process", async () => {
   const here = await runPlan(drawPlan(5));
-  const script = `import { drawPlan } from "${new URL("../../src/simulation/draw.ts", import.meta.url)}";
-    import { runPlan } from "${new URL("../../src/simulation/run.ts", import.meta.url)}";
+  const script = `import { drawPlan } from "${new URL("./harness/draw.ts", import.meta.url)}";
+    import { runPlan } from "${new URL("./harness/run.ts", import.meta.url)}";
     await Deno.stdout.write(new TextEncoder().encode((await runPlan(drawPlan(5))).digest));`;
   const file = await Deno.makeTempFile({ suffix: ".ts" });
   try {

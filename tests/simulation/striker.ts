@@ -9,10 +9,10 @@ import { ANNOTATION, MANAGED_BY, OPERATOR_NAME, SECRET_OWNER_LABEL, TAG } from "
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { REFUSALS } from "../../src/providers/simulated/faults.ts";
-import { Dice } from "../../src/simulation/random.ts";
-import type { World } from "../../src/simulation/world.ts";
-import type { DatabaseSnapshot } from "../../src/operator/keeper.ts";
-import type { Taken } from "../statechart/transitions.ts";
+import { Dice } from "./harness/random.ts";
+import type { World } from "./harness/world.ts";
+import type { DatabaseSnapshot } from "../../src/actor/runner.ts";
+import type { Taken } from "../unit/statechart/transitions.ts";
 
 /** How long what it does lasts, in milliseconds. */
 const SPELL_MS = 12_000;

@@ -1,8 +1,8 @@
 /** The faults of a soak keep out of each other's way, and of the restarts between them. @module */
 import { assertEquals } from "@std/assert";
-import { seededRandom } from "../../src/core/random.ts";
-import { Chaos, type Targets } from "../../tools/soak/chaos.ts";
-import { noFigures } from "../../tools/soak/figures.ts";
+import { seededRandom } from "../../src/util/random.ts";
+import { Chaos, type Targets } from "./chaos.ts";
+import { noFigures } from "./figures.ts";
 
 Deno.test("A part that is being started is left alone until that has ended, and a start that fails is told", async () => {
   const happened: string[] = [];

@@ -2,14 +2,14 @@
 import { assert, assertEquals } from "@std/assert";
 import { API_VERSION, FINALIZER, KIND, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import { systemClock } from "../../src/core/clock.ts";
-import { seededRandom } from "../../src/core/random.ts";
+import { systemClock } from "../../src/util/clock.ts";
+import { seededRandom } from "../../src/util/random.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../src/providers/simulated/server.ts";
-import { noFigures } from "../../tools/soak/figures.ts";
-import { alarming, changes, lostLease, reportedOrphans, unsettled } from "../../tools/soak/oracles.ts";
-import { TcpProxy } from "../../tools/soak/proxy.ts";
-import { Witness } from "../../tools/soak/witness.ts";
+import { noFigures } from "./figures.ts";
+import { alarming, changes, lostLease, reportedOrphans, unsettled } from "./oracles.ts";
+import { TcpProxy } from "./proxy.ts";
+import { Witness } from "./witness.ts";
 
 /** Runs `body` with a witness of a cloud, and what it has told so far. */
 async function watching(

@@ -4,7 +4,7 @@
  * @module
  */
 import { assert } from "@std/assert";
-import type { OperatorDeps } from "../../src/operator/operator.ts";
+import type { OperatorDeps } from "../../src/controller/manager.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import type { Process, World } from "./world.ts";
 

@@ -1,6 +1,6 @@
 /** A view of rows alone, for what needs no operator. @module */
-import type { FleetView, FleetWhole } from "../../src/server/api/view.ts";
-import type { FleetRow, OrphanRow } from "../../src/server/fleet.ts";
+import type { FleetView, FleetWhole } from "../../src/dashboard/server/api/view.ts";
+import type { FleetRow, OrphanRow } from "../../src/dashboard/server/fleet.ts";
 
 /** The whole of a fleet of which nothing but the rows is known. */
 const NOTHING_MORE: FleetWhole = {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Clock } from "../../src/core/clock.ts";
+import type { Clock } from "../../src/util/clock.ts";
 import type { Fetch } from "../../src/providers/transport.ts";
 import { type FreeKnobs, type FreeRow, type Json, knobsOf } from "./free_knobs.ts";
 

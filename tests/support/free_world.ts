@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { createHttpProvider } from "../../src/providers/http.ts";
+import { createHttpProvider } from "../../src/providers/http/provider.ts";
 import { FreeCloud } from "./free_cloud.ts";
 import type { FreeKnobs } from "./free_knobs.ts";
 import { inWorld, type World } from "./world.ts";

@@ -6,8 +6,8 @@
  * @module
  */
 import { setImmediate } from "node:timers";
-import type { Clock, TimerId } from "../../src/core/clock.ts";
-import { MAX_TIMER_MS } from "../../src/core/clock.ts";
+import type { Clock, TimerId } from "../../src/util/clock.ts";
+import { MAX_TIMER_MS } from "../../src/util/clock.ts";
 
 interface Timer {
   readonly order: number;

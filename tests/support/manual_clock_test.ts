@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { sleep } from "../../src/core/wait.ts";
+import { sleep } from "../../src/util/wait.ts";
 import { ManualClock } from "./manual_clock.ts";
 
 Deno.test("The manual clock fires timers by due time, ties by creation, at their own time", async () => {

@@ -10,8 +10,8 @@ import type {
   ExternalDatabaseStatus,
   ObjectKey,
 } from "../../src/api/schema.ts";
-import type { Clock } from "../../src/core/clock.ts";
-import { sleep } from "../../src/core/wait.ts";
+import type { Clock } from "../../src/util/clock.ts";
+import { sleep } from "../../src/util/wait.ts";
 import {
   type Cluster,
   type CrdState,
@@ -24,7 +24,7 @@ import {
   type WatchEvent,
   type WatchRequest,
 } from "../../src/kube/port.ts";
-import { KubeStore } from "../../src/simulation/kube_store.ts";
+import { KubeStore } from "../simulation/harness/kube_store.ts";
 
 /** One request, for faults and counts. */
 export interface ModelCall {

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import type { Clock } from "../../src/core/clock.ts";
+import type { Clock } from "../../src/util/clock.ts";
 import type { Secrets, StoredSecret } from "../../src/kube/secrets_port.ts";
-import { type Shelf, Watch } from "../../src/simulation/kube_watch.ts";
-import { isLabelled, labelled, SecretStore } from "../../src/simulation/secret_store.ts";
+import { type Shelf, Watch } from "../simulation/harness/kube_watch.ts";
+import { isLabelled, labelled, SecretStore } from "../simulation/harness/secret_store.ts";
 
 /** One request, for faults. */
 export interface SecretCall {

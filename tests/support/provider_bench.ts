@@ -5,13 +5,13 @@
  */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
-import type { LogFields } from "../../src/core/log.ts";
-import { noMetrics } from "../../src/core/metrics.ts";
-import { seededRandom } from "../../src/core/random.ts";
-import { AccountWatch } from "../../src/operator/account.ts";
-import { ProviderGateway } from "../../src/operator/gateway.ts";
-import { Observer, type Round } from "../../src/operator/observer.ts";
-import { Scheduler } from "../../src/operator/scheduler.ts";
+import type { LogFields } from "../../src/telemetry/log.ts";
+import { noMetrics } from "../../src/telemetry/metrics.ts";
+import { seededRandom } from "../../src/util/random.ts";
+import { AccountWatch } from "../../src/account/identity.ts";
+import { ProviderGateway } from "../../src/account/client.ts";
+import { Observer, type Round } from "../../src/account/poller.ts";
+import { Scheduler } from "../../src/account/rate_limiter.ts";
 import {
   type Database,
   type DatabasePage,
@@ -19,7 +19,7 @@ import {
   type ListOptions,
   ProviderError,
   type ProviderInfo,
-} from "../../src/providers/port.ts";
+} from "../../src/providers/provider.ts";
 import { ManualClock } from "./manual_clock.ts";
 
 /** The bench's poll period, in milliseconds. */

@@ -4,9 +4,9 @@
  * @module
  */
 import { readOperator } from "../../src/cli/readings.ts";
-import type { OperatorDeps } from "../../src/operator/operator.ts";
-import type { Phase } from "../../src/operator/tenure.ts";
-import { createMetrics, type PrometheusMetrics } from "../../src/server/metrics.ts";
+import type { OperatorDeps } from "../../src/controller/manager.ts";
+import type { Phase } from "../../src/controller/leader_runner.ts";
+import { createMetrics, type PrometheusMetrics } from "../../src/telemetry/prometheus.ts";
 import type { Process, World } from "./world.ts";
 
 /** A process whose metrics are read as `start`'s are. */

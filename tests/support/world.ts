@@ -5,12 +5,12 @@
  */
 import { assert } from "@std/assert";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import type { LogFields, LogLevel } from "../../src/core/log.ts";
-import { noMetrics } from "../../src/core/metrics.ts";
-import { seededRandom } from "../../src/core/random.ts";
+import type { LogFields, LogLevel } from "../../src/telemetry/log.ts";
+import { noMetrics } from "../../src/telemetry/metrics.ts";
+import { seededRandom } from "../../src/util/random.ts";
 import type { EventRecord } from "../../src/kube/port.ts";
-import type { Transition } from "../../src/operator/keeper.ts";
-import { createOperator, type Operator, type OperatorDeps } from "../../src/operator/operator.ts";
+import type { Transition } from "../../src/actor/runner.ts";
+import { createOperator, type Operator, type OperatorDeps } from "../../src/controller/manager.ts";
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { ManualClock } from "./manual_clock.ts";

@@ -6,11 +6,11 @@
  */
 import { RDSClient } from "@aws-sdk/client-rds";
 import { AssumeRoleCommand, AssumeRoleWithWebIdentityCommand, STSClient } from "@aws-sdk/client-sts";
-import type { Clock } from "../../core/clock.ts";
-import { messageOf } from "../../core/text.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import { ProviderError } from "../provider.ts";
 import type { Transport } from "../transport.ts";
 import { Call } from "./call.ts";
 import { createKeySource, type KeySource, type KeySourceOptions, type WebIdentity } from "./credentials.ts";

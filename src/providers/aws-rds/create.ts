@@ -9,11 +9,11 @@
  */
 import { CreateDBInstanceCommand, type CreateDBInstanceCommandInput } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { type Entropy, newPassword } from "../../core/passwords.ts";
+import { type Entropy, newPassword } from "../../util/passwords.ts";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import type { CreateRequest, Database } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import type { CreateRequest, Database } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byIdentifier, type Described } from "./describe.ts";

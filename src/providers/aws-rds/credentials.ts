@@ -6,9 +6,9 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import { DeadlineError, withDeadline } from "../../core/wait.ts";
-import { readText } from "../http_answer.ts";
+import type { Clock } from "../../util/clock.ts";
+import { DeadlineError, withDeadline } from "../../util/wait.ts";
+import { readText } from "../http/response.ts";
 import type { Fetch } from "../transport.ts";
 import { type AwsKeys, keysFrom, keysInFile } from "./keys.ts";
 

@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { DeadlineError } from "../../core/wait.ts";
+import { DeadlineError } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb, lostClass, printable, refusalClass, retryAfterMs } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import { ProviderError, type ProviderErrorClass } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
 import type { Call } from "./call.ts";
 

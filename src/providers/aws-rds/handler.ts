@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { AnswerError, readText } from "../http_answer.ts";
+import { AnswerError, readText } from "../http/response.ts";
 import { neverConnected, type Transport } from "../transport.ts";
 import type { Call } from "./call.ts";
 

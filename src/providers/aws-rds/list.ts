@@ -5,9 +5,9 @@
  */
 import { type DBInstance, DescribeDBInstancesCommand } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import type { Database, DatabasePage, ListOptions, UnreadableDatabase } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import type { Database, DatabasePage, ListOptions, UnreadableDatabase } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { databaseOf, tagsOf } from "./record.ts";

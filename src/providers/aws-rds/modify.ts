@@ -14,9 +14,9 @@ import {
   RemoveTagsFromResourceCommand,
 } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import type { Database, ModifyRequest } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import type { Database, ModifyRequest } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";

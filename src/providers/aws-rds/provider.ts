@@ -14,13 +14,13 @@
  * @module
  */
 import { GetCallerIdentityCommand } from "@aws-sdk/client-sts";
-import type { Clock } from "../../core/clock.ts";
-import { type Entropy, systemEntropy } from "../../core/passwords.ts";
-import { withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { type Entropy, systemEntropy } from "../../util/passwords.ts";
+import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import type { CallOptions, DatabaseProvider } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import type { CallOptions, DatabaseProvider } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
 import { AwsClients } from "./clients.ts";

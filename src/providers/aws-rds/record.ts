@@ -5,9 +5,9 @@
  */
 import type { DBInstance } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { AnswerError } from "../http_answer.ts";
+import { AnswerError } from "../http/response.ts";
 import { printable } from "../classify.ts";
-import type { Database } from "../port.ts";
+import type { Database } from "../provider.ts";
 import { toState } from "../words.ts";
 import { engineOf } from "./engines.ts";
 import { isDerivedIdentifier, isResourceId } from "./names.ts";

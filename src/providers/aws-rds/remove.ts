@@ -5,8 +5,8 @@
  */
 import { DeleteDBInstanceCommand } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http_answer.ts";
-import { ProviderError } from "../port.ts";
+import { AnswerError } from "../http/response.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byId, type Described, forMutation } from "./describe.ts";

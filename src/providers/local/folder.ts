@@ -14,7 +14,7 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
+import type { Clock } from "../../util/clock.ts";
 import { takeLock } from "./lock.ts";
 import { type LocalRecord, parseRecord } from "./record.ts";
 import { serverUser } from "./processes.ts";

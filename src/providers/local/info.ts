@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ProviderInfo } from "../port.ts";
+import type { ProviderInfo } from "../provider.ts";
 
 /** The promises of a folder; `account` is its identity. */
 export function localInfo(account: string, timeoutMs: number): ProviderInfo {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Logger } from "../../core/log.ts";
+import type { Logger } from "../../telemetry/log.ts";
 import { formatVersion } from "../postgres/versions.ts";
 import { type Build, installBinaries } from "./binaries.ts";
 import type { LocalFolder } from "./folder.ts";

@@ -6,13 +6,13 @@
  *
  * @module
  */
-import { backoffMs } from "../../core/backoff.ts";
-import type { Clock } from "../../core/clock.ts";
-import type { Logger } from "../../core/log.ts";
-import type { Random } from "../../core/random.ts";
-import { messageOf } from "../../core/text.ts";
-import { sleep } from "../../core/wait.ts";
-import type { Database } from "../port.ts";
+import { backoffMs } from "../../util/backoff.ts";
+import type { Clock } from "../../util/clock.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import type { Random } from "../../util/random.ts";
+import { messageOf } from "../../util/text.ts";
+import { sleep } from "../../util/wait.ts";
+import type { Database } from "../provider.ts";
 import type { LocalFolder } from "./folder.ts";
 import type { LocalRecord } from "./record.ts";
 import { LocalServer, type RunningServer } from "./server.ts";

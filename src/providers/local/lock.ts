@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import { sleep } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { sleep } from "../../util/wait.ts";
 
 /**
  * How long a lock that is held is waited for, in milliseconds. It outlives a holder that was killed as it started a

@@ -7,12 +7,12 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import { messageOf } from "../../core/text.ts";
-import { withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb, printable } from "../classify.ts";
-import type { CallOptions, Database, DatabaseProvider } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { CallOptions, Database, DatabaseProvider } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import { lookAtFolder } from "./folder.ts";
 import { localInfo } from "./info.ts";
 import type { LocalRecord } from "./record.ts";

@@ -5,8 +5,8 @@
  * @module
  */
 import process from "node:process";
-import type { Clock } from "../../core/clock.ts";
-import { sleep } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { sleep } from "../../util/wait.ts";
 
 /** `nobody`: initdb and postgres refuse root. */
 const NOBODY = 65_534;

@@ -12,14 +12,14 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import { type Logger, silentLogger } from "../../core/log.ts";
-import type { Random } from "../../core/random.ts";
-import { DeadlineError, withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { type Logger, silentLogger } from "../../telemetry/log.ts";
+import type { Random } from "../../util/random.ts";
+import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
 import { ACTIONS, type CallVerb, lostClass, mutates, printable } from "../classify.ts";
-import type { CallOptions, CreateRequest, DatabaseProvider, ModifyRequest } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { CallOptions, CreateRequest, DatabaseProvider, ModifyRequest } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../postgres/scram.ts";
 import { formatVersion } from "../postgres/versions.ts";
 import { type Build, buildOf, buildsFor } from "./binaries.ts";

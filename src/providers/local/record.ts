@@ -5,7 +5,7 @@
  */
 import { createHmac } from "node:crypto";
 import { z } from "zod";
-import type { CreateRequest } from "../port.ts";
+import type { CreateRequest } from "../provider.ts";
 
 /**
  * How far a database has come:

@@ -5,8 +5,8 @@
  */
 import { createHash } from "node:crypto";
 import { ACTIONS, type CallVerb, printable } from "../classify.ts";
-import type { CreateRequest, Database, ModifyRequest } from "../port.ts";
-import { ProviderError, type ProviderErrorClass } from "../port.ts";
+import type { CreateRequest, Database, ModifyRequest } from "../provider.ts";
+import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import { isUsablePassword, UNUSABLE_PASSWORD } from "../postgres/scram.ts";
 import { formatVersion, satisfies } from "../postgres/versions.ts";
 import { type Build, buildOf } from "./binaries.ts";

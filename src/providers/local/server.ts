@@ -6,9 +6,9 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import type { Random } from "../../core/random.ts";
-import { DeadlineError, sleep, withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import type { Random } from "../../util/random.ts";
+import { DeadlineError, sleep, withDeadline } from "../../util/wait.ts";
 import { asServer, giveToServer, isOurs, processesOf, signalOurs, untilEnded } from "./processes.ts";
 import { SUPERUSER } from "./sql.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
-import type { Database, DatabasePage, ListOptions } from "../port.ts";
+import type { Database, DatabasePage, ListOptions } from "../provider.ts";
 import type { LocalRecord } from "./record.ts";
 import { idOf } from "./requests.ts";
 

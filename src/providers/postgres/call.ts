@@ -4,7 +4,7 @@
  * @module
  */
 import { ACTIONS, type CallVerb } from "../classify.ts";
-import { ProviderError } from "../port.ts";
+import { ProviderError } from "../provider.ts";
 
 /** State of one call. */
 export class Call {

@@ -9,8 +9,8 @@
 import { createHash } from "node:crypto";
 import { TAG } from "../../api/constants.ts";
 import { ACTIONS, printable } from "../classify.ts";
-import type { CreateRequest, Database } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { CreateRequest, Database } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { absent, isRefusal, refusalClassOf, sqlState } from "./errors.ts";
 import { databaseName } from "./names.ts";

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { DeadlineError } from "../../core/wait.ts";
+import { DeadlineError } from "../../util/wait.ts";
 import { ACTIONS, lostClass, printable } from "../classify.ts";
-import { ProviderError, type ProviderErrorClass } from "../port.ts";
+import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { DatabaseId } from "./names.ts";
 

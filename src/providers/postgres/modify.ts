@@ -4,8 +4,8 @@
  * @module
  */
 import { ACTIONS, printable } from "../classify.ts";
-import type { Database, ModifyRequest } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { Database, ModifyRequest } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { absent } from "./errors.ts";
 import type { DatabaseId } from "./names.ts";

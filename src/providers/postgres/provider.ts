@@ -17,11 +17,11 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import type { Clock } from "../../core/clock.ts";
-import { withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb, printable } from "../classify.ts";
-import type { CallOptions, Database, DatabasePage, DatabaseProvider, ListOptions } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { CallOptions, Database, DatabasePage, DatabaseProvider, ListOptions } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import { Call } from "./call.ts";
 import { create, finish } from "./create.ts";
 import { absent, asProviderError } from "./errors.ts";

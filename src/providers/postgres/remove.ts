@@ -5,7 +5,7 @@
  * @module
  */
 import { ACTIONS } from "../classify.ts";
-import { ProviderError } from "../port.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { absent, sqlState } from "./errors.ts";
 import type { DatabaseId } from "./names.ts";

@@ -5,7 +5,7 @@
  */
 import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import type { Database } from "../port.ts";
+import type { Database } from "../provider.ts";
 import { databaseName, formatId } from "./names.ts";
 import { type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
 import { LOCK_CLASS } from "./session.ts";

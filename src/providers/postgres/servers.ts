@@ -4,11 +4,11 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import type { Clock } from "../../core/clock.ts";
-import { messageOf } from "../../core/text.ts";
-import { withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, printable } from "../classify.ts";
-import { ProviderError } from "../port.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { sqlState } from "./errors.ts";
 import { type CatalogRow, FACTS_SQL, type FactsRow, type Found, oneSql, pageSql, toFound } from "./rows.ts";

@@ -9,7 +9,7 @@
  */
 // @ts-types="@types/pg"
 import type { Pool, PoolClient } from "pg";
-import { ProviderError } from "../port.ts";
+import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { isRefusal } from "./errors.ts";
 import type { ServerAddress } from "./servers_file.ts";

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
+import type { Clock } from "../../util/clock.ts";
 import { sqlState } from "./errors.ts";
 import { type CatalogRow, MEASURE_SECONDS } from "./rows.ts";
 

@@ -7,8 +7,8 @@ import { clientTokenOf } from "../../api/constants.ts";
 import { checkCreate, checkModify } from "../simulated/bodies.ts";
 import { RefusalError } from "../simulated/types.ts";
 import type { CloudAnswer, CloudCall, PageView, Refusal } from "../simulated/types.ts";
-import type { Database, DatabaseProvider, ProviderErrorClass } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { Database, DatabaseProvider, ProviderErrorClass } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import type { Answering } from "./http.ts";
 
 /** Answers calls by asking `provider`. A call goes on when its caller leaves, as at any cloud. */

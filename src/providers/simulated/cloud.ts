@@ -9,10 +9,10 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import type { Clock } from "../../core/clock.ts";
-import { jitter, type Random } from "../../core/random.ts";
-import { TokenBucket } from "../../core/token_bucket.ts";
-import { sleep } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { jitter, type Random } from "../../util/random.ts";
+import { TokenBucket } from "../../util/token_bucket.ts";
+import { sleep } from "../../util/wait.ts";
 import { type Fault, type FaultContext, Faults, REFUSALS } from "./faults.ts";
 import { type CallEntry, Ledger } from "./ledger.ts";
 import { letsIn, settleLogin } from "./logins.ts";

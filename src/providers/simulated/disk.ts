@@ -7,8 +7,8 @@
  *
  * @module
  */
-import type { Clock } from "../../core/clock.ts";
-import { sleep } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { sleep } from "../../util/wait.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
 /** Time between looks for changes that nobody asked about, in milliseconds. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Random } from "../../core/random.ts";
+import type { Random } from "../../util/random.ts";
 import type { CloudSettings } from "./settings.ts";
 import type { Refusal, Verb } from "./types.ts";
 import { isMutation } from "./types.ts";

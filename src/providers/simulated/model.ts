@@ -6,7 +6,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { jitter, type Random } from "../../core/random.ts";
+import { jitter, type Random } from "../../util/random.ts";
 import { checkCreate, checkModify } from "./bodies.ts";
 import type { Effect, Ledger } from "./ledger.ts";
 import { firstLogin, passwordDigest, settleLogin } from "./logins.ts";

@@ -4,13 +4,13 @@
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
-import type { Clock } from "../../core/clock.ts";
-import { DeadlineError, withDeadline } from "../../core/wait.ts";
+import type { Clock } from "../../util/clock.ts";
+import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
 import { ACTIONS, type CallVerb, lostClass, refusalError } from "../classify.ts";
 import { UNKNOWN_ACCOUNT } from "../info.ts";
-import type { CallOptions, Database, DatabasePage, DatabaseProvider, ProviderInfo } from "../port.ts";
-import { ProviderError } from "../port.ts";
+import type { CallOptions, Database, DatabasePage, DatabaseProvider, ProviderInfo } from "../provider.ts";
+import { ProviderError } from "../provider.ts";
 import { toState } from "../words.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 import type { CloudCall, DatabaseView, InfoView, PageView } from "./types.ts";

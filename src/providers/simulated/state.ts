@@ -4,7 +4,7 @@
  * @module
  */
 import { z } from "zod";
-import type { Clock } from "../../core/clock.ts";
+import type { Clock } from "../../util/clock.ts";
 import type { CloudModel } from "./model.ts";
 import type { Job, NewJob, Timeline } from "./timeline.ts";
 import type { TokenRecord } from "./tokens.ts";

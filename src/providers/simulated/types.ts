@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { DatabaseState } from "../port.ts";
+import type { DatabaseState } from "../provider.ts";
 
 /** The calls that a cloud knows. */
 export type Verb = "info" | "get" | "list" | "create" | "modify" | "delete";

@@ -1,15 +1,15 @@
 /**
- * The models of the cluster held to the embedded API; `tests-real/kube/contract_test.ts` holds them to a real API server.
+ * The models of the cluster held to the embedded API; `tests/e2e/kube/contract_test.ts` holds them to a real API server.
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
 import { CRD_NAME } from "../../../src/api/constants.ts";
-import { systemClock } from "../../../src/core/clock.ts";
-import { seededRandom } from "../../../src/core/random.ts";
-import { serveEmbeddedApi } from "../../../src/embedded/serve.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { Transport } from "../../../src/kube/transport.ts";
-import { loopbackConfig } from "../../kube/support.ts";
+import { loopbackConfig } from "../../unit/kube/support.ts";
 import { httpSubject } from "./subjects.ts";
 import { assertModelsAreAlike } from "./suite.ts";
 

@@ -5,7 +5,7 @@
  * @module
  */
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { Dice } from "../../../src/simulation/random.ts";
+import { Dice } from "../../simulation/harness/random.ts";
 
 /** Which copy of an object a write is made from: 0 the newest that was read, 1 the one before. */
 export type Age = 0 | 1;

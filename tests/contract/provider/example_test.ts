@@ -1,7 +1,7 @@
 /** The example of docs/providers.md, held to the contract. @module */
 import { assert } from "@std/assert";
 import { createFileProvider } from "../../../examples/file_provider.ts";
-import { systemClock } from "../../../src/core/clock.ts";
+import { systemClock } from "../../../src/util/clock.ts";
 import { providerContract } from "./suite.ts";
 
 providerContract("file (the example)", async () => {

@@ -1,6 +1,6 @@
-import { systemClock } from "../../../src/core/clock.ts";
-import { seededRandom } from "../../../src/core/random.ts";
-import { createHttpProvider } from "../../../src/providers/http.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
 import { createApiHandler } from "../../../src/providers/served/http.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 import { assert, assertEquals, assertInstanceOf } from "@std/assert";
-import type { CreateRequest, Database, DatabaseProvider } from "../../../src/providers/port.ts";
-import { ProviderError, type ProviderErrorClass } from "../../../src/providers/port.ts";
+import type { CreateRequest, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
+import { ProviderError, type ProviderErrorClass } from "../../../src/providers/provider.ts";
 
 /** A provider with a cloud behind it, new for each test. */
 export interface ContractStage {

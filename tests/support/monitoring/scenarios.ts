@@ -6,11 +6,11 @@
  * @module
  */
 import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
-import { startLoopMonitor } from "../../../src/server/loop.ts";
+import { startLoopMonitor } from "../../../src/telemetry/event_loop.ts";
 import { readOperator } from "../../../src/cli/readings.ts";
-import type { Phase } from "../../../src/operator/tenure.ts";
-import { createMetrics, type PrometheusMetrics } from "../../../src/server/metrics.ts";
-import type { OperatorDeps } from "../../../src/operator/operator.ts";
+import type { Phase } from "../../../src/controller/leader_runner.ts";
+import { createMetrics, type PrometheusMetrics } from "../../../src/telemetry/prometheus.ts";
+import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import type { SimulatedCloudOptions } from "../../../src/providers/simulated/cloud.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { inWorld, type World } from "../world.ts";

@@ -1,0 +1,50 @@
+/**
+ * Indexes an account's live databases by the namespace and name in their tags, so that `spec.ifExists` costs no
+ * provider call.
+ *
+ * @module
+ */
+import { TAG } from "../api/constants.ts";
+import { keyText, type ObjectMeta } from "../api/schema.ts";
+import type { Database } from "../providers/provider.ts";
+
+/** The last complete list of an account, overlaid with the responses that the list may not reflect yet. */
+export class Inventory {
+  /** Owner UID by database ID, for each `namespace/name`. */
+  readonly #byName = new Map<string, Map<string, string>>();
+  readonly #nameById = new Map<string, string>();
+  /** Monotonic time of the last response about each database, in milliseconds. */
+  readonly #updatedAt = new Map<string, number>();
+
+  /** Replaces the contents with a list that reflects every change made before `asOf` (monotonic milliseconds). */
+  replace(databases: Iterable<Database>, asOf: number): void {
+    for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
+    for (const id of this.#nameById.keys()) if (!this.#updatedAt.has(id)) this.#set(id, undefined);
+    for (const database of databases) if (!this.#updatedAt.has(database.id)) this.#set(database.id, database);
+  }
+
+  /** Records a response about one database. `undefined` means that the database is deleted. */
+  update(id: string, database: Database | undefined, at: number): void {
+    this.#updatedAt.set(id, at);
+    this.#set(id, database);
+  }
+
+  /** Returns the IDs of the databases tagged with the resource's namespace and name but another UID. */
+  predecessors(metadata: ObjectMeta): readonly string[] {
+    const owners = this.#byName.get(keyText(metadata)) ?? [];
+    return [...owners].filter(([, uid]) => uid !== metadata.uid).map(([id]) => id).sort();
+  }
+
+  #set(id: string, database: Database | undefined): void {
+    const previous = this.#nameById.get(id) ?? "";
+    const owners = this.#byName.get(previous);
+    if (owners?.delete(id) && owners.size === 0) this.#byName.delete(previous);
+    this.#nameById.delete(id);
+    if (database === undefined || database.state === "Deleting") return;
+    const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = database.tags;
+    if (namespace === undefined || name === undefined || uid === undefined) return;
+    const key = keyText({ namespace, name });
+    this.#nameById.set(id, key);
+    this.#byName.set(key, (this.#byName.get(key) ?? new Map()).set(id, uid));
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Archives, keeps or deletes the credentials that a resource no longer uses.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
+import { equal } from "../../util/equal.ts";
+import type { StoredSecret } from "../../kube/secrets_port.ts";
+import { isSecretAsked, secretName } from "../../statechart/binding.ts";
+import type { ReleaseCause } from "../../statechart/decision.ts";
+import { quote } from "../../statechart/model/drift.ts";
+import type { Knowledge } from "../../statechart/knowledge.ts";
+import { StepError } from "../../statechart/operation_error.ts";
+import { emit } from "../operations/events.ts";
+import type { EffectEnv } from "../operations/env.ts";
+import { SecretClient } from "./client.ts";
+
+/** Archives the resource's connection Secret, if it has one. Repeated calls create one archive. */
+export async function archiveCredentials(
+  env: EffectEnv,
+  object: ExternalDatabase,
+  signal: AbortSignal,
+): Promise<void> {
+  if (object.status?.binding === undefined) return;
+  const client = new SecretClient(env, object.metadata.namespace, signal);
+  for (const secret of await ownSecrets(env, client, object)) await archive(env, client, object, secret);
+}
+
+/** Copies a connection Secret to a Secret that the operator never changes or deletes. */
+export async function archive(
+  env: EffectEnv,
+  client: SecretClient,
+  object: ExternalDatabase,
+  secret: StoredSecret,
+): Promise<void> {
+  const copy = archiveOf(secret);
+  const name = quote(copy.metadata.name);
+  const existing = await client.get(copy.metadata.name);
+  if (existing !== undefined) {
+    if (equal(existing.data ?? {}, copy.data)) return;
+    throw new StepError(
+      "taken",
+      `Cannot archive credentials because Secret ${name} has other contents. Rename that Secret`,
+    );
+  }
+  await client.create(copy);
+  emit(env, object, {
+    type: "Normal",
+    reason: "SecretWritten",
+    action: "Archive",
+    note: `Saved the previous credentials in Secret ${name}`,
+  });
+}
+
+/** Reads the Secrets that belong to the resource, except the Secret named `skip`. */
+export async function ownSecrets(
+  env: EffectEnv,
+  client: SecretClient,
+  object: ExternalDatabase,
+  skip?: string,
+): Promise<StoredSecret[]> {
+  const { uid } = object.metadata;
+  const watched = env.view(uid).secrets?.flatMap((s) => s.kind === "ours" ? [s.name] : []) ?? [];
+  const found: StoredSecret[] = [];
+  for (const name of new Set([object.status?.binding?.name, secretName(object), ...watched])) {
+    const secret = name === undefined || name === skip ? undefined : await client.get(name);
+    if (secret !== undefined && ownerUid(secret) === uid) found.push(secret);
+  }
+  return found;
+}
+
+/** Deletes the resource's Secrets if its database was deleted or never created, and otherwise keeps them. */
+export async function releaseSecrets(
+  env: EffectEnv,
+  k: Knowledge,
+  cause: ReleaseCause | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const { object } = k;
+  const { namespace, name, uid } = object.metadata;
+  const view = env.view(uid);
+  const mayHaveSecret = object.status?.binding !== undefined || isSecretAsked(k, view) ||
+    view.secrets?.length;
+  if (env.secrets === undefined || !mayHaveSecret) return;
+  const client = new SecretClient(env, namespace, signal);
+  const id = object.status?.providerId;
+  try {
+    for (const secret of await ownSecrets(env, client, object)) {
+      const { providerId = id } = credentialsOf(secret);
+      if ((cause === "deleted" || cause === "neverCreated") && providerId === id) await client.delete(secret);
+      else await client.patch(secret, markOwner(secret, object));
+    }
+  } catch (error) {
+    // A terminating namespace can lose its RoleBindings first. Retrying would block its deletion forever.
+    if (!(error instanceof StepError) || error.code !== "forbidden") throw error;
+    env.log.log("warn", "Cannot clean up the connection Secret", { namespace, name, error: error.message });
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Secret requests for effects. Failures are reported as {@linkcode StepError}.
+ *
+ * @module
+ */
+import { type JsonPatchOperation, KubeError } from "../../kube/port.ts";
+import type { NewSecret, Secrets, StoredSecret } from "../../kube/secrets_port.ts";
+import { StepError } from "../../statechart/operation_error.ts";
+import { type EffectEnv, stepError } from "../operations/env.ts";
+
+/** Reads and writes the Secrets of one namespace, bypassing the watch cache. */
+export class SecretClient {
+  readonly #secrets: Secrets;
+
+  constructor(env: EffectEnv, private readonly namespace: string, private readonly signal: AbortSignal) {
+    if (env.secrets === undefined) throw new StepError("kubernetes", "The operator has no access to Secrets");
+    this.#secrets = env.secrets;
+  }
+
+  /** Returns the Secret, or `undefined` if it does not exist. */
+  get(name: string): Promise<StoredSecret | undefined> {
+    return this.#secrets.get({ namespace: this.namespace, name }, { signal: this.signal }).catch(
+      ignoreNotFound,
+    );
+  }
+
+  /** Returns the Secrets that have the operator's managed-by label. */
+  async list(): Promise<readonly StoredSecret[]> {
+    const { namespace, signal } = this;
+    const { items } = await this.#secrets.list({ namespace, signal }).catch(fail);
+    return items.filter(({ metadata }) => metadata.namespace === namespace);
+  }
+
+  create(secret: NewSecret): Promise<StoredSecret> {
+    return this.#secrets.create(secret, { signal: this.signal }).catch(fail);
+  }
+
+  /** Applies the patch, unless it is empty. */
+  async patch(secret: StoredSecret, operations: readonly JsonPatchOperation[]): Promise<StoredSecret> {
+    if (operations.length === 0) return secret;
+    return await this.#secrets.patch(secret.metadata, operations, { signal: this.signal }).catch(fail);
+  }
+
+  delete({ metadata }: StoredSecret): Promise<void> {
+    return this.#secrets.delete(metadata, metadata.uid, { signal: this.signal }).catch(ignoreNotFound);
+  }
+}
+
+/** Returns `undefined` for a "not found" error and throws any other error. */
+export function ignoreNotFound(error: unknown): undefined {
+  return error instanceof KubeError && error.kind === "notFound" ? undefined : fail(error);
+}
+
+function fail(error: unknown): never {
+  const changed = error instanceof KubeError && (error.kind === "conflict" || error.kind === "notFound");
+  throw changed ? new StepError("conflict", error.message, { cause: error }) : stepError(error);
+}

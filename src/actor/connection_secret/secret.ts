@@ -1,0 +1,331 @@
+/**
+ * The connection Secret itself: how it is made, judged and mended. Here alone a password is at hand.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import {
+  API_VERSION,
+  KIND,
+  MANAGED_BY,
+  OPERATOR_NAME,
+  SECRET_ANNOTATION,
+  SECRET_OWNER_LABEL,
+} from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { equal } from "../../util/equal.ts";
+import type { JsonPatchOperation } from "../../kube/port.ts";
+import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
+import type { NewSecret, OwnerReference, StoredSecret } from "../../kube/secrets_port.ts";
+import { type ConnectionFacts, factsText, isComplete, type SecretSeen } from "../../statechart/model/connection_secret.ts";
+
+/** A password and what is said of it. */
+export interface Password {
+  readonly password: string;
+  /** Its opaque name. */
+  readonly revision: string;
+  /** The `rotate-password` annotation that it was made for. */
+  readonly rotation?: string | undefined;
+}
+
+/** The passwords in a Secret. */
+export interface Credentials {
+  /** ID of the database that the passwords are for; absent before the database is created. */
+  readonly providerId?: string | undefined;
+  /** The password that applications use. */
+  readonly published?: Password | undefined;
+  /** A new password that the provider may or may not have applied. */
+  readonly pending?: Password | undefined;
+}
+
+/** The data key and the annotations that store each password. */
+const SLOTS = {
+  published: {
+    key: "password",
+    revision: SECRET_ANNOTATION.revision,
+    checksum: SECRET_ANNOTATION.checksum,
+    rotation: SECRET_ANNOTATION.rotation,
+  },
+  pending: {
+    key: "pending-password",
+    revision: SECRET_ANNOTATION.pendingRevision,
+    checksum: SECRET_ANNOTATION.pendingChecksum,
+    rotation: SECRET_ANNOTATION.pendingRotation,
+  },
+} as const;
+
+type Slot = typeof SLOTS[keyof typeof SLOTS];
+
+/** Value of the owner label on an archive, which belongs to no resource. */
+export const ARCHIVED = "archived";
+
+/** Returns the resource that a Secret is marked for. Earlier releases wrote an owner reference instead of a marker. */
+export function ownerOf(
+  { metadata }: Pick<StoredSecret, "metadata">,
+): { readonly name?: string | undefined; readonly uid?: string | undefined } {
+  const controller = controllerOf(metadata);
+  if (controller !== undefined && !isResource(controller)) return {};
+  const [name, annotated] = metadata.annotations?.[SECRET_ANNOTATION.resource]?.split("/") ?? [];
+  const uid = metadata.labels?.[SECRET_OWNER_LABEL] ?? annotated;
+  return uid === undefined ? controller ?? metadata.ownerReferences?.find(isResource) ?? {} : { name, uid };
+}
+
+/** Returns the UID of the resource that a Secret is marked for. */
+export function ownerUid(secret: Pick<StoredSecret, "metadata">): string | undefined {
+  return ownerOf(secret).uid;
+}
+
+function isResource({ kind, apiVersion }: OwnerReference): boolean {
+  return kind === KIND && apiVersion === API_VERSION;
+}
+
+/** Describes the owner of a Secret for a conflict message. */
+export function ownerWords({ metadata }: Pick<StoredSecret, "metadata">): string {
+  const { name } = ownerOf({ metadata });
+  const owner = name ? { kind: KIND, name } : controllerOf(metadata) ?? metadata.ownerReferences?.[0];
+  if (owner !== undefined) return `belongs to ${owner.kind} ${owner.name}`;
+  const manager = metadata.labels?.[MANAGED_BY];
+  return manager === undefined || manager === OPERATOR_NAME
+    ? "does not belong to this resource"
+    : `is managed by ${manager}`;
+}
+
+/** Kubernetes lets an object have one at most. */
+function controllerOf({ ownerReferences }: StoredSecret["metadata"]): OwnerReference | undefined {
+  return ownerReferences?.find((o) => o.controller);
+}
+
+/** Returns the published password, or the password in `slot`; `undefined` if it is missing or was edited. */
+export function passwordOf(
+  { metadata: { annotations = {} }, data }: StoredSecret,
+  slot: Slot = SLOTS.published,
+): Password | undefined {
+  const password = decode(data?.[slot.key]);
+  const revision = annotations[slot.revision];
+  if (!password || !revision || annotations[slot.checksum] !== checksum(password)) return undefined;
+  return { password, revision, rotation: annotations[slot.rotation] };
+}
+
+/** Returns the intact passwords of a Secret. */
+export function credentialsOf(secret: StoredSecret): Credentials {
+  return {
+    providerId: secret.metadata.annotations?.[SECRET_ANNOTATION.providerId],
+    published: passwordOf(secret),
+    pending: passwordOf(secret, SLOTS.pending),
+  };
+}
+
+/** Returns whether a Secret is for this database. A switchover changes the ID but keeps the address and login. */
+export function isForDatabase(secret: StoredSecret, id: string | undefined, facts: ConnectionFacts): boolean {
+  if (id === undefined) return false;
+  return secret.metadata.annotations?.[SECRET_ANNOTATION.providerId] === id ||
+    (isComplete(facts) && factsText(storedFacts(secret)) === factsText(facts));
+}
+
+function storedFacts({ data }: StoredSecret): ConnectionFacts {
+  const key = (name: string) => decode(data?.[name]);
+  return {
+    type: key("type") ?? "",
+    provider: key("provider") ?? "",
+    host: key("host"),
+    port: key("port"),
+    database: key("database"),
+    username: key("username"),
+  };
+}
+
+/** Summarizes a Secret without its passwords. */
+export function seenOf(secret: StoredSecret): SecretSeen & { readonly kind: "ours" } {
+  const { name, uid, resourceVersion, labels = {}, ownerReferences = [] } = secret.metadata;
+  const { providerId, published, pending } = credentialsOf(secret);
+  const facts = storedFacts(secret);
+  const marked = labels[MANAGED_BY] === OPERATOR_NAME && SECRET_OWNER_LABEL in labels &&
+    !ownerReferences.some(isResource);
+  const intact = published === undefined || decode(secret.data?.["uri"]) === uriOf(facts, published.password);
+  return {
+    kind: "ours",
+    name,
+    uid,
+    resourceVersion,
+    providerId,
+    pending: pending?.revision,
+    revision: published?.revision,
+    rotation: published?.rotation,
+    facts: marked && intact ? factsText(facts) : "",
+  };
+}
+
+/** Builds a connection Secret. It has no owner reference, so garbage collection cannot delete the password. */
+export function newSecret(
+  object: ExternalDatabase,
+  name: string,
+  facts: ConnectionFacts,
+  credentials: Credentials,
+): NewSecret {
+  return {
+    metadata: {
+      name,
+      namespace: object.metadata.namespace,
+      labels: labelsOf(object.metadata.uid),
+      annotations: defined(annotationsOf(credentials, object)),
+    },
+    type: `servicebinding.io/${facts.type}`,
+    data: encoded(contents(facts, credentials)),
+  };
+}
+
+/** Builds the archive of a Secret. The name depends on the contents, so an archive is never overwritten. */
+export function archiveOf(secret: StoredSecret): NewSecret {
+  const { metadata: { name, namespace, uid }, type = "Opaque", data = {} } = secret;
+  const suffix = checksum(JSON.stringify([uid, Object.entries(data).sort()])).slice(0, 10);
+  return {
+    metadata: {
+      name: `${name.slice(0, 230).replace(/\.$/, "")}-archive-${suffix}`,
+      namespace,
+      labels: labelsOf(ARCHIVED),
+      annotations: defined(annotationsOf(credentialsOf(secret))),
+    },
+    type,
+    data,
+  };
+}
+
+/** Returns the patch that brings a Secret up to date. Keys that others added are preserved. */
+export function mend(
+  secret: StoredSecret,
+  object: ExternalDatabase,
+  facts: ConnectionFacts,
+  credentials: Credentials,
+): JsonPatchOperation[] {
+  const data = { ...absent(KEYS), ...encoded(contents(facts, credentials)) };
+  return patchOf(secret, object, annotationsOf(credentials, object), data);
+}
+
+/** Returns the patch that replaces a Secret's owner reference with the marker. */
+export function markOwner(secret: StoredSecret, object: ExternalDatabase): JsonPatchOperation[] {
+  return patchOf(secret, object, annotationsOf(credentialsOf(secret), object), {});
+}
+
+/** Changes to a map; `undefined` removes the key. */
+type Entries = Record<string, string | undefined>;
+
+function patchOf(
+  secret: StoredSecret,
+  object: ExternalDatabase,
+  annotations: Entries,
+  data: Entries,
+): JsonPatchOperation[] {
+  const { metadata } = secret;
+  const writes = [
+    ...merged("/data", secret.data, data),
+    ...merged("/metadata/labels", metadata.labels, labelsOf(object.metadata.uid)),
+    ...merged("/metadata/annotations", metadata.annotations, annotations),
+  ];
+  if (metadata.ownerReferences?.some(isResource)) {
+    const value = metadata.ownerReferences.filter((owner) => !isResource(owner));
+    writes.push({ op: "add", path: "/metadata/ownerReferences", value });
+  }
+  return writes.length === 0 ? [] : [testUid(metadata.uid), testVersion(metadata.resourceVersion), ...writes];
+}
+
+const KEYS = [
+  "type",
+  "provider",
+  "host",
+  "port",
+  "database",
+  "username",
+  "password",
+  "uri",
+  SLOTS.pending.key,
+];
+
+function absent(names: readonly string[]): Entries {
+  return Object.fromEntries(names.map((name) => [name, undefined]));
+}
+
+function defined(entries: Entries): Record<string, string> {
+  return Object.fromEntries(Object.entries(entries).filter((e): e is [string, string] => e[1] !== undefined));
+}
+
+function merged(
+  path: string,
+  before: Readonly<Record<string, string>> | undefined,
+  change: Readonly<Record<string, string | undefined>>,
+): JsonPatchOperation[] {
+  const after = defined({ ...before, ...change });
+  if (equal(before ?? {}, after)) return [];
+  if (before === undefined) return [{ op: "add", path, value: after }];
+  return Object.entries(change).flatMap(([name, value]): JsonPatchOperation[] => {
+    const at = `${path}/${escapePointer(name)}`;
+    if (value !== undefined) return before[name] === value ? [] : [{ op: "add", path: at, value }];
+    return before[name] === undefined ? [] : [{ op: "remove", path: at }];
+  });
+}
+
+function contents(facts: ConnectionFacts, { published, pending }: Credentials): Entries {
+  return {
+    ...facts,
+    password: published?.password,
+    uri: published && uriOf(facts, published.password),
+    [SLOTS.pending.key]: pending?.password,
+  };
+}
+
+/** The whole of it as one URI (RFC 3986); `undefined` until every part is known. */
+export function uriOf(facts: ConnectionFacts, password: string): string | undefined {
+  if (!isComplete(facts)) return undefined;
+  const { type, host = "", port, database = "", username = "" } = facts;
+  const [user, pass, path] = [username, password, database].map(percentEncoded);
+  return `${type}://${user}:${pass}@${host.includes(":") ? `[${host}]` : host}:${port}/${path}`;
+}
+
+/** Every character that RFC 3986 reserves is escaped, those that `encodeURIComponent` leaves too. */
+function percentEncoded(part: string): string {
+  return encodeURIComponent(part).replace(
+    /[!'()*]/g,
+    (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+function annotationsOf({ providerId, published, pending }: Credentials, owner?: ExternalDatabase): Entries {
+  const describe = (slot: Slot, value: Password | undefined) => ({
+    [slot.revision]: value?.revision,
+    [slot.checksum]: value && checksum(value.password),
+    [slot.rotation]: value?.rotation,
+  });
+  return {
+    [SECRET_ANNOTATION.resource]: owner && `${owner.metadata.name}/${owner.metadata.uid}`,
+    [SECRET_ANNOTATION.providerId]: providerId,
+    ...describe(SLOTS.published, published),
+    ...describe(SLOTS.pending, pending),
+  };
+}
+
+function labelsOf(owner: string): Record<string, string> {
+  return { [MANAGED_BY]: OPERATOR_NAME, [SECRET_OWNER_LABEL]: owner };
+}
+
+/** Of a random password of 190 bits: it cannot be guessed from this. */
+function checksum(password: string): string {
+  return createHash("sha256").update(password).digest("hex");
+}
+
+function encoded(values: Readonly<Record<string, string | undefined>>): Record<string, string> {
+  const result: Record<string, string> = {};
+  for (const [name, value] of Object.entries(values)) {
+    if (value !== undefined) result[name] = btoa(String.fromCharCode(...new TextEncoder().encode(value)));
+  }
+  return result;
+}
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+function decode(value: string | undefined): string | undefined {
+  if (value === undefined) return undefined;
+  try {
+    return UTF8.decode(Uint8Array.fromBase64(value));
+  } catch {
+    return undefined; // not what we wrote
+  }
+}

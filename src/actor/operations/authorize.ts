@@ -1,0 +1,153 @@
+/**
+ * Authorizes a resource to use its class, and to adopt or observe a database. No input that a tenant can write grants
+ * access.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { KubeError } from "../../kube/port.ts";
+import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
+import { quote } from "../../statechart/model/drift.ts";
+import { isRetained } from "../../statechart/facts.ts";
+import type { ExternalState } from "../../statechart/knowledge.ts";
+import type { Learned } from "../../statechart/operation_result.ts";
+import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
+import { hasFinalizer } from "../../statechart/model/resource.ts";
+import { StepError } from "../../statechart/operation_error.ts";
+import { type EffectEnv, lookUp, stepError } from "./env.ts";
+
+/**
+ * Reads the resource's namespace and checks that the class accepts it.
+ *
+ * @returns The UID of the namespace.
+ * @throws {StepError} With code `NotAllowed` if the class does not accept the namespace.
+ */
+export async function authorizeNamespace(
+  env: EffectEnv,
+  object: ExternalDatabase,
+  signal: AbortSignal,
+): Promise<string> {
+  const { namespace, uid } = object.metadata;
+  const found = await env.cluster.namespace(namespace, { signal }).catch((error: unknown) => {
+    throw stepError(error);
+  });
+  const { name = "", allowed } = env.view(uid).class ?? {};
+  if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
+  // Retryable because namespaces are not watched: a retry is what detects a new label.
+  throw new StepError(
+    "retryable",
+    `Class ${quote(name)} does not allow namespace ${
+      quote(namespace)
+    }. Use another class, or ask an administrator for access.`,
+    { code: "NotAllowed" },
+  );
+}
+
+/** Like {@linkcode authorizeNamespace}, but makes no request if the class has no namespace selector. */
+export async function checkNamespaceSelector(
+  env: EffectEnv,
+  object: ExternalDatabase,
+  signal: AbortSignal,
+): Promise<void> {
+  const selector = env.view(object.metadata.uid).class?.allowed?.namespaceSelector;
+  if (selector !== undefined) await authorizeNamespace(env, object, signal);
+}
+
+/**
+ * Checks that the resource may adopt or observe a database. The database must have no live owner in this cluster. It
+ * must also be granted to the namespace, or be an original that came from this cluster and namespace.
+ *
+ * @returns Whether the authorization depends on a grant.
+ * @throws {StepError} {@linkcode accessRefused}, or the error of a failed read.
+ */
+export async function authorizeAccess(
+  env: EffectEnv,
+  object: ExternalDatabase,
+  namespaceUid: string,
+  database: ExternalState,
+  signal: AbortSignal,
+): Promise<{ readonly byGrant: boolean }> {
+  const { id, tags } = database;
+  const { namespace, uid } = object.metadata;
+  const byGrant = isGranted(namespace, database, env.view(uid));
+  const local = tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid;
+  // Classes can share an account. Moving a database to another class would escape the limits of the first.
+  const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
+  if (!byGrant && !(local && sameClass)) throw accessRefused(id);
+
+  const tagged = await taggedResource(env, database, signal);
+  // A resource that recorded the ID still owns the database if someone removed or changed the tags.
+  const recorders = isRetained(database)
+    ? []
+    : env.recordedBy(id).filter((r) =>
+      r.metadata.uid !== tags[TAG.uid] || isFromAnotherCluster(env, database)
+    );
+  const owners = tagged !== undefined && mayOwn(tagged, database) ? [tagged, ...recorders] : recorders;
+  if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(id);
+  if (byGrant) return { byGrant };
+
+  const original = isOriginal(database) ??
+    (tagged === undefined && await isSoleCandidate(env, database, signal));
+  if (!original) throw accessRefused(id);
+  return { byGrant };
+}
+
+/** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */
+export function accessRefused(id: string, learned: Learned = {}): StepError {
+  return new StepError(
+    "taken",
+    `Access to database ${
+      quote(id)
+    } is not authorized. An administrator must grant it in the class's spec.adoption ` +
+      "(or with --allow-adoption if there is no class), and no other resource may own it",
+    { learned },
+  );
+}
+
+function isFromAnotherCluster(env: EffectEnv, { tags }: ExternalState): boolean {
+  return (tags[TAG.cluster] ?? env.clusterId()) !== env.clusterId();
+}
+
+/** Reads the resource that the database's tags name. Returns `undefined` if it does not exist in this cluster. */
+async function taggedResource(
+  env: EffectEnv,
+  database: ExternalState,
+  signal: AbortSignal,
+): Promise<ExternalDatabase | undefined> {
+  const { [TAG.uid]: uid, [TAG.namespace]: namespace, [TAG.crName]: name } = database.tags;
+  if (uid === undefined || isFromAnotherCluster(env, database)) return undefined;
+  if (namespace !== undefined && name !== undefined) {
+    try {
+      const found = await env.cluster.get({ namespace, name }, { signal });
+      return found.metadata.uid === uid ? found : undefined;
+    } catch (error) {
+      if (!(error instanceof KubeError)) throw error;
+      if (error.kind === "notFound") return undefined;
+      // The original message names the owner, and this one is shown to the tenant.
+      if (error.kind !== "forbidden") {
+        throw new StepError("kubernetes", `Cannot check for another owner (${error.kind})`, { cause: error });
+      }
+    }
+  }
+  // The owner cannot be read, so only the retained tag can show that it released the database.
+  if (isRetained(database)) return undefined;
+  throw accessRefused(database.id);
+}
+
+/** Returns whether a live resource owns, or is about to record, a database that carries its tags. */
+function mayOwn(resource: ExternalDatabase, database: ExternalState): boolean {
+  if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
+  const { providerId, repointingTo } = resource.status ?? {};
+  if (providerId === undefined) return !isRetained(database);
+  return providerId === database.id || repointingTo === database.id || isSuccessor(resource, database);
+}
+
+async function isSoleCandidate(
+  env: EffectEnv,
+  { id, tags }: ExternalState,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const uid = tags[TAG.uid];
+  return uid !== undefined && (await lookUp(env, uid, "create", signal)).found.every((d) => d.id === id);
+}

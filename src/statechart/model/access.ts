@@ -1,0 +1,33 @@
+/**
+ * Evaluates the access rules that an administrator sets: adoption grants and namespace selectors.
+ *
+ * @module
+ */
+import type { LabelSelector } from "../../api/class_schema.ts";
+import { TAG } from "../../api/constants.ts";
+import type { ExternalState } from "../knowledge.ts";
+import type { View } from "../view.ts";
+
+/** Returns whether an administrator granted `database` to the namespace. */
+export function isGranted(namespace: string, { id, tags }: ExternalState, view: View): boolean {
+  if (!view.class?.name) return view.allowAdoption === true;
+  return (view.class.adoption ?? []).some((grant) => {
+    if (grant.namespace !== namespace) return false;
+    if (grant.fromCluster !== undefined && grant.fromCluster !== tags[TAG.cluster]) return false;
+    return grant.providerIds?.includes(id) ??
+      (grant.fromCluster !== undefined && tags[TAG.namespace] === namespace);
+  });
+}
+
+/** Returns whether the labels match a Kubernetes label selector. An empty selector matches everything. */
+export function matchesSelector(
+  { matchLabels = {}, matchExpressions = [] }: LabelSelector,
+  labels: Readonly<Record<string, string>>,
+): boolean {
+  return Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
+    matchExpressions.every(({ key, operator, values = [] }) => {
+      const exists = Object.hasOwn(labels, key);
+      const listed = values.some((value) => value === labels[key]);
+      return { In: listed, NotIn: !listed, Exists: exists, DoesNotExist: !exists }[operator];
+    });
+}

@@ -1,0 +1,114 @@
+/**
+ * Determines which database a resource owns.
+ *
+ * Snapshots, replicas and clones inherit tags, so the resource's tags are necessary but not sufficient. A tagged
+ * database that the resource does not own is a copy. The operator reports copies and never changes them.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { ifExistsOf, incarnationOf, isBeingRemoved, isRetained, ownership, specOf } from "../facts.ts";
+import type { ExternalState, Knowledge } from "../knowledge.ts";
+import { hasFinalizer } from "./resource.ts";
+import type { View } from "../view.ts";
+
+/** Maximum number of entries in `status.copies`. */
+const MAX_REPORTED_COPIES = 10;
+
+/** Returns the value of the `original` tag that marks this database, and none of its copies. */
+export function originalTag(database: ExternalState): string {
+  return database.identifier ?? database.id;
+}
+
+/** Returns true if the tags were written on this database, false if it inherited them, `undefined` without proof. */
+export function isOriginal(database: ExternalState): boolean | undefined {
+  const tag = database.tags[TAG.original];
+  return tag === undefined ? database.original : tag === originalTag(database);
+}
+
+/** Returns the databases from the last lookup that carry the resource's UID and cluster tags. */
+export function taggedDatabases(k: Knowledge, view: View): readonly ExternalState[] {
+  return (k.lookup?.found ?? [])
+    .filter((d) => ownership(k, d, view) === "ours" && !isBeingRemoved(k, d.id, view));
+}
+
+/** Returns the tagged databases that could belong to a resource with no recorded ID. */
+export function candidates(
+  object: ExternalDatabase,
+  tagged: readonly ExternalState[],
+): readonly ExternalState[] {
+  const unretained = tagged.filter((d) => !isRetained(d));
+  const named = unretained.find((d) => d.id === specOf(object).providerId);
+  if (named !== undefined) {
+    // After a switchover the spec still names the retired instance. Its name or tag holds the identifier that moved.
+    const moved = unretained.find((d) =>
+      d.identifier !== undefined &&
+      (named.tags[TAG.adopted] === undefined
+        ? isOriginal(d) && named.identifier?.startsWith(`${d.identifier}-old`)
+        : d.identifier === named.tags[TAG.original])
+    );
+    return [moved ?? named];
+  }
+  const proven = unretained.filter((d) => isOriginal(d) === true);
+  const live = proven.filter((d) => d.state !== "Deleting");
+  if (proven.length > 0) return live.length > 0 ? live : proven;
+  return unretained.filter((d) =>
+    isOriginal(d) === undefined && Number(d.tags[TAG.incarnation] ?? 1) >= incarnationOf(object)
+  );
+}
+
+/** Returns the database that a resource with no recorded ID owns, or `undefined` unless there is exactly one candidate. */
+export function ownedAmong(
+  object: ExternalDatabase,
+  tagged: readonly ExternalState[],
+): ExternalState | undefined {
+  const found = candidates(object, tagged);
+  return found.length === 1 ? found[0] : undefined;
+}
+
+/** Returns the IDs to report as copies of the database `id`. A database retained by repointing is not a copy. */
+export function copiesOf(id: string, tagged: readonly ExternalState[]): readonly string[] {
+  return tagged
+    .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
+    .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
+}
+
+/** Returns whether `database` has taken over the identifier of the recorded database, as in a blue/green switchover. */
+export function isSuccessor({ metadata, status }: ExternalDatabase, database: ExternalState): boolean {
+  const { id, identifier, state, tags } = database;
+  return identifier !== undefined && id !== status?.providerId && tags[TAG.uid] === metadata.uid &&
+    (identifier === status?.identifier || identifier === status?.previousIdentifier) &&
+    state !== "Deleting" && !isRetained(database);
+}
+
+/** Returns the ID that `spec.providerId` asks to repoint the resource to, if any. */
+export function repointTarget(object: ExternalDatabase): string | undefined {
+  const { providerId: wanted } = specOf(object);
+  const { providerId: recorded, supersededProviderId } = object.status ?? {};
+  return recorded === undefined || wanted === recorded || wanted === supersededProviderId
+    ? undefined
+    : wanted;
+}
+
+/** Returns whether the spec asks to adopt the database `id`, by naming it or through `ifExists`. */
+export function asksToAdopt(object: ExternalDatabase, id: string): boolean {
+  const { providerId } = specOf(object);
+  return providerId === undefined ? ifExistsOf(object) === "Adopt" : providerId === id;
+}
+
+/**
+ * Returns whether the resource may try to adopt its recorded database, which lacks its UID tag. A resource never takes
+ * a database back from a later owner, because two clusters would then take it from each other indefinitely.
+ */
+export function mayReclaim({ metadata, status }: ExternalDatabase, { tags }: ExternalState): boolean {
+  const restoredFromBackup = (status?.resourceUid ?? metadata.uid) !== metadata.uid;
+  return tags[TAG.uid] === undefined || status?.observeOnly === true || restoredFromBackup;
+}
+
+/** Returns whether the resource manages the database `id` in `account`, according to its status. */
+export function hasRecorded(object: ExternalDatabase, id: string, account: string | undefined): boolean {
+  const { status } = object;
+  return status?.providerId === id && !status.observeOnly && hasFinalizer(object) &&
+    (status.account ?? account) === account;
+}

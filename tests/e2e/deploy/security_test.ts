@@ -1,0 +1,189 @@
+/** Security properties of the default installation, on a real API server. */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
+import { getFrom, REMOTE_PEER } from "../../support/peer.ts";
+import { accountKubeconfig } from "../support/account.ts";
+import { whileCrdsGo } from "../support/crd.ts";
+import { asList, kustomized } from "../support/helm.ts";
+import { becomesReady, NAME, SYSTEM, whileInstalled, withKube } from "../support/installed.ts";
+import type { Kube } from "../support/kube.ts";
+import { apply, conditionOf, manifest, read } from "../support/operator.ts";
+
+const BINDING = "servicebinding.io/postgresql";
+const MARKER = { "db.my.domain/uid": "1234" };
+
+/** Returns functions that run a kubectl command, split at spaces, as one user. */
+function client(kube: Kube, kubeconfig = kube.kubeconfig) {
+  const run = (command: string, ...objects: unknown[]) =>
+    kube.kubectlWith(
+      { kubeconfig, ...(objects.length > 0 && { stdin: asList(objects) }) },
+      ...command.split(" "),
+    );
+  return {
+    run,
+    async ok(command: string, ...objects: unknown[]) {
+      const { code, stdout, stderr } = await run(command, ...objects);
+      assertEquals(code, 0, stderr);
+      return stdout;
+    },
+    async denied(command: string, ...objects: unknown[]) {
+      assertStringIncludes((await run(command, ...objects)).stderr, "ValidatingAdmissionPolicy", command);
+    },
+  };
+}
+
+function secret(name: string, type: string, labels = {}) {
+  const annotations = { "kubernetes.io/service-account.name": "default" };
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    type,
+    metadata: { name, namespace: "kube-system", labels, annotations },
+  };
+}
+
+async function assertSecretWritesAreLimited(kube: Kube): Promise<void> {
+  const operator = client(kube, await accountKubeconfig(kube, SYSTEM, NAME));
+  const token = secret("token", "kubernetes.io/service-account-token", MARKER);
+  await eventually(
+    "the policy is active",
+    async () =>
+      /ValidatingAdmissionPolicy/.test((await operator.run("create --dry-run=server -f -", token)).stderr),
+  );
+  for (const foreign of [token, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
+    await operator.denied("create -f -", foreign);
+    await client(kube).ok("create -f -", foreign);
+    await operator.denied("label --overwrite -f - db.my.domain/uid=5678", foreign);
+    await operator.denied("delete -f -", foreign);
+  }
+  const own = secret("own", BINDING, MARKER);
+  await operator.ok("create -f -", own);
+  await operator.ok("label --overwrite -f - db.my.domain/uid=5678", own);
+  await operator.denied("label -f - db.my.domain/uid-", own);
+  await operator.ok("delete -f -", own);
+}
+
+Deno.test("default kustomize installation", async (t) => {
+  await withKube(async (kube) => {
+    const admin = client(kube);
+    await admin.ok("apply -f -", ...await kustomized("."));
+    await t.step(
+      "the operator's token writes only connection Secrets",
+      () => assertSecretWritesAreLimited(kube),
+    );
+
+    await t.step("a tenant cannot write status, access classes or read other namespaces", async () => {
+      for (const role of ["externaldatabase-view", "externaldatabase-edit"]) {
+        await admin.ok(
+          `create rolebinding ${role} -n team-a --clusterrole=${role} --serviceaccount=team-a:default`,
+        );
+      }
+      const tenant = client(kube, await accountKubeconfig(kube, "team-a", "default"));
+      await tenant.ok("create -f -", { ...manifest("team-a", "orders"), status: { providerId: "stolen" } });
+      assertEquals((await read(kube, "team-a", "orders"))?.status?.providerId, undefined);
+      for (
+        const command of [
+          'patch edb orders -n team-a --subresource=status --type=merge -p {"status":{"providerId":"stolen"}}',
+          "get externaldatabaseclasses",
+          "get externaldatabaseclass production",
+          "delete externaldatabaseclass production",
+          "create --raw /apis/crd.my.domain/v1/externaldatabaseclasses -f /dev/null",
+          "get edb -n team-b",
+        ]
+      ) assertStringIncludes((await tenant.run(command)).stderr, "Forbidden", command);
+    });
+  });
+});
+
+Deno.test("default Helm installation", async (t) => {
+  await whileInstalled([], async ({ kube, cloud, child }) => {
+    const admin = client(kube);
+    const protect = (namespace: string, deletionProtection: boolean) =>
+      apply(kube, manifest(namespace, "orders", { connectionSecretRef: {}, deletionProtection }));
+    await t.step(
+      "the operator's token writes only connection Secrets",
+      () => assertSecretWritesAreLimited(kube),
+    );
+    await Promise.all(["team-a", "team-b", "elsewhere"].map((each) => becomesReady(kube, each, "orders")));
+
+    await t.step("IDs and endpoints are reachable only by port-forward", async () => {
+      const { url } = JSON.parse(await child.line((line) => line.includes('"url"')));
+      const { providerId, endpoint } = (await read(kube, "team-a", "orders"))!.status!;
+      assertStringIncludes((await getFrom("127.0.0.1", `${url}/api/fleet`)).body, providerId!);
+      for (const path of ["/api/fleet", "/healthz", "/readyz", "/metrics"]) {
+        const { status, body } = await getFrom(REMOTE_PEER, url + path);
+        assertEquals(status, path === "/api/fleet" ? 403 : 200, path);
+        assertEquals([providerId!, endpoint!, "team-a"].filter((value) => body.includes(value)), [], path);
+      }
+    });
+
+    await t.step("the operator restores a removed marker and migrates an owner reference", async () => {
+      const { apiVersion, kind, metadata: { name, uid } } = (await read(kube, "team-a", "orders"))!;
+      const labels = { "db.my.domain/uid": null };
+      const legacy = {
+        labels,
+        annotations: { "db.my.domain/resource": null },
+        ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+      };
+      for (const metadata of [{ labels }, legacy]) {
+        await admin.ok(
+          `patch secret orders-connection -n team-a --type=merge -p ${JSON.stringify({ metadata })}`,
+        );
+        await eventually(
+          "the marker is back",
+          async () => await admin.ok(`get secrets -n team-a -l db.my.domain/uid=${uid} -o name`) !== "",
+          30_000,
+          250,
+        );
+      }
+    });
+
+    await t.step("the operator rotates and deletes a connection Secret", async () => {
+      const password = () => admin.ok("get secret orders-connection -n team-a -o jsonpath={.data.password}");
+      const before = await password();
+      await admin.ok("annotate edb orders -n team-a db.my.domain/rotate-password=1");
+      await eventually("the password changes", async () => await password() !== before, 30_000, 250);
+      await admin.ok("delete edb orders -n team-a --timeout=60s");
+      assertEquals(await admin.ok("get secrets -n team-a -o name"), "");
+    });
+
+    await t.step("a protected resource cannot be deleted", async () => {
+      await protect("team-b", true);
+      await admin.denied("delete edb orders -n team-b --wait=false");
+      await admin.denied("delete edb orders -n team-b --wait=false --force --cascade=foreground");
+      await admin.denied("delete --raw /apis/crd.my.domain/v1/namespaces/team-b/externaldatabases");
+    });
+
+    await t.step("a protected resource blocks namespace deletion until protection is cleared", async () => {
+      await admin.ok("delete namespace team-b --wait=false");
+      await admin.ok("wait namespace/team-b --for=condition=NamespaceDeletionContentFailure --timeout=60s");
+      const { metadata, status } = (await read(kube, "team-b", "orders"))!;
+      const exists = () => cloud.databases().some(({ id }) => id === status?.providerId);
+      assertEquals([metadata.deletionTimestamp, exists()], [undefined, true]);
+      await protect("team-b", false);
+      await admin.ok("wait edb/orders -n team-b --for=delete --timeout=90s");
+      assert(!exists());
+    });
+
+    await t.step(
+      "CRD deletion waits for protection to be cleared, then keeps the data",
+      async () => {
+        const { status } = await protect("elsewhere", true);
+        await admin.ok("delete crd externaldatabases.crd.my.domain --wait=false");
+        const held = async () =>
+          conditionOf(await read(kube, "elsewhere", "orders"), "Synced") === "False/DeletionProtected";
+        await whileCrdsGo(kube, eventually("the operator holds the deletion", held, 30_000, 100));
+        await protect("elsewhere", false);
+        await eventually(
+          "the resource is gone",
+          async () => !(await admin.run("get edb -A -o name")).stdout,
+          30_000,
+          250,
+        );
+        assertEquals(cloud.databases().map(({ id }) => id), [status?.providerId]);
+        await admin.ok("get secret orders-connection -n elsewhere");
+      },
+    );
+    assert(!child.out.includes("ValidatingAdmissionPolicy"), child.out);
+  });
+});

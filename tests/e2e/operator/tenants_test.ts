@@ -1,0 +1,258 @@
+/**
+ * A tenant with `edit` in one namespace cannot take another's database, bypass a class, or lose data by reapplying a
+ * manifest. Tenant requests use the token of a ServiceAccount.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { serveCloud } from "../../../src/providers/simulated/server.ts";
+import { eventually } from "../../support/eventually.ts";
+import { accountKubeconfig } from "../support/account.ts";
+import { installCrd } from "../support/crd.ts";
+import { type Kube, startKube } from "../support/kube.ts";
+import { conditionOf, fastCloud, manifest, messageOf, read } from "../support/operator.ts";
+import { startOperator } from "../support/operator_process.ts";
+
+type Fields = Record<string, unknown>;
+
+/** Runs kubectl and throws if it fails. */
+async function kubectl(kube: Kube, command: string, input: unknown = {}, kubeconfig = kube.kubeconfig) {
+  const stdin = command.includes("-f -") ? { stdin: JSON.stringify(input) } : {};
+  const output = await kube.kubectlWith({ ...stdin, kubeconfig }, ...command.split(" "));
+  assertEquals(output.code, 0, output.stderr);
+  return output.stdout;
+}
+
+/** Creates a namespace and a user who can edit its ExternalDatabases. */
+async function createTenant(kube: Kube, ns: string) {
+  await kubectl(kube, `create namespace ${ns}`);
+  await kubectl(kube, `-n ${ns} create serviceaccount tenant`);
+  for (const role of ["externaldatabase-view", "externaldatabase-edit"]) {
+    await kubectl(
+      kube,
+      `-n ${ns} create rolebinding ${role} --clusterrole=${role} --serviceaccount=${ns}:tenant`,
+    );
+  }
+  const kubeconfig = await accountKubeconfig(kube, ns, "tenant");
+  const run = (command: string, input?: unknown) => kubectl(kube, `-n ${ns} ${command}`, input, kubeconfig);
+  const reaches = async (name: string, synced: string): Promise<ExternalDatabase> => {
+    let object: ExternalDatabase | undefined;
+    await eventually(`${ns}/${name} is ${synced}`, async () => {
+      object = await read(kube, ns, name);
+      return object?.status?.observedGeneration === object?.metadata.generation &&
+        conditionOf(object, "Synced").startsWith(synced);
+    }, 30_000).catch((cause) => {
+      throw new Error(`${ns}/${name} is ${conditionOf(object, "Synced")}: ${messageOf(object, "Synced")}`, {
+        cause,
+      });
+    });
+    return object!;
+  };
+  return {
+    ns,
+    reaches,
+    /** Runs `kubectl apply --force` and waits for a Synced condition that starts with `synced`. */
+    async apply(name: string, spec: Fields, synced = "True/Available", metadata: Fields = {}) {
+      await run("apply --force -f -", { ...manifest(ns, name, spec), metadata: { name, ...metadata } });
+      return await reaches(name, synced);
+    },
+    delete: (name: string) => run(`delete edb ${name} --timeout=30s`),
+  };
+}
+
+Deno.test("tenants", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const kube = stack.adopt(await startKube(), (kube) => kube.stop());
+  await installCrd(kube);
+  await kubectl(kube, `apply -f ${new URL("../../../deploy/base/access.yaml", import.meta.url).pathname}`);
+  const [flags, cloud, production] = [
+    fastCloud(),
+    fastCloud({ account: "standard" }),
+    fastCloud({ account: "production" }),
+  ];
+  const serve = (served: typeof cloud) => stack.adopt(serveCloud(served), (server) => server.close()).url;
+  const urls = { standard: serve(cloud), production: serve(production) };
+  const applyClass = (name: keyof typeof urls, spec: Fields = {}) =>
+    kubectl(kube, "apply -f -", {
+      apiVersion: "crd.my.domain/v1",
+      kind: "ExternalDatabaseClass",
+      metadata: { name, annotations: { "db.my.domain/is-default-class": String(name === "standard") } },
+      spec: { provider: "http", parameters: { url: urls[name] }, allowed: { sizeGb: { max: 100 } }, ...spec },
+    });
+  const grant = (...adoption: Fields[]) => applyClass("standard", { adoption });
+  await applyClass("standard");
+  await applyClass("production", {
+    allowed: {
+      namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "team-a" } },
+      deletionPolicies: ["Retain"],
+    },
+  });
+  stack.adopt(startOperator(kube, { cloudUrl: serve(flags) }), (child) => child.end());
+  const [a, b] = await Promise.all([createTenant(kube, "team-a"), createTenant(kube, "team-b")]);
+
+  async function retained(tenant: typeof a, name: string): Promise<string> {
+    const { status } = await tenant.apply(name, { deletionPolicy: "Retain", connectionSecretRef: {} });
+    await tenant.delete(name);
+    return status!.providerId!;
+  }
+
+  let attempts = 0;
+  /** Tries to adopt, observe and delete a database. Nothing may change, and nothing about its owner may be shown. */
+  async function assertRefused(tenant: typeof a, providerId: string, metadata: Fields = {}) {
+    const before = structuredClone(cloud.get(providerId)!);
+    const hidden = [
+      before.endpoint,
+      before.name,
+      ...["uid", "cluster", "namespace"].map((tag) => before.tags[`db.my.domain/${tag}`]),
+    ];
+    await Promise.all(
+      [{ deletionPolicy: "Delete", connectionSecretRef: {} }, { managementPolicy: "ObserveOnly" }].map(
+        async (spec) => {
+          const name = `attempt-${attempts++}`;
+          const { status } = await tenant.apply(name, { providerId, ...spec }, "False/Conflict", metadata);
+          assertEquals([status?.providerId, status?.observed, status?.binding], [
+            undefined,
+            undefined,
+            undefined,
+          ]);
+          await tenant.delete(name);
+          const events = await kube.fetch(
+            `/api/v1/namespaces/${tenant.ns}/events?fieldSelector=involvedObject.name=${name}`,
+          );
+          const shown = JSON.stringify(status) + await events.text();
+          assertEquals(hidden.filter((text) => text && text !== tenant.ns && shown.includes(text)), []);
+        },
+      ),
+    );
+    assertEquals(cloud.get(providerId), before);
+  }
+
+  await t.step("only the namespace that retained a database can adopt it without a grant", async () => {
+    const providerId = await retained(a, "payroll");
+    await assertRefused(b, providerId);
+    await assertRefused(a, cloud.copy(providerId).id);
+    assertEquals((await a.apply("payroll", { providerId })).status?.providerId, providerId);
+  });
+
+  await t.step("another cluster's database needs a grant for that cluster and namespace", async () => {
+    const uid = crypto.randomUUID();
+    const { id } = cloud.insert({
+      name: "ledger",
+      clientToken: `${uid}-1`,
+      tags: {
+        "kubernetes.io/cr-name": "ledger",
+        "db.my.domain/uid": uid,
+        "db.my.domain/namespace": "team-a",
+        "db.my.domain/cluster": "cluster-west",
+        "db.my.domain/managed-by": "externaldatabase-operator",
+      },
+    });
+    await grant({ namespace: "team-b", fromCluster: "cluster-west" });
+    await Promise.all(
+      [a, b].map((tenant) => assertRefused(tenant, id, { annotations: { "db.my.domain/adopt-from": uid } })),
+    );
+    await grant({ namespace: "team-a", fromCluster: "cluster-west" });
+    await a.apply("ledger", { providerId: id });
+  });
+
+  await t.step("an untagged database needs a grant for its ID and the namespace", async () => {
+    const { id } = cloud.insert({ name: "handmade" });
+    await a.apply("legacy", { providerId: id }, "False/Conflict");
+    await grant({ namespace: "team-b", providerIds: ["db-other"] }, {
+      namespace: "team-c",
+      providerIds: [id],
+    });
+    await assertRefused(b, id);
+    await grant({ namespace: "team-a", providerIds: [id] });
+    await a.reaches("legacy", "True/Available");
+  });
+
+  await t.step("a grant does not override a live owner", async () => {
+    const id = (await a.apply("invoices", {})).status!.providerId!;
+    await grant({ namespace: "team-b", providerIds: [id] });
+    await assertRefused(b, id);
+  });
+
+  await t.step("repointing to another namespace's database changes nothing", async () => {
+    const providerId = await retained(a, "archive");
+    const own = (await b.apply("shop", {})).status!.providerId!;
+    const before = structuredClone([cloud.get(own), cloud.get(providerId)]);
+    assertEquals((await b.apply("shop", { providerId }, "False/Conflict")).status?.providerId, own);
+    assertEquals([cloud.get(own), cloud.get(providerId)], before);
+  });
+
+  await t.step("a recreated namespace does not inherit retained databases", async () => {
+    const id = await retained(await createTenant(kube, "reused"), "customers");
+    await kubectl(kube, "delete namespace reused --timeout=90s");
+    const successor = await createTenant(kube, "reused");
+    await assertRefused(successor, id);
+    await successor.apply("customers", { ifExists: "Adopt" }, "False/Conflict");
+  });
+
+  await t.step("no field, annotation or finalizer bypasses the limits of a class", async () => {
+    const finalizers = ["db.my.domain/finalizer"];
+    const pinned = (name: string) => ({ annotations: { "db.my.domain/class": name } });
+    const cases: [Fields, Fields][] = [
+      [{ className: "production" }, {}],
+      [{ className: "" }, {}],
+      [{}, pinned("production")],
+      [{}, { finalizers, ...pinned("production") }],
+      [{}, { finalizers, ...pinned("") }],
+      [{}, { finalizers }],
+      [{ className: "" }, { finalizers }],
+    ];
+    await Promise.all(cases.map(async ([spec, metadata], i) => {
+      await b.apply(
+        `bypass-${i}`,
+        { sizeGb: 500, deletionPolicy: "Retain", ...spec },
+        "False/NotAllowed",
+        metadata,
+      );
+      await b.delete(`bypass-${i}`);
+    }));
+    assertEquals(
+      [flags, cloud, production].flatMap((c) => c.databases()).filter((d) => d.sizeGb === 500),
+      [],
+    );
+  });
+
+  await t.step("a class enforces its deletion policies on creation and on deletion", async () => {
+    const spec = (deletionPolicy: string) => ({ className: "production", deletionPolicy });
+    await a.apply("books", spec("Delete"), "False/NotAllowed");
+    const id = (await a.apply("books", spec("Retain"))).status!.providerId!;
+    await a.apply("books", spec("Delete"), "False/NotAllowed");
+    await kubectl(kube, "-n team-a delete edb books --wait=false");
+    await a.reaches("books", "False/NotAllowed");
+    await kubectl(kube, '-n team-a patch edb books --type=merge -p {"spec":{"deletionPolicy":"Retain"}}');
+    await eventually("the resource is gone", async () => await read(kube, "team-a", "books") === undefined);
+    assertEquals(production.get(id)?.state, "Available");
+  });
+
+  await t.step(
+    "kubectl apply --force keeps the database when the size, engine or class changes",
+    async () => {
+      const { metadata, status } = await a.apply("forced", {});
+      await a.apply("forced", { sizeGb: 50 });
+      const edits: [Fields, string][] = [[{ sizeGb: 20 }, "True"], [{ engine: "mysql" }, "False"], [{
+        className: "production",
+      }, "False/Conflict"], [{}, "True"]];
+      for (const [spec, synced] of edits) {
+        assertEquals((await a.apply("forced", spec, synced)).metadata.uid, metadata.uid);
+        assertEquals(
+          cloud.databases().filter((d) => d.name === "forced").map((d) => [d.id, d.engine, d.sizeGb]),
+          [[status?.providerId, "postgres", 50]],
+        );
+      }
+    },
+  );
+
+  await t.step("reapplying a retained resource reports its database and creates none", async () => {
+    const id = await retained(a, "again");
+    const object = await a.apply("again", {}, "False/DatabaseExists");
+    assert(conditionOf(object, "Ready").startsWith("False"));
+    assertStringIncludes(messageOf(object, "Ready"), id);
+    assertEquals((await a.apply("again", { ifExists: "Adopt" })).status?.providerId, id);
+    assertEquals(cloud.databases().filter((d) => d.name === "again").length, 1);
+  });
+});

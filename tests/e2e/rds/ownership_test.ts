@@ -1,0 +1,232 @@
+/**
+ * Copies, switchovers and deletion defaults on RDS, with the operator as a process.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { runDocument, shellEnv } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
+import { concurrently, TestCluster } from "../providers/cluster.ts";
+import { SECRETS } from "../providers/stage.ts";
+import { kubeBinaries } from "../support/kube.ts";
+import { installAwsCli, type RdsInstance, type RdsServer } from "../support/rds.ts";
+import { serveProxy } from "./proxy.ts";
+import { emptyRds, eventually, KEYS, REGION } from "./support.ts";
+
+/** Calls RDS as an administrator, bypassing the operator. */
+class Administrator {
+  constructor(private readonly server: RdsServer) {}
+
+  async call(Action: string, parameters: Record<string, string>): Promise<string> {
+    const response = await fetch(this.server.url, {
+      method: "POST",
+      headers: { authorization: `AWS4-HMAC-SHA256 Credential=AKIATEST/20260101/${REGION}/rds/aws4_request` },
+      body: new URLSearchParams({ Action, Version: "2014-10-31", ...parameters }),
+    });
+    const text = await response.text();
+    assert(response.ok, `${Action}: ${text}`);
+    return text;
+  }
+
+  /** Waits for the instance with this resource ID or identifier to be available. */
+  available(key: string): Promise<RdsInstance> {
+    return eventually(
+      `${key} to be available`,
+      async () =>
+        (await this.server.instances()).find((i) =>
+          [i.resourceId, i.identifier].includes(key) && i.status === "available"
+        ),
+    );
+  }
+
+  /** Returns the instances that are tagged with a resource's name. */
+  async tagged(name: string): Promise<RdsInstance[]> {
+    return (await this.server.instances()).filter(({ tags }) => tags["kubernetes.io/cr-name"] === name);
+  }
+
+  async restore(source: RdsInstance, name: string): Promise<RdsInstance> {
+    await this.call("CreateDBSnapshot", {
+      DBInstanceIdentifier: source.identifier,
+      DBSnapshotIdentifier: name,
+    });
+    await this.call("RestoreDBInstanceFromDBSnapshot", {
+      DBInstanceIdentifier: name,
+      DBSnapshotIdentifier: name,
+    });
+    const copy = await this.available(name);
+    assertEquals(copy.tags, source.tags);
+    return copy;
+  }
+
+  async rename(from: string, to: string): Promise<RdsInstance> {
+    await this.call("ModifyDBInstance", { DBInstanceIdentifier: from, NewDBInstanceIdentifier: to });
+    return await this.available(to);
+  }
+
+  /** Renames two instances as a switchover does. The guide's test uses the blue/green API instead. */
+  async switchOver(blue: RdsInstance): Promise<{ old: RdsInstance; green: RdsInstance }> {
+    const { identifier } = await this.restore(blue, `green-${blue.resourceId.toLowerCase()}`);
+    const old = await this.rename(blue.identifier, `${blue.identifier}-old1`);
+    return { old, green: await this.rename(identifier, blue.identifier) };
+  }
+}
+
+Deno.test("RDS: the operator changes only the instance that a resource owns", async (t) => {
+  await using cleanup = new AsyncDisposableStack();
+  const bin = cleanup.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
+  await installAwsCli(bin);
+  await Deno.symlink((await kubeBinaries())["kubectl"]!, `${bin}/kubectl`);
+  const server = await emptyRds();
+  const proxy = cleanup.adopt(serveProxy(server.url), (proxy) => proxy.close());
+  const parameters = { region: REGION, endpointUrl: proxy.url, effectBoundSeconds: "2", readLagSeconds: "0" };
+  const cluster = cleanup.use(await TestCluster.start({ provider: "aws-rds", parameters }, KEYS));
+  const admin = new Administrator(server);
+  const create = async (name: string, spec = {}) => await admin.available(await cluster.create(name, spec));
+  const owns = (name: string, { resourceId }: RdsInstance) =>
+    cluster.ready(name, ({ providerId }) => providerId === resourceId);
+
+  await concurrently(t, {
+    async "deletion leaves a restored snapshot and a promoted replica"() {
+      const original = await create("audited");
+      const copy = await admin.restore(original, "audit-copy");
+      await admin.call("CreateDBInstanceReadReplica", {
+        DBInstanceIdentifier: "replica",
+        SourceDBInstanceIdentifier: original.identifier,
+      });
+      await admin.call("PromoteReadReplica", { DBInstanceIdentifier: "replica" });
+      const replica = await admin.available("replica");
+      await cluster.ready("audited", ({ copies }) => copies?.length === 2);
+      await cluster.delete("audited");
+      assertEquals(await admin.tagged("audited"), [copy, replica]);
+    },
+
+    async "a copy is reported, not taken, when the original is deleted in the console"() {
+      const original = await create("lost");
+      const copy = await admin.restore(original, "lost-copy");
+      await server.vanish(original.identifier);
+      await cluster.reports("lost", "ExternalMissing", copy.resourceId);
+      await cluster.wipeStatus("lost");
+      await cluster.reports("lost", "Duplicate", copy.resourceId);
+      await cluster.delete("lost");
+      assertEquals(await admin.tagged("lost"), [copy]);
+    },
+
+    async "a wiped status finds the original beside a copy"() {
+      const original = await create("wiped");
+      const copy = await admin.restore(original, "a-copy");
+      await cluster.wipeStatus("wiped");
+      await owns("wiped", original);
+      await cluster.delete("wiped");
+      assertEquals(await admin.tagged("wiped"), [copy]);
+    },
+
+    async "deletion takes a final snapshot and keeps automated backups by default"() {
+      const { resourceId, identifier } = await create("plain");
+      await cluster.delete("plain");
+      assertEquals((await server.snapshots()).filter((s) => s.resourceId === resourceId).length, 1);
+      const sent = proxy.asked.find(({ action, parameters }) =>
+        action === "DeleteDBInstance" && parameters.get("DBInstanceIdentifier") === identifier
+      );
+      assertEquals(sent?.parameters.get("DeleteAutomatedBackups"), "false");
+    },
+
+    async "an older snapshot with the final name blocks deletion"() {
+      const { identifier, resourceId } = await create("stale", { deletionPolicy: "Snapshot" });
+      await server.set(identifier, { deletion_protection: true });
+      await cluster.delete("stale", { wait: false });
+      const { finalSnapshot } = await cluster.reports("stale", "DeletionProtected");
+      await admin.call("CreateDBSnapshot", {
+        DBInstanceIdentifier: identifier,
+        DBSnapshotIdentifier: finalSnapshot!,
+      });
+      await server.set(identifier, { deletion_protection: false });
+      await cluster.reports("stale", "Conflict");
+      await admin.available(resourceId);
+    },
+
+    async "an edit after a switchover changes only the new instance"() {
+      const blue = await create("switched");
+      const secret = await cluster.secret("switched");
+      const { old, green } = await admin.switchOver(blue);
+      await cluster.edit("switched", { version: "17" });
+      await cluster.ready("switched", ({ observed }) => observed?.version === "17.2");
+      assertEquals(await admin.tagged("switched"), [old, { ...green, engineVersion: "17.2" }]);
+      assertEquals(await cluster.secret("switched"), secret);
+      await cluster.delete("switched");
+      assertEquals(await admin.tagged("switched"), [old]);
+    },
+
+    async "an unchanged spec.providerId does not point back after a switchover"() {
+      const providerId = await cluster.create("adopted", { deletionPolicy: "Retain" });
+      await cluster.delete("adopted");
+      const { old, green } = await admin.switchOver(await create("adopted", { providerId }));
+      await owns("adopted", green);
+      await cluster.edit("adopted", { deletionPolicy: "Delete" });
+      await owns("adopted", green);
+      await cluster.wipeStatus("adopted");
+      await owns("adopted", green);
+      await cluster.delete("adopted");
+      assertEquals(await admin.tagged("adopted"), [old]);
+    },
+
+    async "spec.providerId of a created instance does not point back after a switchover and a wiped status"() {
+      const blue = await create("pinned");
+      await cluster.edit("pinned", { providerId: blue.resourceId });
+      const { old, green } = await admin.switchOver(blue);
+      await owns("pinned", green);
+      await cluster.wipeStatus("pinned");
+      await owns("pinned", green);
+      assertEquals(await admin.available(old.resourceId), old);
+    },
+
+    async "a switchover during deletion stops the deletion"() {
+      const blue = await create("deleting");
+      await cluster.edit("deleting", { paused: true });
+      await cluster.delete("deleting", { wait: false });
+      const { old, green } = await admin.switchOver(blue);
+      await cluster.edit("deleting", { paused: false });
+      await cluster.reports("deleting", "Conflict", green.resourceId);
+      assertEquals(await admin.tagged("deleting"), [old, green]);
+    },
+
+    async "repointing to a restored copy needs a grant and retains the previous instance"() {
+      const original = await create("restored");
+      const secret = await cluster.secret("restored");
+      const copy = await admin.restore(original, "yesterday");
+      await cluster.edit("restored", { providerId: copy.resourceId });
+      await cluster.reports("restored", "Conflict");
+      assertEquals(await admin.tagged("restored"), [original, copy]);
+      assertEquals(await cluster.secret("restored"), secret);
+
+      await cluster.grant(copy.resourceId);
+      await owns("restored", copy);
+      const { host, password } = await cluster.secret("restored");
+      assert(host?.startsWith("yesterday."), host);
+      assertEquals(password, (await admin.available(copy.resourceId)).password);
+      await cluster.delete("restored");
+      assertEquals((await admin.tagged("restored")).map(({ status }) => status), ["available", "available"]);
+      const secrets = await cluster.request<{ items: { data: Record<string, string> }[] }>("GET", SECRETS);
+      const archived = secrets?.items.find(({ data }) => data["host"] === btoa(secret["host"]!));
+      assertEquals(
+        atob(archived?.data["password"] ?? ""),
+        (await admin.available(original.resourceId)).password,
+      );
+    },
+
+    async "docs/how-to/blue-green.md works as written"() {
+      const blue = await create("orders");
+      const secret = await cluster.secret("orders");
+      const path = "docs/how-to/blue-green.md";
+      const aws = { ...KEYS, AWS_DEFAULT_REGION: REGION, AWS_ENDPOINT_URL: server.url };
+      await runDocument(path, await read(path), {
+        directory: bin,
+        env: { ...shellEnv(bin), ...aws, KUBECONFIG: cluster.kubeconfig },
+      });
+      const green = await admin.available(blue.identifier);
+      assertNotEquals(green.resourceId, blue.resourceId);
+      await owns("orders", green);
+      assertEquals(await cluster.secret("orders"), secret);
+      assertEquals(green.password, secret["password"]);
+    },
+  });
+});

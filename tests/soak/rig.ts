@@ -1,0 +1,169 @@
+/**
+ * The parts of a soak: a cluster that writes down who did what, the operator behind a proxy, the cloud with its file.
+ *
+ * @module
+ */
+import { GROUP, PLURAL } from "../../src/api/constants.ts";
+import { type Kube, startKube } from "../e2e/support/kube.ts";
+import { freePorts } from "../e2e/support/process.ts";
+import { Part } from "./processes.ts";
+import { TcpProxy } from "./proxy.ts";
+
+/** Poll period of the operator, in milliseconds: the shortest that it takes. */
+export const POLL_MS = 10_000;
+/** How many calls to the cloud an operator makes at once: its default. */
+export const CONCURRENCY = 64;
+
+/** What the cloud is like: slow, forgetful, and late. */
+const CLOUD = [
+  ...["--latency=250ms", "--provision-time=2s", "--modify-time=1s", "--delete-time=1s", "--read-lag=2s"],
+  ...["--effect-bound=5s", "--lose-answers=0.05", "--late-effects=0.01", "--fail-before=0.02"],
+  "--fail-after=0.01",
+];
+/** Names of the operators, which their identities begin with. */
+const OPERATORS = ["operator", "standby"] as const;
+/** Where two operators settle who acts. */
+const LEASE = { namespace: "default", name: "soak" } as const;
+/** What is kept when something broke. */
+const KEPT = [
+  ...OPERATORS.map((name) => `${name}.log`),
+  "cloud.log",
+  "kube-apiserver.log",
+  "etcd.log",
+  "audit.log",
+  "cloud.state",
+  "effects.log",
+];
+
+/** Every write of a resource with its body: who did what, when a violation is to be explained. */
+const AUDIT_POLICY = JSON.stringify({
+  apiVersion: "audit.k8s.io/v1",
+  kind: "Policy",
+  omitStages: ["RequestReceived"],
+  rules: [
+    {
+      level: "Request",
+      verbs: ["create", "patch", "update", "delete"],
+      resources: [{ group: GROUP, resources: [PLURAL, `${PLURAL}/status`] }],
+    },
+    { level: "None" },
+  ],
+});
+
+/** Starts a cluster with an audit log; `end` stops it. */
+export async function startAuditedKube(): Promise<
+  { readonly kube: Kube; readonly end: () => Promise<void> }
+> {
+  const dir = await Deno.makeTempDir({ prefix: "externaldatabase-soak-audit-" });
+  const remove = () => Deno.remove(dir, { recursive: true });
+  await Deno.writeTextFile(`${dir}/policy.yaml`, AUDIT_POLICY);
+  const audit = [
+    `--audit-policy-file=${dir}/policy.yaml`,
+    "--audit-log-path=audit.log",
+    "--audit-log-maxsize=1000",
+  ];
+  try {
+    const kube = await startKube({ apiServerArgs: audit });
+    return {
+      kube,
+      end: async () => {
+        await kube.stop();
+        await remove();
+      },
+    };
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+}
+
+/** What runs beside the cluster. */
+export interface Rig {
+  /** One; or two of which one acts. */
+  readonly operators: readonly Part[];
+  /** The one that acts, as far as the API server can be asked. */
+  readonly leader: () => Promise<Part | undefined>;
+  readonly cloud: Part;
+  readonly cloudUrl: string;
+  /** Between operator and API server. */
+  readonly proxy: TcpProxy;
+}
+
+/** What a {@linkcode Rig} is like. */
+export interface RigOptions {
+  readonly seed: number;
+  readonly clientTokens: boolean;
+  /** Two operators and a Lease in place of one operator without. */
+  readonly leaderElect: boolean;
+}
+
+/** Makes operators, cloud and proxy; only the proxy runs. */
+export function makeRig(kube: Kube, options: RigOptions): Rig {
+  const { dir } = kube;
+  const [cloudPort, ...operatorPorts] = freePorts(options.leaderElect ? 3 : 2) as [number, number];
+  const cloudUrl = `http://127.0.0.1:${cloudPort}`;
+  const proxy = new TcpProxy(Number(new URL(kube.url).port));
+  const config = Deno.readTextFileSync(kube.kubeconfig).replace(kube.url, `https://127.0.0.1:${proxy.port}`);
+  Deno.writeTextFileSync(`${dir}/proxied.kubeconfig`, config);
+  const cloud = new Part({
+    name: "cloud",
+    dir,
+    args: (starts) => [
+      ...["cloud", `--listen=127.0.0.1:${cloudPort}`, `--state=${dir}/cloud.state`],
+      ...[`--seed=${(options.seed + starts * 7_919) % 2 ** 32}`],
+      `--client-tokens=${options.clientTokens ? "yes" : "no"}`,
+      ...CLOUD,
+    ],
+    permissions: ["--allow-env", "--allow-read", `--allow-write=${dir}`, "--allow-net=127.0.0.1"],
+    ready: () => answers(`${cloudUrl}/admin/settings`),
+  });
+  const lease = options.leaderElect
+    ? ["--leader-elect", `--lease-namespace=${LEASE.namespace}`, `--lease-name=${LEASE.name}`]
+    : ["--no-leader-elect"];
+  const operators = operatorPorts.map((port, i) =>
+    new Part({
+      name: OPERATORS[i]!,
+      dir,
+      env: { POD_NAME: OPERATORS[i]! },
+      args: () => [
+        ...["start", "--provider=http", `--cloud-url=${cloudUrl}`, "--log-level=info", ...lease],
+        ...[`--kubeconfig=${dir}/proxied.kubeconfig`, `--listen=127.0.0.1:${port}`],
+        ...[`--poll-interval=${POLL_MS}ms`, "--cache-ttl=10s", "--call-timeout=10s"],
+        "--missing-grace-period=30s",
+        `--concurrency=${CONCURRENCY}`,
+      ],
+      permissions: ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"],
+      ready: () => answers(`http://127.0.0.1:${port}/healthz`),
+    })
+  );
+  const leader = async () => {
+    if (!options.leaderElect) return operators[0];
+    const holder = await leaseHolder(kube).catch(() => undefined); // the API server may be away
+    return operators.find(({ name }) => holder?.startsWith(`${name}_`));
+  };
+  return { operators, leader, cloud, cloudUrl, proxy };
+}
+
+async function leaseHolder(kube: Kube): Promise<string | undefined> {
+  const { namespace, name } = LEASE;
+  const answer = await kube.fetch(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`, {
+    signal: AbortSignal.timeout(2_000),
+  });
+  const lease = await answer.json() as { readonly spec?: { readonly holderIdentity?: string } };
+  return lease.spec?.holderIdentity;
+}
+
+/** Copies the logs and the cloud's file to a directory of their own, and returns its path. */
+export async function keepLogs(kube: Kube): Promise<string> {
+  const kept = await Deno.makeTempDir({ prefix: "externaldatabase-soak-" });
+  for (const name of KEPT) {
+    await Deno.copyFile(`${kube.dir}/${name}`, `${kept}/${name}`).catch(() => {}); // never written
+  }
+  return kept;
+}
+
+async function answers(url: string): Promise<boolean> {
+  const answer = await fetch(url, { signal: AbortSignal.timeout(2_000) });
+  await answer.body?.cancel();
+  return answer.ok;
+}
