@@ -16,27 +16,27 @@ import type { Cluster } from "../kube/port.ts";
 import { passwordsOf } from "../providers/info.ts";
 import type { DatabaseProvider, ProviderError } from "../providers/provider.ts";
 import type { View } from "../statechart/view.ts";
-import { AbsenceLedger } from "./circuit_breaker.ts";
-import { AccountWatch } from "./identity.ts";
-import { ProviderGateway } from "./client.ts";
+import { CircuitBreaker } from "./circuit_breaker.ts";
+import { AccountIdentity } from "./identity.ts";
+import { ProviderClient } from "./client.ts";
 import type { History } from "../actor/history/history.ts";
-import { Observer, type Round } from "./poller.ts";
-import { OrphanWatch } from "./orphan_detector.ts";
-import { Scheduler } from "./rate_limiter.ts";
+import { type ListResult, Poller } from "./poller.ts";
+import { OrphanDetector } from "./orphan_detector.ts";
+import { RateLimiter } from "./rate_limiter.ts";
 import { Inventory } from "./inventory.ts";
 
 /** What a site tells the resources that are its own, and asks of them. */
 export interface SiteFleet {
   /** How many of the site's databases ought to be there (rule 12). */
-  known(site: ProviderSite): number;
+  known(site: ProviderAccount): number;
   /** So many of the site's resources wait for their settle window that one list for all is cheaper. */
-  isCrowded(site: ProviderSite): boolean;
+  isCrowded(site: ProviderAccount): boolean;
   /** Fans a complete list of the site out. */
-  onRound(round: Round, site: ProviderSite): Promise<void>;
+  onRound(round: ListResult, site: ProviderAccount): Promise<void>;
   /** The site cannot be read. */
-  onUnreadable(error: ProviderError, site: ProviderSite, once?: boolean): void;
+  onUnreadable(error: ProviderError, site: ProviderAccount, once?: boolean): void;
   /** Something of the site's account changed. */
-  onWorldChanged(site: ProviderSite, everyone?: boolean): void;
+  onWorldChanged(site: ProviderAccount, everyone?: boolean): void;
   /** Whether the whole cluster is known, and all that was heard of it was handed on. */
   readonly synced: boolean;
   /** Whether a resource of this UID is known. */
@@ -53,7 +53,7 @@ export interface SiteTuning {
   readonly ratePerSecond: number;
 }
 
-/** What a {@linkcode ProviderSite} takes. Times are in milliseconds. */
+/** What a {@linkcode ProviderAccount} takes. Times are in milliseconds. */
 export interface SiteOptions extends SiteTuning {
   /** The class that it serves; "" is the site of the flags. */
   readonly name: string;
@@ -82,15 +82,15 @@ export type SiteView = Omit<
 >;
 
 /** One provider account at work. */
-export class ProviderSite {
+export class ProviderAccount {
   /** The class that it serves; "" is the site of the flags. */
   readonly name: string;
-  readonly scheduler: Scheduler;
-  readonly gateway: ProviderGateway;
-  readonly account: AccountWatch;
-  readonly absences: AbsenceLedger;
-  readonly observer: Observer;
-  readonly orphans: OrphanWatch;
+  readonly scheduler: RateLimiter;
+  readonly gateway: ProviderClient;
+  readonly account: AccountIdentity;
+  readonly absences: CircuitBreaker;
+  readonly observer: Poller;
+  readonly orphans: OrphanDetector;
   readonly inventory: Inventory = new Inventory();
   /** Why nothing may be changed there, though what is known stays. */
   barred: string | undefined;
@@ -105,13 +105,13 @@ export class ProviderSite {
     const periodMs = () => this.#periodMs;
     const { provider, cluster, clock, random, metrics, fleet, callTimeoutMs } = options;
     const log = named(options.log, options.name);
-    this.scheduler = new Scheduler({
+    this.scheduler = new RateLimiter({
       clock,
       concurrency: options.concurrency,
       ratePerSecond: options.ratePerSecond,
       onStart: (lane, waitedMs) => metrics.queued(options.name, lane, waitedMs / 1_000),
     });
-    this.gateway = new ProviderGateway({
+    this.gateway = new ProviderClient({
       provider,
       databaseClass: options.name,
       scheduler: this.scheduler,
@@ -132,7 +132,7 @@ export class ProviderSite {
         this.observer.requestRound(); // for when it is over
       },
     });
-    this.account = new AccountWatch({
+    this.account = new AccountIdentity({
       gateway: this.gateway,
       clock,
       random,
@@ -142,7 +142,7 @@ export class ProviderSite {
         fleet.onWorldChanged(this, true);
       },
     });
-    this.absences = new AbsenceLedger({
+    this.absences = new CircuitBreaker({
       clock,
       get periodMs() {
         return periodMs();
@@ -152,12 +152,12 @@ export class ProviderSite {
         log.log(
           active ? "error" : "info",
           active ? "Many databases turned absent together" : "Mass absence is over",
-          { held },
+          { code: active ? "CircuitBreakerOpened" : "CircuitBreakerClosed", held },
         );
         fleet.onWorldChanged(this);
       },
     });
-    this.observer = new Observer({
+    this.observer = new Poller({
       gateway: this.gateway,
       clock,
       random,
@@ -183,7 +183,7 @@ export class ProviderSite {
         },
       },
     });
-    this.orphans = new OrphanWatch({
+    this.orphans = new OrphanDetector({
       cluster,
       log,
       synced: () => fleet.synced,

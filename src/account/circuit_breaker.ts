@@ -13,7 +13,7 @@ const MASS_COUNT = 3;
 const MASS_FRACTION = 0.05;
 
 /** Keeps who is absent, and who is held back because many are. */
-export class AbsenceLedger {
+export class CircuitBreaker {
   /** When each absent one was first missed, monotonic milliseconds, and whether a read by id said so. */
   readonly #absent = new Map<string, { readonly since: number; readonly byId: boolean }>();
   readonly #held = new Set<string>();

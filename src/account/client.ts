@@ -22,9 +22,9 @@ import {
 } from "../providers/provider.ts";
 import { eachPage, refuseUnreadable } from "../providers/paging.ts";
 import { RETRY_AFTER_CAP_MS } from "../statechart/operation_error.ts";
-import { type ChangeKind, Changes, type Turn } from "./mutation_lock.ts";
+import { type ChangeKind, MutationLock, type Permit } from "./mutation_lock.ts";
 import type { CloudCall } from "../actor/history/calls.ts";
-import { type Lane, QueueFullError, type Scheduler } from "./rate_limiter.ts";
+import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
 import { withoutPassword } from "./redact.ts";
 import { Inventory } from "./inventory.ts";
 
@@ -40,12 +40,12 @@ export class NotSentError extends Error {
   override readonly name = "NotSentError";
 }
 
-/** What {@linkcode ProviderGateway} needs. */
-export interface GatewayOptions {
+/** What {@linkcode ProviderClient} needs. */
+export interface ProviderClientOptions {
   readonly provider: DatabaseProvider;
   /** Name of the class of databases that it serves; `""` for the account of the flags. @default "" */
   readonly databaseClass?: string | undefined;
-  readonly scheduler: Scheduler;
+  readonly scheduler: RateLimiter;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly tracing?: Tracing | undefined;
@@ -76,7 +76,7 @@ const MAX_LOOKUP_PAGES = 50;
 /** One call, to be sent when its turn comes. */
 interface Sending<T> {
   readonly verb: string;
-  readonly lane: Lane;
+  readonly lane: Priority;
   readonly signal: AbortSignal;
   readonly call: (options: CallOptions) => Promise<T>;
   /** Of what changes something: throws in the tick that would send it where it is no longer wanted. */
@@ -90,19 +90,19 @@ interface Sending<T> {
 }
 
 /** Calls a provider. Rejects with {@linkcode ProviderError}, the signal's reason, or what `beforeSend` throws. */
-export class ProviderGateway {
-  readonly #o: GatewayOptions;
+export class ProviderClient {
+  readonly #o: ProviderClientOptions;
   #provider: DatabaseProvider;
-  readonly #changes: Changes;
+  readonly #changes: MutationLock;
   /** Identifiers by database ID, as each operation last read them. They are preconditions of its mutations. */
   readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   /** Mutating calls that were sent and not answered. */
   #mutations = 0;
 
-  constructor(options: GatewayOptions) {
+  constructor(options: ProviderClientOptions) {
     this.#o = options;
     this.#provider = options.provider;
-    this.#changes = new Changes(options.clock, options.effectBoundMs ?? (() => 0));
+    this.#changes = new MutationLock(options.clock, options.effectBoundMs ?? (() => 0));
   }
 
   /** Sends what is sent from now on to another provider; returns the one before, which still answers what it was sent. */
@@ -136,7 +136,7 @@ export class ProviderGateway {
   /** One database by id; `onSend` is told when its turn came, which a refusal does not tell. */
   get(
     id: string,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
     onSend: (sentAt: number) => void = () => {},
   ): Promise<Answer<Database>> {
@@ -156,7 +156,7 @@ export class ProviderGateway {
   page(
     tags: Readonly<Record<string, string>>,
     pageToken: string | undefined,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
   ): Promise<Answer<DatabasePage>> {
     const call = (o: CallOptions) => this.#provider.list({ ...o, tags, pageToken });
@@ -169,7 +169,7 @@ export class ProviderGateway {
    */
   async lookup(
     tags: Readonly<Record<string, string>>,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
   ): Promise<Answer<readonly Database[]>> {
     const found: Database[] = [];
@@ -198,7 +198,7 @@ export class ProviderGateway {
   /** Sends a create; `prepare` is awaited when its turn has come, and `wanted` is asked in the tick that sends it. */
   create(
     request: CreateRequest,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
     wanted: () => void,
     prepare?: () => Promise<void>,
@@ -211,7 +211,7 @@ export class ProviderGateway {
   modify(
     id: string,
     request: ModifyRequest,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
     wanted: () => void,
     prepare?: () => Promise<void>,
@@ -228,7 +228,7 @@ export class ProviderGateway {
   /** Sends a delete, which takes a snapshot of that name first where one is given (rule 17); `prepare` as of a create. */
   delete(
     id: string,
-    lane: Lane,
+    lane: Priority,
     signal: AbortSignal,
     wanted: () => void,
     prepare?: () => Promise<void>,
@@ -249,7 +249,7 @@ export class ProviderGateway {
     return database;
   }
 
-  async #change<T>(sending: Sending<T>, turn: Turn): Promise<Answer<T>> {
+  async #change<T>(sending: Sending<T>, turn: Permit): Promise<Answer<T>> {
     const wanted = () => {
       sending.wanted?.();
       turn.take();
@@ -328,7 +328,7 @@ export class ProviderGateway {
           const known = withoutPassword(classify(error, wanted !== undefined), request?.password);
           if (known instanceof ProviderError) {
             outcome = known.errorClass;
-            if (known.errorClass === "unauthorised") this.#o.onUnauthorised?.();
+            if (known.errorClass === "unauthorized") this.#o.onUnauthorised?.();
             const { retryAfterMs } = known;
             if (known.errorClass === "throttled" || retryAfterMs !== undefined) {
               scheduler.pause(

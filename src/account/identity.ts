@@ -9,10 +9,10 @@ import { equal } from "../util/equal.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { jitter, type Random } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
-import { Summons } from "./poll_trigger.ts";
+import { PollTrigger } from "./poll_trigger.ts";
 import { completed, isSilent } from "../providers/info.ts";
 import { ProviderError, type ProviderErrorClass, type ProviderInfo } from "../providers/provider.ts";
-import type { ProviderGateway } from "./client.ts";
+import type { ProviderClient } from "./client.ts";
 
 /** Time between two looks at the account while all is well, in milliseconds: credentials may be changed under us. */
 const REFRESH_MS = 60_000;
@@ -23,7 +23,7 @@ const MIN_DISTANCE_MS = 1_000;
 const MAX_WORDS = 64;
 
 /** Watches the account. */
-export class AccountWatch {
+export class AccountIdentity {
   #info: ProviderInfo | undefined;
   #error: string | undefined;
   #errorClass: ProviderErrorClass | undefined;
@@ -41,11 +41,11 @@ export class AccountWatch {
   #replacedAt = Number.NEGATIVE_INFINITY;
   /** What ends a request that many wait for: not the end of the one who began it. */
   #running: AbortSignal | undefined;
-  readonly #summons: Summons;
+  readonly #summons: PollTrigger;
 
   constructor(
     private readonly options: {
-      readonly gateway: ProviderGateway;
+      readonly gateway: ProviderClient;
       readonly clock: Clock;
       readonly random: Random;
       readonly log: Logger;
@@ -53,7 +53,7 @@ export class AccountWatch {
       readonly onChange: () => void;
     },
   ) {
-    this.#summons = new Summons(options.clock, MIN_DISTANCE_MS);
+    this.#summons = new PollTrigger(options.clock, MIN_DISTANCE_MS);
   }
 
   /** The newest answer; `undefined` before the first. */
@@ -164,6 +164,7 @@ export class AccountWatch {
       this.#error = this.#errorClass = undefined;
       if (!equal(before, info)) {
         log.log("info", "Provider answered", {
+          code: "ProviderConnected",
           provider: gateway.name,
           account: info.account,
           clientTokens: info.clientTokens,
@@ -180,7 +181,11 @@ export class AccountWatch {
       if (message !== this.#error) {
         this.#error = message;
         this.#errorClass = error instanceof ProviderError ? error.errorClass : undefined;
-        log.log("warn", "Provider does not answer", { provider: gateway.name, error: message });
+        log.log("warn", "Provider does not answer", {
+          code: "ProviderUnreachable",
+          provider: gateway.name,
+          error: message,
+        });
         if (this.#info === undefined) onChange();
       }
       return false;

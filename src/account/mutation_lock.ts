@@ -13,8 +13,8 @@ export type ChangeKind = "marks" | "values" | "delete";
 /** For how long it is remembered when the tags of a database were written, in milliseconds: no call waits as long for its turn. */
 const TAGGED_MS = 3_600_000;
 
-/** What a {@linkcode Turn} is asked for with. */
-export interface TurnOptions {
+/** What a {@linkcode Permit} is asked for with. */
+export interface PermitOptions {
   /** It writes tags, and with them whose the database is. */
   readonly tags?: boolean | undefined;
   /** Who reads before it changes: what was read is known by it. */
@@ -22,7 +22,7 @@ export interface TurnOptions {
 }
 
 /** The turn of one change. */
-export interface Turn {
+export interface Permit {
   /** When the database was read that the change goes by, in monotonic milliseconds. */
   readonly readAt: number;
   /** Takes the turn, in the tick that sends the change; throws a `retryable` error where it is another's. */
@@ -32,7 +32,7 @@ export interface Turn {
 }
 
 /** The changes of an account's databases that may still take effect. */
-export class Changes {
+export class MutationLock {
   /** Ids of databases that a change or a delete was sent for and not answered. */
   readonly #sent = new Set<string>();
   /** Until when a change of unknown outcome may take effect, by id, in monotonic milliseconds. */
@@ -56,7 +56,7 @@ export class Changes {
   }
 
   /** A change of a database is asked for, by what was read of it. */
-  turn(id: string, kind: ChangeKind, { tags = false, reader }: TurnOptions = {}): Turn {
+  turn(id: string, kind: ChangeKind, { tags = false, reader }: PermitOptions = {}): Permit {
     let mine = false;
     const read = reader && this.#reads.get(reader)?.get(id);
     const readAt = read ?? this.clock.monotonic();

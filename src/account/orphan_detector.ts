@@ -9,13 +9,13 @@ import { messageOf } from "../util/text.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
 import { isRetained } from "../statechart/facts.ts";
-import type { Round } from "./poller.ts";
+import type { ListResult } from "./poller.ts";
 
 /** Quorum reads a round makes at most, so that a lost cluster state does not become a storm. */
 const MAX_CHECKS = 20;
 
 /** Finds orphans over two rounds. */
-export class OrphanWatch {
+export class OrphanDetector {
   /** Ids that were without CR in the last round. */
   #suspects = new Set<string>();
   readonly #orphans = new Map<string, Database>();
@@ -39,7 +39,7 @@ export class OrphanWatch {
   }
 
   /** Judges a complete list. */
-  async judge(round: Round, signal: AbortSignal): Promise<void> {
+  async judge(round: ListResult, signal: AbortSignal): Promise<void> {
     const { synced } = this.options;
     const { byId, unreadable } = round;
     for (const [id] of this.#orphans) if (!byId.has(id) && !unreadable.has(id)) this.#orphans.delete(id);
@@ -73,6 +73,7 @@ export class OrphanWatch {
       if (signal.aborted) return;
       if (!(error instanceof KubeError) || error.kind !== "notFound") {
         log.log("warn", "Failed to check a database without resource", {
+          code: "OrphanCheckFailed",
           providerId: database.id,
           namespace,
           name,
@@ -83,6 +84,7 @@ export class OrphanWatch {
     }
     this.#orphans.set(database.id, database);
     log.log("error", "A database has no resource any more; it is reported and not deleted", {
+      code: "OrphanFound",
       providerId: database.id,
       namespace,
       name,

@@ -7,7 +7,7 @@ import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 
 /** What account watch and observer wait by between two rounds. */
-export class Summons {
+export class PollTrigger {
   #requested = false;
   #wake: (() => void) | undefined;
 

@@ -16,8 +16,8 @@ import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { eachPage } from "../providers/paging.ts";
 import { type Database, ProviderError } from "../providers/provider.ts";
-import { Summons } from "./poll_trigger.ts";
-import type { ProviderGateway } from "./client.ts";
+import { PollTrigger } from "./poll_trigger.ts";
+import type { ProviderClient } from "./client.ts";
 
 /** A database as one list showed it. */
 export interface Listed {
@@ -26,7 +26,7 @@ export interface Listed {
 }
 
 /** A complete list. */
-export interface Round {
+export interface ListResult {
   /** Monotonic time at which its first page was asked for, in milliseconds. */
   readonly sentAt: number;
   readonly byId: ReadonlyMap<string, Listed>;
@@ -38,23 +38,23 @@ export interface Round {
 }
 
 /** What keeps a list that does not show a database from saying that it is absent (S6): it, or what may be it, cannot be read. */
-export function unreadableAs({ unreadable, unidentified }: Round, id: string): string | undefined {
+export function unreadableAs({ unreadable, unidentified }: ListResult, id: string): string | undefined {
   return unreadable.get(id) ?? unidentified;
 }
 
 /** Who is told. */
-export interface ObserverSink {
-  /** Receives the databases of all clusters in the account. A {@linkcode Round} holds only those of this cluster. */
+export interface PollerSink {
+  /** Receives the databases of all clusters in the account. A {@linkcode ListResult} holds only those of this cluster. */
   onListed?(databases: readonly Database[], sentAt: number): void;
   /** A list is complete. */
-  onRound(round: Round): Promise<void> | void;
+  onRound(round: ListResult): Promise<void> | void;
   /** A list failed twice in a row or more. */
   onUnreadable(error: ProviderError): void;
 }
 
-/** What an {@linkcode Observer} takes. */
-export interface ObserverOptions {
-  readonly gateway: ProviderGateway;
+/** What an {@linkcode Poller} takes. */
+export interface PollerOptions {
+  readonly gateway: ProviderClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -62,7 +62,7 @@ export interface ObserverOptions {
   readonly clusterId: () => string;
   /** Asked after each list: whether the next is to come as soon as lists may. */
   readonly hurried: () => boolean;
-  readonly sink: ObserverSink;
+  readonly sink: PollerSink;
 }
 
 /** Failures in a row before the fleet is told: one lost answer is no outage. */
@@ -72,18 +72,18 @@ const MIN_DISTANCE_MS = 2_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 
 /** Lists once a period, and sooner on request. */
-export class Observer {
-  readonly #o: ObserverOptions;
+export class Poller {
+  readonly #o: PollerOptions;
   #roundAt = Number.NEGATIVE_INFINITY;
   #roundMs = 0;
   #since: number | undefined;
-  readonly #summons: Summons;
+  readonly #summons: PollTrigger;
   /** What was wrong in the last list, so that each is logged once. */
   #wrong: ReadonlySet<string> = new Set();
 
-  constructor(options: ObserverOptions) {
+  constructor(options: PollerOptions) {
     this.#o = options;
-    this.#summons = new Summons(options.clock, MIN_DISTANCE_MS);
+    this.#summons = new PollTrigger(options.clock, MIN_DISTANCE_MS);
   }
 
   /** Sent time of the last complete list, monotonic milliseconds; −Infinity before the first. */
@@ -143,6 +143,7 @@ export class Observer {
         `Failed to list: ${messageOf(error)}`,
       );
       log.log("warn", "Failed to list the databases", {
+        code: "DatabaseListFailed",
         class: known.errorClass,
         error: known.message,
         failures: failures + 1,
@@ -153,12 +154,13 @@ export class Observer {
   }
 
   /** Once for each database, and anew after it could be read. */
-  #logUnreadable({ unreadable, unidentified }: Round): void {
+  #logUnreadable({ unreadable, unidentified }: ListResult): void {
     const wrong = new Map(unreadable);
     if (unidentified !== undefined) wrong.set("", unidentified);
     for (const [id, message] of wrong) {
       if (this.#wrong.has(id)) continue;
       this.#o.log.log("warn", "A listed database cannot be read; it is left alone and not taken for absent", {
+        code: "DatabaseUnreadable",
         ...(id === "" ? {} : { providerId: id }),
         error: message,
       });
@@ -166,7 +168,7 @@ export class Observer {
     this.#wrong = new Set(wrong.keys());
   }
 
-  async #list(signal: AbortSignal): Promise<Round> {
+  async #list(signal: AbortSignal): Promise<ListResult> {
     const { gateway, clusterId, clock } = this.#o;
     const begunAt = clock.monotonic();
     const tags = { [TAG.managedBy]: OPERATOR_NAME };

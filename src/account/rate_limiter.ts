@@ -14,7 +14,7 @@ import type { Clock, TimerId } from "../util/clock.ts";
 /** Lanes, most urgent first. */
 export const LANES = ["urgent", "create", "followUp", "poll"] as const;
 /** `urgent`: deletes and edits of people; `create`; `followUp`: what is in transition; `poll`: everything else. */
-export type Lane = (typeof LANES)[number];
+export type Priority = (typeof LANES)[number];
 
 /**
  * Starts for which a lane with work may be passed over before it goes first. All the other lanes may reach this at
@@ -33,8 +33,8 @@ export class QueueFullError extends Error {
   override readonly name = "QueueFullError";
 }
 
-/** Options of a {@linkcode Scheduler}. */
-export interface SchedulerOptions {
+/** Options of a {@linkcode RateLimiter}. */
+export interface RateLimiterOptions {
   readonly clock: Clock;
   /** Calls at once. @default 64 */
   readonly concurrency?: number;
@@ -43,7 +43,7 @@ export interface SchedulerOptions {
   /** Longest queue. @default 100_000 */
   readonly limit?: number;
   /** Told how long each call that starts has waited, in milliseconds. */
-  readonly onStart?: (lane: Lane, waitedMs: number) => void;
+  readonly onStart?: (lane: Priority, waitedMs: number) => void;
 }
 
 interface Job {
@@ -52,13 +52,13 @@ interface Job {
 }
 
 /** Queues calls and starts them by the rules above. */
-export class Scheduler {
+export class RateLimiter {
   readonly #clock: Clock;
   #concurrency: number;
   #rate: number;
   readonly #limit: number;
-  readonly #onStart: (lane: Lane, waitedMs: number) => void;
-  readonly #queues: Record<Lane, Queue> = {
+  readonly #onStart: (lane: Priority, waitedMs: number) => void;
+  readonly #queues: Record<Priority, Queue> = {
     urgent: new Queue(),
     create: new Queue(),
     followUp: new Queue(),
@@ -77,7 +77,7 @@ export class Scheduler {
   #pausedMs = 0;
   #timer: TimerId | undefined;
 
-  constructor(options: SchedulerOptions) {
+  constructor(options: RateLimiterOptions) {
     this.#clock = options.clock;
     this.#concurrency = options.concurrency ?? 64;
     this.#window = this.#concurrency;
@@ -107,9 +107,9 @@ export class Scheduler {
   }
 
   /** Calls that wait, by lane. */
-  get queue(): Readonly<Record<Lane, number>> {
+  get queue(): Readonly<Record<Priority, number>> {
     return Object.fromEntries(LANES.map((lane) => [lane, this.#queues[lane].waiting])) as Record<
-      Lane,
+      Priority,
       number
     >;
   }
@@ -166,7 +166,7 @@ export class Scheduler {
   }
 
   /** Runs `work` when its turn comes. Rejects with the signal's reason if that aborts first, with {@linkcode QueueFullError}, or as `work` does. */
-  run<T>(lane: Lane, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  run<T>(lane: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
       if (this.#waiting >= this.#limit) {
@@ -262,7 +262,7 @@ export class Scheduler {
   }
 
   /** The lanes, most urgent first, but before all those that were passed over for long, the longest first. */
-  #order(): readonly Lane[] {
+  #order(): readonly Priority[] {
     const neglected = LANES.filter((lane) => this.#queues[lane].passedOver >= PATIENCE);
     if (neglected.length === 0) return LANES;
     neglected.sort((a, b) => this.#queues[b].passedOver - this.#queues[a].passedOver);

@@ -31,6 +31,7 @@ export function reportCrash(
   const { namespace, name, uid } = object.metadata;
   const message = messageOf(error);
   env.log.log("error", "An actor crashed and will be restarted from cluster state", {
+    code: "ActorCrashed",
     namespace,
     name,
     uid,
@@ -39,6 +40,7 @@ export function reportCrash(
   });
   writeCondition(env, object, message, signal).catch((failed: unknown) => {
     env.log.log("warn", "Failed to report a crashed actor", {
+      code: "CrashReportFailed",
       namespace,
       name,
       error: messageOf(failed),

@@ -9,7 +9,7 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Transition } from "./runner.ts";
 
 /** Follows the transitions of all actors. */
-export class Drifts {
+export class DriftMetrics {
   /** UIDs of those that differ, with the reason that was counted. */
   readonly #open = new Map<string, string>();
 

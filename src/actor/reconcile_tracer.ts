@@ -10,7 +10,7 @@ import type { OpenSpan, Tracing } from "../telemetry/tracing.ts";
 import type { DatabaseSnapshot } from "./runner.ts";
 
 /** The passes of all actors. */
-export class Passes {
+export class ReconcileTracer {
   readonly #open = new Map<string, OpenSpan>();
 
   constructor(private readonly tracing: Tracing) {}

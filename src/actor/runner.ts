@@ -35,8 +35,8 @@ export interface Transition {
   readonly durationMs: number;
 }
 
-/** What a {@linkcode Keeper} works with; shared by all. */
-export interface KeeperEnv {
+/** What a {@linkcode ActorRunner} works with; shared by all. */
+export interface RunnerEnv {
   readonly machine: DatabaseMachine;
   readonly world: World;
   readonly clock: Clock;
@@ -45,13 +45,13 @@ export interface KeeperEnv {
   /** Told of all that XState tells an inspector of the actors. */
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
   /** The actor crashed for the `crashes`th time in a row. */
-  readonly onCrash: (keeper: Keeper, error: unknown, crashes: number) => void;
+  readonly onCrash: (keeper: ActorRunner, error: unknown, crashes: number) => void;
   /** A change of the CR was judged by the cached observation alone. */
   readonly onCacheHit: () => void;
   /** One more (1) or one less (−1) waits for its settle window. */
-  readonly onSettling: (keeper: Keeper, delta: 1 | -1) => void;
+  readonly onSettling: (keeper: ActorRunner, delta: 1 | -1) => void;
   /** The actor reached its final state. */
-  readonly onFinal: (keeper: Keeper, snapshot: DatabaseSnapshot) => void;
+  readonly onFinal: (keeper: ActorRunner, snapshot: DatabaseSnapshot) => void;
 }
 
 /** Waits between restarts of a crashed actor. */
@@ -62,7 +62,7 @@ const HEALTHY_MS = 300_000;
 type Kept = NonNullable<DatabaseInput["kept"]>;
 
 /** One CR's actor. */
-export class Keeper {
+export class ActorRunner {
   #object: ExternalDatabase;
   #actor: ActorRefFrom<DatabaseMachine> | undefined;
   /** What a sleeping actor keeps. */
@@ -82,7 +82,7 @@ export class Keeper {
   #settling = false;
 
   /** `back`: the CR was gone, or is older than one that was known, so that its past is not what it seems. */
-  constructor(private readonly env: KeeperEnv, object: ExternalDatabase, back = false) {
+  constructor(private readonly env: RunnerEnv, object: ExternalDatabase, back = false) {
     this.#object = object;
     this.#since = env.clock.monotonic();
     if (back) this.#left = this.#restored();

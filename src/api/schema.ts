@@ -99,7 +99,7 @@ export const conditionSchema = z.object({
 export const repairSchema = z.object({
   field: z.enum(["version", "sizeGb", "deletionProtection"]).describe("The field of spec that was repaired."),
   attempts: z.int32().min(0).describe("Repairs sent for this wanted value."),
-  wanted: z.string().max(63).describe("The wanted value, as text. Another one starts a new count."),
+  desired: z.string().max(63).describe("The wanted value, as text. Another one starts a new count."),
   lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last repair was sent."),
 });
 
@@ -131,7 +131,7 @@ export const statusSchema = z.object({
     "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",
   ),
   lostProviderId: z.string().max(253).optional().describe(
-    "ID of the last database that went missing and was replaced by an empty one. See lastLossTime.",
+    "ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.",
   ),
   providerState: z.string().max(253).optional().describe("The provider's own word for the database's state."),
   account: z.string().max(1024).optional().describe(
@@ -150,16 +150,16 @@ export const statusSchema = z.object({
   finalSnapshot: z.string().max(63).optional().describe(
     "Name of the final snapshot that a deletion takes, or has taken, before it deletes the database.",
   ),
-  removing: z.string().max(253).optional().describe(
+  deletingProviderId: z.string().max(253).optional().describe(
     "Identifier of the database whose deletion was, or is about to be, asked for.",
   ),
   provisioningFailures: z.int32().min(0).optional().describe(
     "Databases in a row that failed before they were ever available.",
   ),
-  losses: z.int32().min(0).optional().describe(
+  recreateCount: z.int32().min(0).optional().describe(
     "Databases in a row that were gone at the provider and were created anew; each makes the next wait longer.",
   ),
-  lastLossTime: z.string().meta({ format: "date-time" }).optional().describe(
+  lastRecreateTime: z.string().meta({ format: "date-time" }).optional().describe(
     "When the last database of those that losses counts was given up.",
   ),
   observedGeneration: z.int32().min(0).optional().describe(
@@ -173,7 +173,7 @@ export const statusSchema = z.object({
       "What it holds, in GiB rounded up, where sizeGb is a quota that nothing enforces.",
     ),
   }).optional().describe("What the provider last said of the database."),
-  repair: z.array(repairSchema).max(8).meta({
+  updateAttempts: z.array(repairSchema).max(8).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["field"],
   }).optional().describe("Repairs that have not taken effect yet."),

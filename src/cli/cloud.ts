@@ -196,7 +196,8 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
   const { tokenFile } = options;
   if (tokenFile !== undefined) readTokens(tokenFile); // a file that cannot be read is told now, not at the first call
   const tokens = tokenFile === undefined ? undefined : () => readTokens(tokenFile);
-  const onError = (error: unknown) => log.log("error", messageOf(error), causeOf(error));
+  const onError = (error: unknown) =>
+    log.log("error", messageOf(error), { code: "CloudRequestFailed", ...causeOf(error) });
   if (options.real) {
     const { runRealCloud } = await import("./cloud_real.ts");
     return await runRealCloud({ ...options, tokens }, { ...environment, onError });
@@ -215,7 +216,11 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
       onError,
     }));
   try {
-    log.log("info", "The simulated cloud listens", { url: server.url, account: cloud.settings.account });
+    log.log("info", "The simulated cloud listens", {
+      code: "CloudListening",
+      url: server.url,
+      account: cloud.settings.account,
+    });
     onListen?.(server.url, cloud);
     await (file === undefined ? aborted(signal) : file.keep({ signal, onError }));
   } finally {

@@ -30,7 +30,11 @@ export async function runRealCloud(
   try {
     const handler = createApiHandler(answeringBy(provider), { tokens });
     const server = await listening(listen, "listen", () => serveHandler(handler, { ...listen, onError }));
-    log.log("info", "The cloud of real databases listens", { url: server.url, folder });
+    log.log("info", "The cloud of real databases listens", {
+      code: "CloudListening",
+      url: server.url,
+      folder,
+    });
     try {
       await aborted(signal);
     } finally {

@@ -67,7 +67,8 @@ export async function runDemo(options: DemoOptions, environment: DemoEnvironment
       beside: consoleOf(cloud, cloudToken),
     });
     const cloudServer = serveHandler(handler, {
-      onError: (error) => log.log("error", "The cloud failed", { error: String(error) }),
+      onError: (error) =>
+        log.log("error", "The cloud failed", { code: "CloudRequestFailed", error: String(error) }),
     });
     ends.push(() => cloudServer.close());
     const kubeconfig = await directory.write("kubeconfig", served.kubeconfig());
@@ -116,7 +117,10 @@ export async function runDemo(options: DemoOptions, environment: DemoEnvironment
   } finally {
     for (const end of ends.reverse()) {
       await end().catch((error: unknown) =>
-        log.log("error", "Ending a part of the demo failed", { error: String(error) })
+        log.log("error", "Ending a part of the demo failed", {
+          code: "DemoCleanupFailed",
+          error: String(error),
+        })
       );
     }
   }

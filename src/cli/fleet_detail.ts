@@ -6,7 +6,12 @@
 import { isDuration } from "../api/duration.ts";
 import type { Clock } from "../util/clock.ts";
 import { maskUrls } from "../telemetry/mask.ts";
-import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../dashboard/server/api/types.ts";
+import type {
+  ConditionView,
+  DatabaseDetail,
+  FieldComparison,
+  HistoryAnswer,
+} from "../dashboard/server/api/types.ts";
 import { pathOf } from "../actor/history/route.ts";
 import { type Compared, driftOf } from "../statechart/model/drift.ts";
 import { policiesOf, presentDatabase, specOf, specProblem } from "../statechart/facts.ts";

@@ -7,16 +7,16 @@ import { TAG } from "../api/constants.ts";
 import type { Condition } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
 import { pathOf } from "../actor/history/route.ts";
-import type { Keeper } from "../actor/runner.ts";
+import type { ActorRunner } from "../actor/runner.ts";
 import type { Database } from "../providers/provider.ts";
 import type { FleetRow, OrphanRow } from "../dashboard/server/fleet.ts";
 import { waitsForPerson } from "../statechart/attention.ts";
-import type { Verdict } from "../statechart/decision.ts";
+import type { ConditionValue } from "../statechart/decision.ts";
 import type { Knowledge } from "../statechart/knowledge.ts";
 import type { Reason } from "../statechart/vocabulary.ts";
 
 /** The part of a keeper that is shown. */
-export type ShownKeeper = Pick<Keeper, "object" | "snapshot" | "hibernating">;
+export type ShownKeeper = Pick<ActorRunner, "object" | "snapshot" | "hibernating">;
 
 /** The part of an operator that the rows are made from. */
 export interface FleetSource {
@@ -64,7 +64,7 @@ export function toRow(keeper: ShownKeeper, clock: Clock): FleetRow {
 /** Returns the last replacement that the status records. */
 export function replacementOf({ object: { status } }: Pick<ShownKeeper, "object">): FleetRow["replaced"] {
   const providerId = textIf(status?.lostProviderId);
-  const at = textIf(status?.lastLossTime);
+  const at = textIf(status?.lastRecreateTime);
   return providerId && at ? { providerId, at } : undefined;
 }
 
@@ -79,7 +79,7 @@ const STATUSES = ["True", "False", "Unknown"] as const;
 export function verdictOf(
   { object, snapshot }: Pick<ShownKeeper, "object" | "snapshot">,
   type: "Ready" | "Synced",
-): Verdict | undefined {
+): ConditionValue | undefined {
   const now = snapshot?.context.decision[type === "Ready" ? "ready" : "synced"];
   if (now !== undefined && now.message !== "") return now;
   const written = writtenCondition(object, type);
@@ -108,8 +108,8 @@ const PASSING: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "t
 const REFUSED: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
 
 function wantsAttention(
-  ready: Verdict | undefined,
-  synced: Verdict | undefined,
+  ready: ConditionValue | undefined,
+  synced: ConditionValue | undefined,
   knowledge: Knowledge | undefined,
 ): boolean {
   return [ready, synced].some((verdict) =>

@@ -7,7 +7,7 @@ import type { Clock } from "../util/clock.ts";
 import type { History } from "../actor/history/history.ts";
 import { historyOf } from "../actor/history/words.ts";
 import type { Operator } from "../controller/manager.ts";
-import type { ProviderSite } from "../account/account.ts";
+import type { ProviderAccount } from "../account/account.ts";
 import type { Phase } from "../controller/leader_runner.ts";
 import type { AccountSummary, DatabaseDetail, HistoryAnswer } from "../dashboard/server/api/types.ts";
 import type { FleetView, FleetWhole } from "../dashboard/server/api/view.ts";
@@ -80,7 +80,7 @@ function phaseOf(phase: Phase, operator: Operator): FleetWhole["phase"] {
   return operator.reflector.synced ? "leading" : "starting";
 }
 
-function accountOf(site: ProviderSite, history: History, clock: Clock): AccountSummary {
+function accountOf(site: ProviderAccount, history: History, clock: Clock): AccountSummary {
   const { scheduler, gateway, account, observer, name } = site;
   const tally = history.tally(name);
   const now = clock.monotonic();

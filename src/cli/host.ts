@@ -23,7 +23,7 @@ import type { ClassesDeps } from "../controller/classes/registry.ts";
 import { toldOnce } from "../actor/history/failure.ts";
 import { History } from "../actor/history/history.ts";
 import { createOperator, type Operator } from "../controller/manager.ts";
-import { Tenure } from "../controller/leader_runner.ts";
+import { LeaderRunner } from "../controller/leader_runner.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
 import { type OperatorServer, serveOperator } from "../dashboard/server/http.ts";
 import { startLoopMonitor } from "../telemetry/event_loop.ts";
@@ -105,7 +105,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     reportingInstance: identity,
   });
   const history = new History(clock, { onFailure: toldOnce({ log, metrics }) });
-  const tenure = new Tenure({
+  const tenure = new LeaderRunner({
     operator: (fence) =>
       createOperator({
         cluster: createCluster(transport),
@@ -159,10 +159,15 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         pageFolder: PAGE_FOLDER,
         gate: secure.gate,
         pair: secure.pair,
-        onError: (error) => log.log("error", "Answering an HTTP request failed", { error: messageOf(error) }),
+        onError: (error) =>
+          log.log("error", "Answering an HTTP request failed", {
+            code: "HttpRequestFailed",
+            error: messageOf(error),
+          }),
       }));
     try {
       log.log("info", "The operator has started", {
+        code: "OperatorStarted",
         cluster: config.source,
         provider: provider.name,
         url: `${secure.pair === undefined ? "http" : "https"}://${hostOf(server.address)}`,
@@ -184,9 +189,9 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     leaseTransport.close();
     transport.close();
     await provider.close?.().catch((error: unknown) => {
-      log.log("warn", "Failed to close the provider", { error: String(error) });
+      log.log("warn", "Failed to close the provider", { code: "ProviderCloseFailed", error: String(error) });
     });
     loop.stop();
   }
-  log.log("info", "The operator has stopped");
+  log.log("info", "The operator has stopped", { code: "OperatorStopped" });
 }

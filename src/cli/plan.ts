@@ -47,7 +47,7 @@ export const EXIT_INVALID = 1;
 export const EXIT_CHANGES = 2;
 
 /** Reasons for which nobody knows what would be done. */
-const SILENT: ReadonlySet<string> = new Set<Reason>(["ProviderUnavailable", "Throttled", "Unauthorised"]);
+const SILENT: ReadonlySet<string> = new Set<Reason>(["ProviderUnavailable", "Throttled", "Unauthorized"]);
 
 /** Objects a page of a list of the cluster. */
 const PAGE = 500;

@@ -4,9 +4,9 @@
  * @module
  */
 import type { Clock } from "../util/clock.ts";
-import type { Keeper } from "../actor/runner.ts";
+import type { ActorRunner } from "../actor/runner.ts";
 import type { Operator } from "../controller/manager.ts";
-import type { ProviderSite } from "../account/account.ts";
+import type { ProviderAccount } from "../account/account.ts";
 import type { Phase } from "../controller/leader_runner.ts";
 import type { AccountReading, ActorReading, Readings } from "../telemetry/readings.ts";
 import { sayingMost, waitsForPerson } from "../statechart/attention.ts";
@@ -37,7 +37,7 @@ export function readOperator(
 }
 
 function readAccount(
-  site: ProviderSite,
+  site: ProviderAccount,
   since: number,
   wall: (monotonic: number) => number,
   now: number,
@@ -57,12 +57,12 @@ function readAccount(
   };
 }
 
-function* readActors(keepers: Iterable<Keeper>, now: number): Iterable<ActorReading> {
+function* readActors(keepers: Iterable<ActorRunner>, now: number): Iterable<ActorReading> {
   for (const keeper of keepers) {
     const { object: { metadata, status }, hibernating } = keeper;
     const state = stateOf(keeper);
     const reason = sayingMost(verdictOf(keeper, "Ready"), verdictOf(keeper, "Synced"))?.reason || "Pending";
-    const waits = (state === "Pending" || state === "Creating") && status?.losses === undefined &&
+    const waits = (state === "Pending" || state === "Creating") && status?.recreateCount === undefined &&
       metadata.deletionTimestamp === undefined && reason !== "Paused" && !waitsForPerson(reason);
     const age = waits ? (now - Date.parse(metadata.creationTimestamp ?? "")) / 1_000 : NaN;
     const replaced = replacementOf(keeper);

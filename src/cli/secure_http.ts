@@ -46,6 +46,7 @@ export async function secureHttp(
     metrics.certificate(pair.expiresAt);
     if (pair.expiresAt < clock.now()) {
       log.log("warn", "The server's certificate has expired", {
+        code: "CertificateExpired",
         expires: new Date(pair.expiresAt).toISOString(),
       });
     }
@@ -54,7 +55,9 @@ export async function secureHttp(
   let gate: AccessGate | undefined;
   if (httpAuth === "kubernetes") {
     if (pair === undefined && !isLoopback(listen.hostname)) {
-      log.log("warn", "Tokens come over plain HTTP: anybody on the way can read them (--tls-cert-file)");
+      log.log("warn", "Tokens come over plain HTTP: anybody on the way can read them (--tls-cert-file)", {
+        code: "TokensWithoutTls",
+      });
     }
     transport = environment.transport.separate({
       deadlineMs: REVIEW_DEADLINE_MS,

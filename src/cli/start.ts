@@ -17,11 +17,14 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
   const config = await loadClusterConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
   if (config.skipTlsVerify) {
     log.log("warn", "The kubeconfig asks to skip TLS verification, which is not done", {
+      code: "InsecureTlsIgnored",
       cluster: config.source,
     });
   }
   if (options.provider === "simulated") {
-    log.log("warn", "The simulated cloud lives in this process alone: its databases are gone when it ends");
+    log.log("warn", "The simulated cloud lives in this process alone: its databases are gone when it ends", {
+      code: "SimulatedProvider",
+    });
   }
   if (options.provider === "http" && options.cloudTokenFile !== undefined) {
     // Told now, not as a cloud that refuses; a file that goes later is told by every call.
@@ -54,6 +57,7 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
     log.log(
       "warn",
       "Leader election is off: no second operator may run for the same resources (--leader-elect)",
+      { code: "LeaderElectionDisabled" },
     );
   }
   const provider = createProvider(options.provider, {

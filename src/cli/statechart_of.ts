@@ -11,7 +11,12 @@ import { escapeUnsafe } from "../util/text.ts";
 import { withDeadline } from "../util/wait.ts";
 import { readTokenFile } from "../providers/token.ts";
 import { innermostReason } from "../providers/transport.ts";
-import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../dashboard/server/api/types.ts";
+import type {
+  CallRecord,
+  DatabaseDetail,
+  HistoryAnswer,
+  HistoryEntry,
+} from "../dashboard/server/api/types.ts";
 import { type ChartState, toChart } from "../dashboard/chart/chart.ts";
 import { databaseMachine } from "../statechart/machine.ts";
 

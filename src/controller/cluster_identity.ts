@@ -56,7 +56,10 @@ export class ClusterIdentity {
       } catch (error) {
         if (signal.aborted) return false;
         this.#error = messageOf(error);
-        log.log("warn", "Failed to read the cluster's identity", { error: this.#error });
+        log.log("warn", "Failed to read the cluster's identity", {
+          code: "ClusterIdentityFailed",
+          error: this.#error,
+        });
         await sleep(clock, backoffMs(BACKOFF, attempt, random), signal).catch(() => {}); // the abort itself
         if (signal.aborted) return false;
       }

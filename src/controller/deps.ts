@@ -15,7 +15,7 @@ import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
 import type { ClassesDeps } from "./classes/registry.ts";
 import type { History } from "../actor/history/history.ts";
-import type { KeeperEnv, Transition } from "../actor/runner.ts";
+import type { RunnerEnv, Transition } from "../actor/runner.ts";
 
 /** What the operator is made of and tuned by. Times are in milliseconds. */
 export interface OperatorDeps {
@@ -57,7 +57,7 @@ export interface OperatorDeps {
   /** @default 600_000 */
   readonly hibernateAfterMs?: number;
   readonly onTransition?: (transition: Transition) => void;
-  readonly inspect?: KeeperEnv["inspect"];
+  readonly inspect?: RunnerEnv["inspect"];
   /** Keeps what each actor went through. @default nothing is kept */
   readonly history?: History | undefined;
   readonly reflector?: Partial<ReflectorOptions>;

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { type AbsenceLedger, isExpected } from "../account/circuit_breaker.ts";
-import type { Keeper } from "../actor/runner.ts";
-import { type Round, unreadableAs } from "../account/poller.ts";
+import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
+import type { ActorRunner } from "../actor/runner.ts";
+import { type ListResult, unreadableAs } from "../account/poller.ts";
 import { copiesOf, isSuccessor } from "../statechart/model/ownership.ts";
 
 /** Keepers told of a list before the event loop gets its turn. */
@@ -16,14 +16,14 @@ const SLICE = 500;
  * the whole list before any actor hears of one (rule 12).
  */
 export async function fanOut(
-  round: Round,
-  keepers: readonly Keeper[],
-  absences: AbsenceLedger,
+  round: ListResult,
+  keepers: readonly ActorRunner[],
+  absences: CircuitBreaker,
   pause: () => Promise<void>,
 ): Promise<void> {
   // In one go: an actor whose timer fires between two slices must not find the list ended and the absences uncounted.
   count(round, keepers, absences);
-  const missing: Keeper[] = [];
+  const missing: ActorRunner[] = [];
   let n = 0;
   for (const keeper of keepers) {
     if (++n % SLICE === 0) await pause();
@@ -53,7 +53,7 @@ export async function fanOut(
 }
 
 /** Counts who is there and who ought to be (rule 12). */
-function count(round: Round, keepers: readonly Keeper[], absences: AbsenceLedger): void {
+function count(round: ListResult, keepers: readonly ActorRunner[], absences: CircuitBreaker): void {
   const absent: string[] = [];
   for (const { object, finished } of keepers) {
     const id = object.status?.providerId;

@@ -19,15 +19,15 @@ import type { LeasePort } from "../kube/lease_port.ts";
 /** What a process is doing. */
 export type Phase = "standby" | "working" | "stopping";
 
-/** What {@linkcode Tenure} asks of an operator. */
-export interface Tenant {
+/** What {@linkcode LeaderRunner} asks of an operator. */
+export interface Runnable {
   run(signal: AbortSignal): Promise<void>;
   drain(graceMs: number): Promise<void>;
   readonly gateway: { readonly mutationsInFlight: number };
 }
 
-/** What a {@linkcode Tenure} takes. Times are in milliseconds. */
-export interface TenureOptions<O extends Tenant> {
+/** What a {@linkcode LeaderRunner} takes. Times are in milliseconds. */
+export interface LeaderRunnerOptions<O extends Runnable> {
   /** Makes the operator; `fence` throws in the tick in which a mutation must not be sent, and is absent without a lease. */
   readonly operator: (fence: (() => void) | undefined) => O;
   readonly clock: Clock;
@@ -47,13 +47,13 @@ const DRAIN_EXTRA_MS = 5_000;
 const DRAIN_CAP_MS = 50_000;
 
 /** An operator under its lease. */
-export class Tenure<O extends Tenant> {
+export class LeaderRunner<O extends Runnable> {
   readonly operator: O;
   readonly elector: LeaderElector | undefined;
-  readonly #o: TenureOptions<O>;
+  readonly #o: LeaderRunnerOptions<O>;
   #phase: Phase;
 
-  constructor(options: TenureOptions<O>) {
+  constructor(options: LeaderRunnerOptions<O>) {
     this.#o = options;
     const { lease, clock, random, log, identity } = options;
     const elector = lease && new LeaderElector({ lease, clock, random, log, identity });
@@ -91,17 +91,22 @@ export class Tenure<O extends Tenant> {
     if (signal.aborted) return;
     this.#phase = "working";
     const work = this.operator.run(signal);
-    work.catch((error: unknown) => log.log("error", "The operator failed", { error: messageOf(error) }));
+    work.catch((error: unknown) =>
+      log.log("error", "The operator failed", { code: "OperatorFailed", error: messageOf(error) })
+    );
     await Promise.race([work, lost.promise]);
   }
 
   async #end(): Promise<void> {
     const { log, callTimeoutMs } = this.#o;
     this.#phase = "stopping";
-    log.log("info", "The operator is stopping");
+    log.log("info", "The operator is stopping", { code: "OperatorStopping" });
     await this.operator.drain(Math.min(callTimeoutMs + DRAIN_EXTRA_MS, DRAIN_CAP_MS));
     const open = this.operator.gateway.mutationsInFlight;
     if (open === 0) await this.elector?.release(new AbortController().signal);
-    else log.log("warn", "Calls to the cloud did not end in time; the lease is left to expire", { open });
+    else {log.log("warn", "Calls to the cloud did not end in time; the lease is left to expire", {
+        code: "DrainTimedOut",
+        open,
+      });}
   }
 }

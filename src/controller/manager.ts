@@ -14,18 +14,18 @@ import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { View } from "../statechart/view.ts";
-import { CrdWord } from "../kube/crd_state_cache.ts";
-import { BindingWatch } from "./secret_informer.ts";
+import { CrdStateCache } from "../kube/crd_state_cache.ts";
+import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
 import type { EffectEnv, SiteEnv } from "../actor/operations/env.ts";
 import { operatorMachine, type OperatorWorld } from "../actor/operations/mod.ts";
 import { ClusterIdentity } from "./cluster_identity.ts";
-import { ClassDirectory } from "./classes/registry.ts";
+import { ClassRegistry } from "./classes/registry.ts";
 import { classedCluster } from "./classes/defaulting_cluster.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
-import { Passes } from "../actor/reconcile_tracer.ts";
-import { ProviderSite, type SiteFleet, type SiteTuning } from "../account/account.ts";
+import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
+import { ProviderAccount, type SiteFleet, type SiteTuning } from "../account/account.ts";
 import { Supervisor } from "./supervisor.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
 
@@ -38,10 +38,10 @@ export class Operator {
   readonly reflector: Reflector;
   readonly supervisor: Supervisor;
   /** The connection Secrets. */
-  readonly bindings: BindingWatch;
+  readonly bindings: SecretInformer;
   /** The site of the flags. */
-  readonly site: ProviderSite;
-  readonly classes: ClassDirectory;
+  readonly site: ProviderAccount;
+  readonly classes: ClassRegistry;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
   readonly #identity: ClusterIdentity;
@@ -53,7 +53,7 @@ export class Operator {
   constructor(deps: OperatorDeps) {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
-    const passes = deps.tracing?.on === true ? new Passes(deps.tracing) : undefined;
+    const passes = deps.tracing?.on === true ? new ReconcileTracer(deps.tracing) : undefined;
     const cluster = fencedCluster(recordedCluster(deps.cluster, history?.book), deps.fence);
     this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#settleSince = clock.monotonic();
@@ -64,8 +64,8 @@ export class Operator {
     };
     const callTimeoutMs = deps.callTimeoutMs ?? 30_000;
     const fleet = this.#fleet();
-    const makeSite = (name: string, provider: DatabaseProvider): ProviderSite =>
-      new ProviderSite({
+    const makeSite = (name: string, provider: DatabaseProvider): ProviderAccount =>
+      new ProviderAccount({
         ...tuning,
         name,
         provider,
@@ -83,7 +83,7 @@ export class Operator {
         tracing: deps.tracing,
       });
     this.site = makeSite("", deps.provider);
-    this.classes = new ClassDirectory({
+    this.classes = new ClassRegistry({
       classes: deps.classes,
       flags: this.site,
       makeSite,
@@ -102,7 +102,7 @@ export class Operator {
       cluster: classedCluster(cluster, (object) => this.view(object)),
       secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.book), deps.fence),
       entropy: deps.entropy ?? systemEntropy,
-      crd: new CrdWord(cluster, clock, this.#stop.signal),
+      crd: new CrdStateCache(cluster, clock, this.#stop.signal),
       recorder: deps.recorder,
       clock,
       log,
@@ -113,7 +113,7 @@ export class Operator {
       history,
       classOf: (object) => this.classes.view(object)?.name ?? "",
     };
-    const envs = new WeakMap<ProviderSite, EffectEnv>();
+    const envs = new WeakMap<ProviderAccount, EffectEnv>();
     const world: OperatorWorld = {
       view: (object) => this.view(object),
       random,
@@ -143,7 +143,7 @@ export class Operator {
       ...(deps.onTransition === undefined ? {} : { onTransition: deps.onTransition }),
       ...(deps.hibernateAfterMs === undefined ? {} : { hibernateAfterMs: deps.hibernateAfterMs }),
     });
-    this.bindings = new BindingWatch({
+    this.bindings = new SecretInformer({
       ...reflectorTimes(deps.reflector),
       secrets: deps.secrets,
       clock,
@@ -172,33 +172,37 @@ export class Operator {
         },
         onGone: (object) => this.supervisor.onGone(object),
         onListed: () => this.supervisor.onListed((uid) => this.reflector.get(uid) !== undefined),
-        onSynced: () => log.log("info", "The resources are listed", { count: this.reflector.size }),
+        onSynced: () =>
+          log.log("info", "The resources are listed", {
+            code: "ResourcesListed",
+            count: this.reflector.size,
+          }),
       },
     });
   }
 
   /** The account of the flags. */
-  get account(): ProviderSite["account"] {
+  get account(): ProviderAccount["account"] {
     return this.site.account;
   }
 
   /** What turned absent together in the account of the flags. */
-  get absences(): ProviderSite["absences"] {
+  get absences(): ProviderAccount["absences"] {
     return this.site.absences;
   }
 
   /** The observer of the account of the flags. */
-  get observer(): ProviderSite["observer"] {
+  get observer(): ProviderAccount["observer"] {
     return this.site.observer;
   }
 
   /** The scheduler of the account of the flags. */
-  get scheduler(): ProviderSite["scheduler"] {
+  get scheduler(): ProviderAccount["scheduler"] {
     return this.site.scheduler;
   }
 
   /** The site of the flags, and those of all classes. */
-  *sites(): Iterable<ProviderSite> {
+  *sites(): Iterable<ProviderAccount> {
     yield this.site;
     yield* this.classes.sites();
   }
@@ -224,7 +228,7 @@ export class Operator {
   }
 
   /** The site that a resource's database is, or is to be, at. */
-  siteOf(object: ExternalDatabase): ProviderSite {
+  siteOf(object: ExternalDatabase): ProviderAccount {
     return this.classes.siteOf(object);
   }
 
@@ -233,7 +237,7 @@ export class Operator {
     return this.#viewOf(object.metadata.uid, object, this.siteOf(object));
   }
 
-  #viewOf(uid: string, object: ExternalDatabase | undefined, site: ProviderSite): View {
+  #viewOf(uid: string, object: ExternalDatabase | undefined, site: ProviderAccount): View {
     const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     return {
@@ -254,7 +258,7 @@ export class Operator {
     };
   }
 
-  #siteEnv(site: ProviderSite): SiteEnv {
+  #siteEnv(site: ProviderAccount): SiteEnv {
     return {
       gateway: site.gateway,
       view: (uid) => this.#viewOf(uid, this.supervisor.held(uid), site),

@@ -29,8 +29,8 @@ interface Summary extends Watched {
 /** An event about the connection Secret of a resource. */
 export type BindingEvent = DatabaseEvent & { readonly type: "binding.changed" };
 
-/** What a {@linkcode BindingWatch} takes. */
-export interface BindingWatchOptions
+/** What a {@linkcode SecretInformer} takes. */
+export interface SecretInformerOptions
   extends Omit<ReflectorOptions<Summary>, "cluster" | "handler" | "held" | "what"> {
   /** Absent: this operator was given no way to Secrets. */
   readonly secrets: Secrets | undefined;
@@ -41,7 +41,7 @@ export interface BindingWatchOptions
 }
 
 /** Watches once a resource asks for a Secret; a cluster in which none does is spared. */
-export class BindingWatch {
+export class SecretInformer {
   /** By the key of their owner, then by their UID. */
   readonly #secrets = new Map<string, Map<string, SecretSeen>>();
   /** The owner's UID by that of the Secret. */
@@ -49,7 +49,7 @@ export class BindingWatch {
   readonly #reflector: Reflector<Summary> | undefined;
   readonly #asked = Promise.withResolvers<void>();
 
-  constructor(options: BindingWatchOptions) {
+  constructor(options: SecretInformerOptions) {
     const { secrets, onChange, onListed, ...rest } = options;
     if (secrets === undefined) return;
     this.#reflector = new Reflector<Summary>({

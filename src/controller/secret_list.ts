@@ -6,13 +6,13 @@
 import { isOlderVersion } from "../api/resource_version.ts";
 import type { SecretSeen } from "../statechart/model/connection_secret.ts";
 import { equal } from "../util/equal.ts";
-import type { Keeper } from "../actor/runner.ts";
+import type { ActorRunner } from "../actor/runner.ts";
 
 /**
  * Tells whoever has a Secret by its status and none by the list, and whoever read or wrote one itself that went, or went
  * back, before a watch could tell. Each then reads it again, for the list may be an old one.
  */
-export function tellListed(keeper: Keeper, listed: readonly SecretSeen[]): void {
+export function tellListed(keeper: ActorRunner, listed: readonly SecretSeen[]): void {
   const held = keeper.secret;
   if (held?.kind === "ours") {
     const shown = listed.find((s) => s.kind === "ours" && s.uid === held.uid);

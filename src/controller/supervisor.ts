@@ -18,33 +18,33 @@ import { tellListed } from "./secret_list.ts";
 import { isExpected } from "../account/circuit_breaker.ts";
 import type { BindingEvent, BindingOwner } from "./secret_informer.ts";
 import { reportCrash } from "../actor/crash_report.ts";
-import { Drifts } from "../actor/drift_metrics.ts";
+import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
-import { FormerUids } from "./tombstones.ts";
+import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
-import { Inbox } from "./work_queue.ts";
-import { type DatabaseSnapshot, Keeper, type KeeperEnv, type Transition } from "../actor/runner.ts";
-import type { Round } from "../account/poller.ts";
-import type { Passes } from "../actor/reconcile_tracer.ts";
-import { Settling } from "../actor/consistency_waiters.ts";
-import { ShownAgain } from "./tombstone_verifier.ts";
-import type { ProviderSite } from "../account/account.ts";
+import { WorkQueue } from "./work_queue.ts";
+import { ActorRunner, type DatabaseSnapshot, type RunnerEnv, type Transition } from "../actor/runner.ts";
+import type { ListResult } from "../account/poller.ts";
+import type { ReconcileTracer } from "../actor/reconcile_tracer.ts";
+import { ConsistencyWaiters } from "../actor/consistency_waiters.ts";
+import { TombstoneVerifier } from "./tombstone_verifier.ts";
+import type { ProviderAccount } from "../account/account.ts";
 
 /** What a {@linkcode Supervisor} takes. */
 export interface SupervisorOptions
-  extends Omit<KeeperEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal"> {
+  extends Omit<RunnerEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal"> {
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
   /** The site of the account that a resource's database is, or is to be, at. */
-  readonly siteOf: (object: ExternalDatabase) => ProviderSite;
+  readonly siteOf: (object: ExternalDatabase) => ProviderAccount;
   /** An absence was confirmed by a person, or the resource is gone: no site counts it any more (rule 12). */
   readonly settled: (uid: string) => void;
   /** A resource has no actor any more. */
   readonly forgotten: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
   /** The spans that a transition is told in. @default none */
-  readonly passes?: Pick<Passes, "within" | "crashed"> | undefined;
+  readonly passes?: Pick<ReconcileTracer, "within" | "crashed"> | undefined;
   /** Told of every resource that the cluster brought news of, of every crash of an actor, and of those that went. */
   readonly onlooker?: Pick<History, "touch" | "crashed" | "retire"> | undefined;
   /** Idle time after which an actor sleeps, in milliseconds. @default 600_000 */
@@ -61,28 +61,29 @@ const DRAIN_STEP_MS = 20;
 /** One keeper per live CR. */
 export class Supervisor {
   readonly #o: SupervisorOptions;
-  readonly #keepers = new Map<string, Keeper>();
-  readonly #inbox: Inbox;
-  readonly #env: KeeperEnv;
-  readonly #drifts: Drifts;
-  readonly #former = new FormerUids();
-  readonly #shownAgain: ShownAgain;
+  readonly #keepers = new Map<string, ActorRunner>();
+  readonly #inbox: WorkQueue;
+  readonly #env: RunnerEnv;
+  readonly #drifts: DriftMetrics;
+  readonly #former = new Tombstones();
+  readonly #shownAgain: TombstoneVerifier;
   /** Those that went by our own release. */
-  readonly #released = new FormerUids();
+  readonly #released = new Tombstones();
   /** Those that wait for their settle window. */
-  readonly #settling = new Settling();
+  readonly #settling = new ConsistencyWaiters();
   /** Aborts what the supervisor itself has under way. */
   readonly #stopped = new AbortController();
 
   constructor(options: SupervisorOptions) {
     this.#o = options;
-    this.#shownAgain = new ShownAgain({ ...options, onThere: (object) => this.#bring(object) });
-    this.#drifts = new Drifts(options.metrics);
-    this.#inbox = new Inbox(
+    this.#shownAgain = new TombstoneVerifier({ ...options, onThere: (object) => this.#bring(object) });
+    this.#drifts = new DriftMetrics(options.metrics);
+    this.#inbox = new WorkQueue(
       options.clock,
       (d) => d.kind === "gone" ? this.#gone(d.object) : this.#upsert(d.object, d.lost),
       (d, error) =>
         options.log.log("error", "Failed to hand a resource to its actor", {
+          code: "DispatchFailed",
           namespace: d.object.metadata.namespace,
           name: d.object.metadata.name,
           error: messageOf(error),
@@ -112,12 +113,12 @@ export class Supervisor {
   }
 
   /** The keepers of all live CRs. */
-  get keepers(): IterableIterator<Keeper> {
+  get keepers(): IterableIterator<ActorRunner> {
     return this.#keepers.values();
   }
 
   /** The keeper of the CR of this UID. */
-  keeper(uid: string): Keeper | undefined {
+  keeper(uid: string): ActorRunner | undefined {
     return this.#keepers.get(uid);
   }
 
@@ -132,7 +133,7 @@ export class Supervisor {
   }
 
   /** So many CRs of a site wait for their settle window that one list for all costs less than a lookup each. */
-  isCrowded(site: ProviderSite): boolean {
+  isCrowded(site: ProviderAccount): boolean {
     return this.#settling.of(site) >= CROWD;
   }
 
@@ -172,26 +173,26 @@ export class Supervisor {
   }
 
   /** Whether a CR is of a site. */
-  isUsed(site: ProviderSite): boolean {
+  isUsed(site: ProviderAccount): boolean {
     for (const _ of this.#of(site)) return true;
     return false;
   }
 
   /** How many databases of a site ought to be there: once available, and not being deleted (rule 12). */
-  known(site: ProviderSite): number {
+  known(site: ProviderAccount): number {
     let n = 0;
     for (const { object } of this.#of(site)) if (isExpected(object)) n++;
     return n;
   }
 
   /** Tells the actors of a site what its complete list shows and misses, and then that the world changed. */
-  async onRound(round: Round, site: ProviderSite): Promise<void> {
+  async onRound(round: ListResult, site: ProviderAccount): Promise<void> {
     await fanOut(round, [...this.#of(site)], site.absences, () => sleep(this.#o.clock, 0));
     this.onWorldChanged(site);
   }
 
   /** A site's list failed: every actor of it is told (C5). With `once`, not those that know of a failure of its class: another call's words are no news. */
-  onUnreadable(error: ProviderError, site: ProviderSite, once = false): void {
+  onUnreadable(error: ProviderError, site: ProviderAccount, once = false): void {
     for (const keeper of this.#of(site)) {
       if (keeper.object.status?.providerId === undefined) continue;
       const known = keeper.snapshot?.context.knowledge.unreadable?.errorClass;
@@ -201,7 +202,7 @@ export class Supervisor {
   }
 
   /** Something of a site's account changed: whoever rests there without being in step decides anew; `everyone` includes sleepers. */
-  onWorldChanged(site: ProviderSite, everyone = false): void {
+  onWorldChanged(site: ProviderAccount, everyone = false): void {
     for (const keeper of this.#of(site)) {
       const decision = keeper.snapshot?.context.decision;
       if (everyone || (decision !== undefined && decision.synced.status !== "True")) {
@@ -252,7 +253,7 @@ export class Supervisor {
   }
 
   /** The keepers of a site. */
-  *#of(site: ProviderSite): Iterable<Keeper> {
+  *#of(site: ProviderAccount): Iterable<ActorRunner> {
     for (const keeper of this.#keepers.values()) if (this.#o.siteOf(keeper.newest) === site) yield keeper;
   }
 
@@ -272,7 +273,7 @@ export class Supervisor {
       this.#o.onlooker?.touch(uid);
       return;
     }
-    const keeper = new Keeper(this.#env, object, this.#former.delete(uid) || lost !== undefined);
+    const keeper = new ActorRunner(this.#env, object, this.#former.delete(uid) || lost !== undefined);
     this.#keepers.set(uid, keeper);
     keeper.start();
     // An actor with a recorded ID waits for a list. All actors that missed the last list share one more.
@@ -292,7 +293,7 @@ export class Supervisor {
     if (keeper.snapshot === undefined) this.#forget(keeper);
   }
 
-  #forget(keeper: Keeper): void {
+  #forget(keeper: ActorRunner): void {
     keeper.stop();
     const { uid } = keeper.object.metadata;
     this.#keepers.delete(uid);
@@ -302,7 +303,7 @@ export class Supervisor {
     this.#o.forgotten(uid);
   }
 
-  #final(keeper: Keeper, snapshot: DatabaseSnapshot): void {
+  #final(keeper: ActorRunner, snapshot: DatabaseSnapshot): void {
     const { knowledge: k, decision } = snapshot.context;
     const { metadata, status } = k.object;
     const left = decision.database?.id ?? status?.providerId;
@@ -317,6 +318,7 @@ export class Supervisor {
     if (k.released || unanswered || shownAgain) this.#released.add(metadata.uid); // it may be shown once more
     if (byForce && !shownAgain) {
       this.#o.log.log("error", "A resource is gone while its database may live; see the orphans", {
+        code: "PossibleOrphan",
         namespace: metadata.namespace,
         name: metadata.name,
         uid: metadata.uid,
@@ -325,6 +327,7 @@ export class Supervisor {
     }
     if (unanswered) {
       this.#o.log.log("warn", "A resource was released, though the API server did not answer", {
+        code: "FinalizerRemovalUnconfirmed",
         namespace: metadata.namespace,
         name: metadata.name,
         uid: metadata.uid,
@@ -341,6 +344,7 @@ export class Supervisor {
     const { namespace, name, uid } = t.object.metadata;
     if (t.to !== undefined) {
       log.log("info", "Transition", {
+        code: "Transition",
         namespace,
         name,
         uid,

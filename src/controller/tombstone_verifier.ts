@@ -14,8 +14,8 @@ import { sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
 import { readAgain } from "../kube/rewind.ts";
 
-/** What a {@linkcode ShownAgain} takes. */
-export interface ShownAgainOptions {
+/** What a {@linkcode TombstoneVerifier} takes. */
+export interface TombstoneVerifierOptions {
   readonly cluster: Cluster;
   readonly clock: Clock;
   readonly random: Random;
@@ -28,10 +28,10 @@ export interface ShownAgainOptions {
 const AGAIN = { baseMs: 1_000, capMs: 60_000 };
 
 /** Asks for them, each once at a time. */
-export class ShownAgain {
+export class TombstoneVerifier {
   readonly #asked = new Set<string>();
 
-  constructor(private readonly options: ShownAgainOptions) {}
+  constructor(private readonly options: TombstoneVerifierOptions) {}
 
   /** Reads a resource until the API server answers or the signal aborts. Never rejects. */
   async ask(shown: ExternalDatabase, signal: AbortSignal): Promise<void> {
@@ -48,7 +48,10 @@ export class ShownAgain {
       } catch (error) {
         if (signal.aborted) return;
         const said = { namespace, name, uid, error: messageOf(error) };
-        log.log("warn", "Failed to read a resource that was gone and is shown again", said);
+        log.log("warn", "Failed to read a resource that was gone and is shown again", {
+          code: "TombstoneCheckFailed",
+          ...said,
+        });
         await sleep(clock, backoffMs(AGAIN, failures, random), signal).catch(() => {}); // the abort itself
       }
     }

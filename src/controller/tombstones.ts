@@ -9,7 +9,7 @@
 const MAX = 10_000;
 
 /** The newest of them. */
-export class FormerUids {
+export class Tombstones {
   /** Oldest first. */
   readonly #uids = new Set<string>();
 

@@ -21,7 +21,7 @@ export type Delivery =
 const SLICE = 100;
 
 /** Bounded by the number of UIDs. */
-export class Inbox {
+export class WorkQueue {
   readonly #waiting = new Map<string, Delivery>();
   #timer: TimerId | undefined;
   #closed = false;

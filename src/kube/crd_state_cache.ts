@@ -16,7 +16,7 @@ const AGAIN_MS = 4_000;
  * The CRD's state, read before each delete and, for a delete that waits for its turn at a slow cloud, again and again:
  * `kubectl delete crd` may come in that time. All that wait share the reads.
  */
-export class CrdWord {
+export class CrdStateCache {
   #word: { readonly state: CrdState; readonly sentAt: number } | undefined;
   #waiting = 0;
   #over = new AbortController();

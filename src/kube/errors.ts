@@ -100,7 +100,7 @@ function kindOf(status: number, reason: string | undefined): KubeErrorKind {
     case 400:
       return "badRequest";
     case 401:
-      return "unauthorised";
+      return "unauthorized";
     case 403:
       return "forbidden";
     case 404:

@@ -152,12 +152,16 @@ class Recorder implements FlushableEventRecorder {
       const started = clock.monotonic();
       await this.#write(series).catch((error) =>
         log.log(this.#level(error), "An Event was dropped", {
+          code: "EventDropped",
           reason: series?.event.reason,
           error: messageOf(error),
         })
       );
       if (this.#dropped > 0) {
-        log.log("debug", "Events were dropped because too many waited", { count: this.#dropped });
+        log.log("debug", "Events were dropped because too many waited", {
+          code: "EventQueueFull",
+          count: this.#dropped,
+        });
         this.#dropped = 0;
       }
       if (this.#queue.length === 0 || this.#stop.signal.aborted) continue;

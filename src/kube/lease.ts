@@ -123,12 +123,12 @@ export class LeaderElector {
   async run(signal: AbortSignal, callbacks: LeaderCallbacks): Promise<void> {
     const ended = AbortSignal.any([signal, this.#released.signal]);
     if (!await this.#acquire(ended, signal) || ended.aborted) return;
-    this.#o.log.log("info", "Took the lease", { identity: this.#o.identity });
+    this.#o.log.log("info", "Took the lease", { code: "LeaseAcquired", identity: this.#o.identity });
     callbacks.onStartedLeading();
     const lost = await this.#keep(ended, signal);
     if (lost === undefined) return;
     this.#held = undefined;
-    this.#o.log.log("error", "Lost the lease", { reason: lost });
+    this.#o.log.log("error", "Lost the lease", { code: "LeaseLost", reason: lost });
     callbacks.onStoppedLeading(lost);
   }
 
@@ -156,7 +156,10 @@ export class LeaderElector {
         )
       );
     } catch (error) {
-      log.log("warn", "The lease was not released and will expire", { error: messageOf(error) });
+      log.log("warn", "The lease was not released and will expire", {
+        code: "LeaseReleaseFailed",
+        error: messageOf(error),
+      });
     }
     this.#held = undefined;
   }
@@ -179,6 +182,7 @@ export class LeaderElector {
           this.#problem = messageOf(error);
         }
         log.log(failures === 1 && !lostRace ? "warn" : "debug", "The lease was not taken", {
+          code: "LeaseAcquireFailed",
           error: messageOf(error),
         });
       }
@@ -211,7 +215,10 @@ export class LeaderElector {
       } catch (error) {
         if (ended.aborted) return undefined;
         this.#problem = messageOf(error);
-        log.log("warn", "The lease was not renewed, trying again", { error: messageOf(error) });
+        log.log("warn", "The lease was not renewed, trying again", {
+          code: "LeaseRenewFailed",
+          error: messageOf(error),
+        });
       }
     }
     return undefined;

@@ -31,7 +31,7 @@ type Resource = Pick<ExternalDatabase, "metadata" | "spec" | "status">;
 const OWNERSHIP_FIELDS = {
   metadata: ["deletionTimestamp"],
   spec: ["className", "providerId", "managementPolicy", "onMissing"],
-  status: ["providerId", "incarnation", "state", "removing", "repointingTo"],
+  status: ["providerId", "incarnation", "state", "deletingProviderId", "repointingTo"],
 } as const;
 
 /** Tests that fields still have the values that `object` shows. A test for `null` matches an absent field. */

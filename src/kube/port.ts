@@ -122,7 +122,7 @@ export type KubeErrorKind =
   | "invalid"
   | "expired"
   | "throttled"
-  | "unauthorised"
+  | "unauthorized"
   | "forbidden"
   | "badRequest"
   | "tooLarge"

@@ -71,6 +71,7 @@ export class Reflector<T extends Watched = ExternalDatabase> {
         tell();
       } catch (error) {
         log.log("error", `The handler of ${what} threw`, {
+          code: "HandlerFailed",
           error: messageOf(error),
         });
       }

@@ -116,6 +116,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     this.#ready();
     this.#o.onListed();
     this.#o.log.log("info", `Listed ${this.#o.what}`, {
+      code: "Listed",
       namespace: namespace ?? "*",
       count,
       resourceVersion,
@@ -278,6 +279,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     }
     if (!listing) metrics.watchRestart(kind);
     log.log(kind === "expired" ? "info" : "warn", listing ? "Listing failed" : "The watch broke", {
+      code: listing ? "ListFailed" : "WatchFailed",
       namespace: namespace ?? "*",
       kind,
       error: messageOf(error),

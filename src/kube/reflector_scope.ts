@@ -93,6 +93,7 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
   #rewind(object: T, lost: T): void {
     const { log, store, onGone, onUpsert } = this.#o;
     log.log("warn", "A resource went back in time: was the cluster restored from a backup", {
+      code: "ResourceRestored",
       namespace: object.metadata.namespace,
       name: object.metadata.name,
       uid: object.metadata.uid,

@@ -94,7 +94,11 @@ export class ListAge<T extends Watched = ExternalDatabase> {
     if (proof === undefined) this.#staleSince ??= now();
     else this.#staleSince = undefined;
     if (proof === "rewound" || (this.#staleSince !== undefined && now() - this.#staleSince >= refuseMs)) {
-      log.log("warn", "The cluster went back in time: was it restored from a backup", { seen, listed });
+      log.log("warn", "The cluster went back in time: was it restored from a backup", {
+        code: "ClusterRestored",
+        seen,
+        listed,
+      });
       return proof === "rewound";
     }
     throw new KubeError(

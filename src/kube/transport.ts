@@ -236,7 +236,7 @@ export class Transport {
     } catch (error) {
       if (call.signal.aborted && error === call.signal.reason) throw error;
       const failed = error instanceof ConfigError
-        ? new KubeError("unauthorised", `${call.action}: ${error.message}`, { cause: error })
+        ? new KubeError("unauthorized", `${call.action}: ${error.message}`, { cause: error })
         : this.#hint(fromThrown(call.action, error, this.clock.now()), error);
       count(failed.status === undefined ? failed.kind : String(failed.status));
       throw failed;

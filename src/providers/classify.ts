@@ -34,7 +34,7 @@ export interface RefusalFacts {
 /**
  * The class of a refusal.
  *
- * - 401 and 403 `Forbidden` (or without a code) are about the credentials: `unauthorised`. A 403 with another code,
+ * - 401 and 403 `Forbidden` (or without a code) are about the credentials: `unauthorized`. A 403 with another code,
  *   such as a quota or a policy, is about the request: `rejected`.
  * - 404 is `absent` only when the call named an id *and* the body says `NotFound`: a proxy's 404 page, or an account
  *   that is unknown, is never "does not exist" (S6, A3); those are `retryable`.
@@ -45,10 +45,10 @@ export interface RefusalFacts {
  */
 export function refusalClass({ verb, status, code }: RefusalFacts): ProviderErrorClass {
   if (status === 429) return "throttled";
-  if (status === 401) return "unauthorised";
+  if (status === 401) return "unauthorized";
   if (status === 403) {
     return code === undefined || /^(forbidden|accessdenied|unauthori[sz]ed)$/i.test(code)
-      ? "unauthorised"
+      ? "unauthorized"
       : "rejected";
   }
   if (status === 404 || status === 410) {

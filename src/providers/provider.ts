@@ -178,7 +178,7 @@ export interface DatabaseProvider {
  * - `throttled`: too many calls; the whole account waits, `retryAfterMs` where it is named
  * - `busy`: not in this state; wait for the state
  * - `exists`: a create met an earlier one (token used, name taken); look up
- * - `unauthorised`: credentials refused; re-read them, retry
+ * - `unauthorized`: credentials refused; re-read them, retry
  * - `retryable`: no effect; retry
  * - `unknown`: a mutating call that may or may not have taken effect
  * - `rejected`: the request itself is refused; needs a change, still retried slowly
@@ -188,7 +188,7 @@ export type ProviderErrorClass =
   | "throttled"
   | "busy"
   | "exists"
-  | "unauthorised"
+  | "unauthorized"
   | "retryable"
   | "unknown"
   | "rejected";

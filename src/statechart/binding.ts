@@ -5,7 +5,13 @@
  */
 import { ANNOTATION, TAG } from "../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
-import { type ConnectionFacts, factsOf, factsText, isComplete, type SecretSeen } from "./model/connection_secret.ts";
+import {
+  type ConnectionFacts,
+  factsOf,
+  factsText,
+  isComplete,
+  type SecretSeen,
+} from "./model/connection_secret.ts";
 import { isAdopted, isObserveOnly, presentDatabase, secretRef, specOf } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import type { View } from "./view.ts";

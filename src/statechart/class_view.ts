@@ -8,7 +8,7 @@ import { ANNOTATION, PINNED_CLASS } from "../api/constants.ts";
 import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
 import { isSameEngine } from "../api/engines.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { type Decision, isEffect, type Verdict } from "./decision.ts";
+import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { classAsked, isObserveOnly, specOf } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
@@ -77,7 +77,7 @@ export function inheriting(k: Knowledge, view: Partial<Pick<View, "class" | "pro
 }
 
 /** Why nothing can be begun or changed for a CR: its class is not there, or is not the one that the spec names. */
-export function classVerdict(object: ExternalDatabase, view: View): Verdict | undefined {
+export function classVerdict(object: ExternalDatabase, view: View): ConditionValue | undefined {
   const { name, missing, unheard } = view.class ?? { name: "" };
   if (unheard) {
     return unknown("ClassMissing", `The classes are not known yet: ${missing ?? "no answer so far"}`);
@@ -100,7 +100,7 @@ export function mayBegin(object: ExternalDatabase, view: View): boolean {
 }
 
 /** Why a deletion waits for the CR's class. */
-export function classlessDeletion(object: ExternalDatabase, view: View): Verdict | undefined {
+export function classlessDeletion(object: ExternalDatabase, view: View): ConditionValue | undefined {
   const { missing, unheard } = view.class ?? {};
   if (unheard) {
     return unknown("ClassMissing", `Deletion waits for the classes: ${missing ?? "no answer so far"}`);
@@ -119,7 +119,7 @@ export function mayBeResolved(
   view: View,
 ): boolean {
   const { credentialsAt = Number.NEGATIVE_INFINITY, changedAt = Number.NEGATIVE_INFINITY } = view.class ?? {};
-  if (errorClass === "unauthorised") return credentialsAt >= at;
+  if (errorClass === "unauthorized") return credentialsAt >= at;
   return (errorClass === "taken" || code === "NotAllowed") && changedAt > at;
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { beginningOf, withoutUnsafe } from "../util/text.ts";
-import type { Verdict } from "./decision.ts";
+import type { ConditionValue } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { mayBeShown, pollMs, presentDatabase } from "./facts.ts";
 import type { ExternalState, Failure, Knowledge } from "./knowledge.ts";
@@ -16,17 +16,17 @@ import type { View } from "./view.ts";
 export const UNREAD_PERIODS = 3;
 
 /** A verdict of status `False`. */
-export function no(reason: Reason, message: string): Verdict {
+export function no(reason: Reason, message: string): ConditionValue {
   return { status: "False", reason, message };
 }
 
 /** A verdict of status `Unknown`. */
-export function unknown(reason: Reason, message: string): Verdict {
+export function unknown(reason: Reason, message: string): ConditionValue {
   return { status: "Unknown", reason, message };
 }
 
 /** A verdict of status `Unknown` that ends in a provider's words. */
-export function unknownAsTold(reason: Reason, message: string, theirs: string): Verdict {
+export function unknownAsTold(reason: Reason, message: string, theirs: string): ConditionValue {
   return { ...unknown(reason, `${message}: ${normalise(theirs)}`), theirs: true };
 }
 
@@ -42,8 +42,8 @@ export function isServing(database: ExternalState): boolean {
 /** The reason of a provider that says nothing of itself: one that refuses the credentials is told apart (F2). */
 export function silenceReason(view: Pick<View, "providerErrorClass">): Reason {
   switch (view.providerErrorClass) {
-    case "unauthorised":
-      return "Unauthorised";
+    case "unauthorized":
+      return "Unauthorized";
     case "throttled":
       return "Throttled";
     default:
@@ -63,7 +63,7 @@ export function isUnread(k: Knowledge, view: View, periodMs = pollMs(k, view)): 
 }
 
 /** `Ready` of a recorded database that a read did not find. */
-export function missing(k: Knowledge): Verdict | undefined {
+export function missing(k: Knowledge): ConditionValue | undefined {
   const id = k.object.status?.providerId;
   if (k.observation?.kind !== "absent" || k.observation.id !== id) return undefined;
   return no("ExternalMissing", `The provider says that the database ${quote(id)} is gone`);
@@ -73,14 +73,14 @@ export function missing(k: Knowledge): Verdict | undefined {
  * `Ready` where the database is not read by itself, whatever the CR's own poll interval: only the list tells of it, and
  * by a shorter period it would turn Unknown between any two lists (S5).
  */
-export function listedReadiness(k: Knowledge, view: View, otherwise: Verdict): Verdict {
+export function listedReadiness(k: Knowledge, view: View, otherwise: ConditionValue): ConditionValue {
   if (k.object.status?.providerId === undefined) return otherwise; // no list tells of what no status names
   return missing(k) ?? toldMissing(k) ??
     readiness(k, view, otherwise, Math.max(pollMs(k, view), view.pollMs));
 }
 
 /** Until this process has read it, a database that was said to be missing stays so: a restart is no news (L4). */
-function toldMissing(k: Knowledge): Verdict | undefined {
+function toldMissing(k: Knowledge): ConditionValue | undefined {
   const last = lastReady(k);
   return k.observation === undefined && last?.reason === "ExternalMissing" ? last : undefined;
 }
@@ -89,9 +89,9 @@ function toldMissing(k: Knowledge): Verdict | undefined {
 export function readiness(
   k: Knowledge,
   view: View,
-  otherwise: Verdict,
+  otherwise: ConditionValue,
   periodMs = pollMs(k, view),
-): Verdict {
+): ConditionValue {
   const database = presentDatabase(k);
   const last = lastReady(k);
   // Until this process has read it, the last word stands: that it was usable, or that nobody could tell any more. Where a
@@ -100,7 +100,7 @@ export function readiness(
     (last?.status === "True" || last?.message === UNREAD.message);
   if (database === undefined ? told : isServing(database) && mayBeShown(k)) {
     if (isUnread(k, view, periodMs)) return UNREAD;
-    return database === undefined ? last as Verdict : {
+    return database === undefined ? last as ConditionValue : {
       status: "True",
       reason: "Available",
       message: `The database accepts connections at ${database.endpoint}`,
@@ -110,7 +110,7 @@ export function readiness(
 }
 
 /** The `Ready` condition as the CR carries it. */
-export function lastReady(k: Knowledge): Verdict | undefined {
+export function lastReady(k: Knowledge): ConditionValue | undefined {
   const c = k.object.status?.conditions?.find((c) => c.type === "Ready");
   return c && { status: c.status, reason: c.reason as Reason, message: c.message };
 }
@@ -152,8 +152,8 @@ export function failureReason(failure: Failure): Reason {
       return failure.effect === "bind" ? "SecretConflict" : "Conflict";
     case "throttled":
       return "Throttled";
-    case "unauthorised":
-      return "Unauthorised";
+    case "unauthorized":
+      return "Unauthorized";
     case "bug":
       return "ActorFailed";
   }
@@ -183,7 +183,7 @@ export function failureReason(failure: Failure): Reason {
 /** What helps, or follows, by the class of the failure; beside the wait, which the retry step tells. */
 const CLASS_HINTS: Readonly<Record<string, string>> = {
   throttled: "; all calls of the account wait, and go on by themselves",
-  unauthorised: "; renew the operator's credentials, which are read again by themselves",
+  unauthorized: "; renew the operator's credentials, which are read again by themselves",
 };
 
 /** Refusals of what the spec asks for: an edit is tried at once. */
@@ -204,7 +204,7 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** What a failed effect says, with its back-off step (L4). */
-export function failureVerdict(failure: Failure): Verdict {
+export function failureVerdict(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
   if (isRefusal(failure) && failure.effect !== "bind") return no(reason, oneLine(failure.message));
   const what = EFFECT_WORDS[failure.effect];

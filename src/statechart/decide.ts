@@ -12,7 +12,7 @@ import { decideCreation } from "./decide_creation.ts";
 import { decideDeletion } from "./decide_deletion.ts";
 import { decideObserved } from "./decide_observed.ts";
 import { decideObserveOnly } from "./decide_observe_only.ts";
-import { type Decision, isEffect, type Verdict } from "./decision.ts";
+import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
 import {
   accountDiffers,
   incarnationOf,
@@ -201,7 +201,7 @@ function end(k: Knowledge): Decision {
 }
 
 /** Changes nothing until a person acts; yet what a list missed is read, so that `Ready` never speaks of a database that is gone. */
-function holding(k: Knowledge, view: View, verdict: Verdict): Decision {
+function holding(k: Knowledge, view: View, verdict: ConditionValue): Decision {
   const step = isReadDue(k) ? "observe" : "idle";
   return {
     ...resting(k),

@@ -18,7 +18,7 @@ import {
   wantedFacts,
 } from "./binding.ts";
 import { isComplete } from "./model/connection_secret.ts";
-import { type Decision, isEffect, type Verdict } from "./decision.ts";
+import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
 import { ownership, presentDatabase } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
 import { failureVerdict, lastReady, no } from "./conditions.ts";
@@ -31,7 +31,12 @@ const LIST_PATIENCE_MS = 60_000;
  * `Ready` with the Secret counted in (K4). `unheard` is said where nobody knows whether there is to be one and the
  * resource was not ready before: a Secret that could never be written has left nothing in the status.
  */
-export function boundReadiness(k: Knowledge, view: View, ready: Verdict, unheard?: Verdict): Verdict {
+export function boundReadiness(
+  k: Knowledge,
+  view: View,
+  ready: ConditionValue,
+  unheard?: ConditionValue,
+): ConditionValue {
   // Until the provider has said whether there is to be one, one that is there is to be in order.
   const said = isSecretAsked(k, view);
   const awaited = view.provider === undefined;
@@ -54,7 +59,7 @@ const UNSUPPORTED = no(
   "The provider sets no passwords, so that there can be no connection Secret; remove spec.connectionSecretRef",
 );
 
-function nameless(): Verdict {
+function nameless(): ConditionValue {
   return no(
     "InvalidSpec",
     "The default name of the connection Secret is longer than 253 characters; set spec.connectionSecretRef.name",

@@ -4,7 +4,7 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
-import type { Decision, Verdict } from "./decision.ts";
+import type { ConditionValue, Decision } from "./decision.ts";
 import { quote, quoteAll } from "./model/drift.ts";
 import {
   ifExistsOf,
@@ -77,7 +77,7 @@ export function blockingDatabases(k: Knowledge, view: View): readonly ExternalSt
 }
 
 /** Returns the condition for tagged databases of which none provably belongs to the resource. */
-export function unprovenOwnership(databases: readonly ExternalState[]): Verdict {
+export function unprovenOwnership(databases: readonly ExternalState[]): ConditionValue {
   return no(
     "Duplicate",
     `Cannot prove that this resource owns any of the databases with its tags: ${

@@ -6,7 +6,7 @@
 import { ANNOTATION, TAG } from "../api/constants.ts";
 import { classlessDeletion, forbiddenDeletion } from "./class_view.ts";
 import { boundReadiness } from "./decide_binding.ts";
-import type { Decision, ReleaseCause, Verdict } from "./decision.ts";
+import type { ConditionValue, Decision, ReleaseCause } from "./decision.ts";
 import { strayOf, strayRereadMs } from "./decide_conflict.ts";
 import { every, removeOne, type Said } from "./decide_removal.ts";
 import { quote } from "./model/drift.ts";
@@ -178,7 +178,7 @@ function neverCreated(k: Knowledge): boolean {
 }
 
 /** What is not known to be allowed is not done: a policy of another build's schema must be met. */
-function unknownPolicy({ object }: Knowledge): Verdict | undefined {
+function unknownPolicy({ object }: Knowledge): ConditionValue | undefined {
   const { deletion } = policiesOf(object);
   if (!isManagementKnown(object)) {
     return no(

@@ -106,7 +106,7 @@ function judged(k: Knowledge, view: View, database: ExternalState): Decision {
   }
   if (database.unknownState) {
     const verdict = unknown(
-      "Unreadable",
+      "ObserveFailed",
       `The provider says that the database ${id} is ${
         quote(database.providerState)
       }, a state that is not known here`,

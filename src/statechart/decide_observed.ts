@@ -171,7 +171,7 @@ function failed(k: Knowledge, view: View, database: ExternalState): Decision {
 function serving(k: Knowledge, view: View, database: ExternalState): Decision {
   if (database.unknownState) {
     const verdict = unknown(
-      "Unreadable",
+      "ObserveFailed",
       `The provider says that the database ${quote(database.id)} is ${
         quote(database.providerState)
       }, a state that is not known here; nothing is changed until it is another`,
@@ -272,9 +272,9 @@ function unreadable(k: Knowledge, view: View): Decision["synced"] | undefined {
   const { errorClass, message } = k.unreadable;
   const reason = errorClass === "throttled"
     ? "Throttled"
-    : errorClass === "unauthorised"
-    ? "Unauthorised"
-    : "Unreadable";
+    : errorClass === "unauthorized"
+    ? "Unauthorized"
+    : "ObserveFailed";
   return unknownAsTold(reason, "The provider cannot be read", message);
 }
 

@@ -8,7 +8,7 @@ import type { ExternalState } from "./knowledge.ts";
 import type { Effect, Reason, TopState } from "./vocabulary.ts";
 
 /** What a condition is to say. */
-export interface Verdict {
+export interface ConditionValue {
   readonly status: "True" | "False" | "Unknown";
   readonly reason: Reason;
   /** For the owner of the database: what is the matter, and what helps. */
@@ -29,8 +29,8 @@ export interface Decision {
   readonly step: Effect | Rest;
   /** For `wait`, `idle` and `backOff`: decide again after this many milliseconds; absent means on the next event. */
   readonly waitMs?: number | undefined;
-  readonly ready: Verdict;
-  readonly synced: Verdict;
+  readonly ready: ConditionValue;
+  readonly synced: ConditionValue;
   /** The rest waits for a settle window, in which a list may bring what ends it early (rule 5). */
   readonly settling?: boolean | undefined;
   /** The rest will be over in a moment, and nothing is said of it. */

@@ -224,7 +224,8 @@ export function isRefreshDue(k: Knowledge): boolean {
 
 /** Whether its absence is one that we asked for, in this process or, as the status says, in an earlier one (rule 12). */
 export function isRemovalAsked(k: Knowledge, id: string): boolean {
-  return k.removals[id] !== undefined || (k.removingAtStart === id && k.object.status?.removing === id);
+  return k.removals[id] !== undefined ||
+    (k.removingAtStart === id && k.object.status?.deletingProviderId === id);
 }
 
 /** Whether a list missed the recorded database, or a person asked for a read, and none was made since (rules 10 and 11). */

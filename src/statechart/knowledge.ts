@@ -182,7 +182,7 @@ export interface Knowledge {
   readonly stimuli: number;
   /** Failures in a row by effect. */
   readonly attempts: Readonly<Partial<Record<Effect, number>>>;
-  /** Repairs without effect, by field (R6); starts from `status.repair`. */
+  /** Repairs without effect, by field (R6); starts from `status.updateAttempts`. */
   readonly repair: readonly Repair[];
   /** Changes that were accepted since the last stimulus: it lets so many through, whatever was counted before (S5). */
   readonly repairsSince?: number | undefined;
@@ -261,7 +261,7 @@ export function initialKnowledge(
     unlistedAt: undefined,
     mutatedAt: kept.mutatedAt ?? Number.NEGATIVE_INFINITY,
     modifyUnknownSince: undefined,
-    removingAtStart: object.status?.removing,
+    removingAtStart: object.status?.deletingProviderId,
     removals: {},
     unseenRemovedAt: undefined,
     removalTries: {},
@@ -281,7 +281,7 @@ export function initialKnowledge(
     failures: {},
     stimuli: 0,
     attempts: {},
-    repair: object.status?.repair ?? [],
+    repair: object.status?.updateAttempts ?? [],
     repairsSince: 0,
     lastReadAt: kept.lastReadAt ?? now,
     reported: undefined,

@@ -9,7 +9,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { isAboutToken } from "./facts.ts";
 import { type Draft, learnSecret } from "./learn_secret.ts";
 import { type ExternalState, initialKnowledge, type Knowledge, type Observation } from "./knowledge.ts";
-import type { Learned } from "./operation_result.ts";
+import type { OperationResult } from "./operation_result.ts";
 import { hasFinalizer, isNew, isStimulus, isUnbegun, reconcileDue } from "./model/resource.ts";
 import type { Effect, TopState } from "./vocabulary.ts";
 
@@ -17,7 +17,7 @@ import type { Effect, TopState } from "./vocabulary.ts";
 const STIMULATING = Object.values(ANNOTATION);
 
 /** Applies facts; `now` is the monotonic time in milliseconds. */
-export function learn(k: Knowledge, facts: Learned, now: number): Knowledge {
+export function learn(k: Knowledge, facts: OperationResult, now: number): Knowledge {
   const back = facts.rewound === undefined ? undefined : restored(k, facts.object, facts.rewound);
   const next: Draft = back === undefined ? { ...k } : afterRewind(k, back, now);
   if (facts.object !== undefined) learnObject(next, facts.object, now, facts.heard);

@@ -7,13 +7,13 @@ import { isOlderVersion } from "../api/resource_version.ts";
 import type { SecretSeen } from "./model/connection_secret.ts";
 import { secretName } from "./binding.ts";
 import type { Knowledge } from "./knowledge.ts";
-import type { Learned } from "./operation_result.ts";
+import type { OperationResult } from "./operation_result.ts";
 
 /** Knowledge that is being changed. */
 export type Draft = { -readonly [K in keyof Knowledge]: Knowledge[K] };
 
 /** Takes in what `facts` say of the Secret and of its password; `now` is the monotonic time in milliseconds. */
-export function learnSecret(next: Draft, facts: Learned, now: number): void {
+export function learnSecret(next: Draft, facts: OperationResult, now: number): void {
   const { secret, secretHeard, secretGone, secretsRemoved = [], passwordSet } = facts;
   if (secretsRemoved.length > 0) {
     next.secretsRemoved = [...new Set([...next.secretsRemoved ?? [], ...secretsRemoved])];
@@ -62,7 +62,7 @@ function learnAnswer(next: Draft, secret: SecretSeen, sentAt: number | undefined
 /** Whether the watch's word of a Secret is newer than what is known. */
 function isNews(
   { secret: known, object }: Draft,
-  { secret, rewound = false }: NonNullable<Learned["secretHeard"]>,
+  { secret, rewound = false }: NonNullable<OperationResult["secretHeard"]>,
 ): boolean {
   if (secret.kind !== "ours" || known?.kind === "unasked") return false;
   if (known?.kind !== "ours") return secret.name === secretName(object);

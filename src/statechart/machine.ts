@@ -21,10 +21,10 @@ import { type Decision, isEffect } from "./decision.ts";
 import type { DatabaseContext, DatabaseInput, EffectInput } from "./context.ts";
 import type { DatabaseEvent } from "./events.ts";
 import { initialKnowledge, type Knowledge } from "./knowledge.ts";
-import type { Learned } from "./operation_result.ts";
+import type { OperationResult } from "./operation_result.ts";
 import { fail, learn, succeed } from "./learn.ts";
 import { EFFECT_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./descriptions.ts";
-import { retryDelayMs, StepError } from "./operation_error.ts";
+import { OperationError, retryDelayMs } from "./operation_error.ts";
 import { type Effect, EFFECTS, MUTATING, type TopState } from "./vocabulary.ts";
 
 /** Effects within a second before the machine makes itself wait: a whole life from new to Available takes fewer. */
@@ -34,7 +34,7 @@ const SPIN_WINDOW_MS = 1_000;
 type EffectLogic = ReturnType<typeof notProvided>;
 
 function notProvided(effect: Effect) {
-  return fromPromise<Learned, EffectInput>(() =>
+  return fromPromise<OperationResult, EffectInput>(() =>
     Promise.reject(new Error(`The effect "${effect}" was not provided`))
   );
 }
@@ -53,7 +53,7 @@ const setUp = setup({
     learn: assign(({ context, event }) => ({ knowledge: learnEvent(context, event) })),
     /** Takes in what an effect brought. */
     succeed: assign(({ context, event }, { effect }: { effect: Effect }) => ({
-      knowledge: learnDone(context, effect, (event as unknown as DoneActorEvent<Learned>).output),
+      knowledge: learnDone(context, effect, (event as unknown as DoneActorEvent<OperationResult>).output),
     })),
     /** Takes in what a failed effect brought, and when it may try again. */
     fail: assign(({ context, event }, { effect }: { effect: Effect }) => ({
@@ -126,7 +126,7 @@ function learnEvent(context: DatabaseContext, event: DatabaseEvent): Knowledge {
   return learn(knowledge, alive ? { ...facts, foundAlive: true } : facts, at);
 }
 
-function factsOf(event: DatabaseEvent, at: number): Learned {
+function factsOf(event: DatabaseEvent, at: number): OperationResult {
   switch (event.type) {
     case "object.changed":
       return { object: event.object, rewound: event.rewound, heard: true };
@@ -154,12 +154,14 @@ function factsOf(event: DatabaseEvent, at: number): Learned {
   }
 }
 
-function learnDone(context: DatabaseContext, effect: Effect, facts: Learned): Knowledge {
+function learnDone(context: DatabaseContext, effect: Effect, facts: OperationResult): Knowledge {
   return succeed(learn(context.knowledge, facts, now(context)), effect);
 }
 
 function learnError(context: DatabaseContext, effect: Effect, error: unknown): Knowledge {
-  const step = error instanceof StepError ? error : new StepError("bug", messageOf(error), { cause: error });
+  const step = error instanceof OperationError
+    ? error
+    : new OperationError("bug", messageOf(error), { cause: error });
   const known = learn(context.knowledge, step.learned, now(context));
   const attempt = (known.attempts[effect] ?? 0) + 1;
   // Rule 23: what a person changed while the effect ran is tried at once, whatever the old state of things met.

@@ -5,7 +5,7 @@
  */
 import { backoffMs, type BackoffPolicy, growingMs } from "../util/backoff.ts";
 import type { Random } from "../util/random.ts";
-import type { Learned } from "./operation_result.ts";
+import type { OperationResult } from "./operation_result.ts";
 import type { Effect } from "./vocabulary.ts";
 
 /**
@@ -20,7 +20,7 @@ export type StepErrorClass =
   | "throttled"
   | "busy"
   | "exists"
-  | "unauthorised"
+  | "unauthorized"
   | "retryable"
   | "unknown"
   | "rejected"
@@ -30,18 +30,18 @@ export type StepErrorClass =
   | "bug";
 
 /** The error that effects reject with. What they learned before they failed is not lost. */
-export class StepError extends Error {
-  override readonly name = "StepError";
+export class OperationError extends Error {
+  override readonly name = "OperationError";
   readonly code: string | undefined;
   readonly retryAfterMs: number | undefined;
-  readonly learned: Learned;
+  readonly learned: OperationResult;
   constructor(
     readonly errorClass: StepErrorClass,
     message: string,
     options: {
       readonly code?: string | undefined;
       readonly retryAfterMs?: number | undefined;
-      readonly learned?: Learned | undefined;
+      readonly learned?: OperationResult | undefined;
       readonly cause?: unknown;
     } = {},
   ) {
@@ -52,18 +52,18 @@ export class StepError extends Error {
   }
 
   /** The same failure, with other facts that were learned on the way. */
-  knowing(learned: Learned): StepError {
+  knowing(learned: OperationResult): OperationError {
     return this.#with({ learned });
   }
 
   /** The same failure, with the code of what went before it. */
-  of(code: string): StepError {
+  of(code: string): OperationError {
     return this.#with({ code });
   }
 
-  #with(change: { readonly learned?: Learned; readonly code?: string }): StepError {
+  #with(change: { readonly learned?: OperationResult; readonly code?: string }): OperationError {
     const { code, retryAfterMs, learned } = this;
-    return new StepError(this.errorClass, this.message, {
+    return new OperationError(this.errorClass, this.message, {
       code,
       retryAfterMs,
       learned,

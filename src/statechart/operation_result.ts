@@ -8,7 +8,7 @@ import type { SecretSeen } from "./model/connection_secret.ts";
 import type { Lookup, Observation, PasswordSet } from "./knowledge.ts";
 
 /** Facts that an effect or an event brings; absent fields stay as they are. */
-export interface Learned {
+export interface OperationResult {
   readonly object?: ExternalDatabase | undefined;
   /** `object` is the truth though older: the cluster went back in time, and the copy of this resourceVersion is no more. */
   readonly rewound?: string | undefined;

@@ -113,13 +113,13 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Tries again, at most every 30 seconds.",
     person: "Where it lasts: look at the provider and at the network between it and the operator.",
   },
-  Unauthorised: {
+  Unauthorized: {
     turn: "person",
     means: "The provider refuses the operator's credentials.",
     operator: "Reads them again by itself and uses new ones at once.",
     person: "Whoever runs the operator renews the credentials or their rights. No restart is needed.",
   },
-  Unreadable: {
+  ObserveFailed: {
     turn: "person",
     means:
       "The bulk list failed twice in a row or more, what it says of this database is not valid, or the database is in " +

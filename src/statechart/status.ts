@@ -7,7 +7,7 @@ import { ANNOTATION, TAG } from "../api/constants.ts";
 import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
 import { equal } from "../util/equal.ts";
 import { bindingStatus } from "./binding.ts";
-import type { Decision, Verdict } from "./decision.ts";
+import type { ConditionValue, Decision } from "./decision.ts";
 import { driftOf } from "./model/drift.ts";
 import {
   defaultDeletionPolicy,
@@ -73,7 +73,7 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
     if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
       drop(status, "provisioningFailures");
-      drop(status, "removing");
+      drop(status, "deletingProviderId");
       drop(status, "finalSnapshot");
     }
     // One that is deleted without a snapshot must not seem to have one; once under way, it may have.
@@ -84,8 +84,8 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
     const repair = specProblem(object) === undefined
       ? pendingRepairs(k.repair, driftOf(object.spec, database).change)
       : k.repair;
-    if (repair.length > 0) status.repair = [...repair];
-    else drop(status, "repair");
+    if (repair.length > 0) status.updateAttempts = [...repair];
+    else drop(status, "updateAttempts");
   }
   if (database === undefined && before.providerId !== undefined) {
     const last = before.conditions?.find(({ type }) => type === "WithinQuota");
@@ -106,9 +106,9 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
   else drop(status, "binding");
   const className = before.className ?? begunUnder(object);
   if (className !== undefined && className !== "") status.className = className;
-  if (decision.removing !== undefined) status.removing = decision.removing;
+  if (decision.removing !== undefined) status.deletingProviderId = decision.removing;
   // A mass absence that holds a deletion back was met before anything was sent: the next process must hold it too.
-  else if (decision.synced.reason === "MassAbsence") drop(status, "removing");
+  else if (decision.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   if (asked !== undefined && isAnswered(k)) status.lastHandledReconcile = asked;
   const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
@@ -146,7 +146,7 @@ function isAnswered(k: Knowledge): boolean {
 
 function condition(
   type: ConditionType,
-  { status, reason, message, theirs }: Verdict,
+  { status, reason, message, theirs }: ConditionValue,
   object: ExternalDatabase,
 ): TimelessCondition {
   const told = oneLine(message);

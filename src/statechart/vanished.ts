@@ -54,7 +54,7 @@ export function vanished(k: Knowledge): Knowledge | undefined {
       // `removing` as the status would say it before the delete is sent: there is no status left to write.
       status: id === undefined
         ? status
-        : { ...status, providerId: id, removing: id, finalSnapshot: finalSnapshotName(object, id) },
+        : { ...status, providerId: id, deletingProviderId: id, finalSnapshot: finalSnapshotName(object, id) },
     },
   };
 }

@@ -7,8 +7,83 @@
 /** Severity, least first. */
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** Values that a log line may carry beside its message. Never a secret, a token or a header. */
-export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+/** Identifies the kind of a log line. Alerts and tests match the code, because the wording can change. */
+export type LogCode =
+  | "AccessReviewFailed"
+  | "ActorCrashed"
+  | "CertificateExpired"
+  | "CertificateInvalid"
+  | "CertificateReloaded"
+  | "CircuitBreakerClosed"
+  | "CircuitBreakerOpened"
+  | "ClassCrdMissing"
+  | "ClassCredentialsLoaded"
+  | "ClassListFailed"
+  | "ClassStatusFailed"
+  | "ClassUnusable"
+  | "CloudListening"
+  | "CloudRequestFailed"
+  | "ClusterIdentityFailed"
+  | "ClusterRestored"
+  | "CrashReportFailed"
+  | "DatabaseListFailed"
+  | "DatabaseUnreadable"
+  | "DefaultClassChanged"
+  | "UnrecordedDatabaseDeleted"
+  | "DemoApiRequest"
+  | "DemoApiRequestFailed"
+  | "DemoCleanupFailed"
+  | "DispatchFailed"
+  | "DrainTimedOut"
+  | "EventDropped"
+  | "EventQueueFull"
+  | "FinalStatusFailed"
+  | "FinalizerRemovalUnconfirmed"
+  | "FinalizerRemoved"
+  | "HandlerFailed"
+  | "HistoryFailed"
+  | "HttpRequestFailed"
+  | "InsecureTlsIgnored"
+  | "LeaderElectionDisabled"
+  | "LeaseAcquireFailed"
+  | "LeaseAcquired"
+  | "LeaseLost"
+  | "LeaseReleaseFailed"
+  | "LeaseRenewFailed"
+  | "ListFailed"
+  | "Listed"
+  | "LocalDatabaseDeleted"
+  | "LocalDatabaseFailed"
+  | "LocalDatabaseRunning"
+  | "LocalRecordMissing"
+  | "MultipleDefaultClasses"
+  | "OperationFailed"
+  | "OperatorFailed"
+  | "OperatorStarted"
+  | "OperatorStopped"
+  | "OperatorStopping"
+  | "OrphanCheckFailed"
+  | "OrphanFound"
+  | "PossibleOrphan"
+  | "PostgresDownloading"
+  | "ProviderCloseFailed"
+  | "ProviderConnected"
+  | "ProviderUnreachable"
+  | "ResourceRestored"
+  | "ResourcesListed"
+  | "SecretCleanupFailed"
+  | "SimulatedProvider"
+  | "SlowCreateReportFailed"
+  | "TokensWithoutTls"
+  | "TombstoneCheckFailed"
+  | "Transition"
+  | "WatchFailed";
+
+/** Structured fields of a log line. They must never contain a password, a token or a request header. */
+export interface LogFields {
+  readonly code?: LogCode;
+  readonly [name: string]: string | number | boolean | null | undefined;
+}
 
 /** Writes one line per call. */
 export interface Logger {

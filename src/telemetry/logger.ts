@@ -18,7 +18,7 @@ export const MAX_VALUE_CHARS = 1_024;
 export const MAX_FIELDS = 32;
 
 /** Order of the fields that lines have in common; others follow by name. */
-const ORDER = ["namespace", "name", "uid", "from", "to", "event", "reason", "durationMs"] as const;
+const ORDER = ["code", "namespace", "name", "uid", "from", "to", "event", "reason", "durationMs"] as const;
 const ORDERED: ReadonlySet<string> = new Set(ORDER);
 const RESERVED: ReadonlySet<string> = new Set(["time", "level", "msg"]);
 

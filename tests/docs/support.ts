@@ -62,7 +62,7 @@ export async function exists(path: string): Promise<boolean> {
 /** Paths in backticks: of files, and of what lies in one of the repository's folders. */
 export function paths(text: string): string[] {
   const tokens = [...text.matchAll(/`([^`\s]+)`/g)].map((m) => m[1] ?? "");
-  const folder = /^(?:src|tests|tests/e2e|tools|deploy|crds|bench|docs|\.ci)\//;
+  const folder = /^(?:src|tests|tools|deploy|crds|bench|docs|\.ci)\//;
   return tokens.filter((token) =>
     folder.test(token) || /^[\w.-]+\/[\w./-]*\.(?:ts|md|ya?ml|json)$/.test(token)
   );
@@ -140,7 +140,7 @@ async function* modules(folder: string): AsyncGenerator<string> {
  * Tests of doubles: they show that a double can play a situation, not what the operator does in it.
  */
 const DOUBLES =
-  /^tests\/(?:providers\/(?:simulated_cloud|server)_test|embedded|contract\/kube)|^tests/e2e\/embedded/;
+  /^tests\/(?:providers\/(?:simulated_cloud|server)_test|embedded|contract\/kube)|^tests\/e2e\/embedded/;
 
 /** The files whose tests prove a behaviour, the real ones last. */
 export function proofsOf(tests: readonly Title[], number: string): string[] {

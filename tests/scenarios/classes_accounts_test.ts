@@ -25,7 +25,7 @@ Deno.test("Classes: a rotation of the credentials is used at once, also where th
     accounts.tokens.set("gold", "second");
     world.cluster.create("default", "b", { className: "gold" });
     await world.until("refused", () => world.condition("b", "Synced").startsWith("False"), 200_000);
-    await world.until("told", () => classes.condition("gold", "Ready") === "False/Unauthorised", 200_000);
+    await world.until("told", () => classes.condition("gold", "Ready") === "False/Unauthorized", 200_000);
     await world.run(60_000); // into a long back-off
     classes.write(OWN_NAMESPACE, "gold-token", { token: "second" });
     await world.until("ready", () => classes.condition("gold", "Ready") === "True/Available", 10_000);

@@ -67,7 +67,7 @@ export class Accounts {
       const wanted = this.tokens.get(name);
       if (wanted === undefined) return;
       const given = (await credentials?.().catch(() => undefined))?.["token"];
-      if (given !== wanted) throw new ProviderError("unauthorised", `The token of "${name}" is refused`);
+      if (given !== wanted) throw new ProviderError("unauthorized", `The token of "${name}" is refused`);
     };
     const guarded = <A extends unknown[], R>(call: (...args: A) => Promise<R>) => async (...args: A) => {
       await allowed();

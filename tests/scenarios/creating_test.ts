@@ -209,7 +209,7 @@ Deno.test("C8: a refused spec says why, is tried slowly, is woken by an edit, an
 Deno.test("C8: forbidden credentials and an unpaid quota are told, and healed without a person", async () => {
   for (
     const [refusal, reason] of [
-      [{ status: 403, code: "Forbidden", message: "not allowed" }, "Unauthorised"],
+      [{ status: 403, code: "Forbidden", message: "not allowed" }, "Unauthorized"],
       [{ status: 403, code: "QuotaExceeded", message: "quota is used up" }, "CreateFailed"],
       [{ status: 503, code: "Unavailable", message: "come later" }, "CreateFailed"],
     ] as const

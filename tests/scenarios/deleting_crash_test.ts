@@ -45,7 +45,7 @@ Deno.test("D2: a create refused in another process's life waits for the settle w
     world.cluster.delete("default", "orders");
     await world.run(60_000);
     assert(world.get("orders") !== undefined, "the lookup was refused: nothing is decided");
-    assertEquals(world.condition("orders", "Synced"), "Unknown/Unauthorised");
+    assertEquals(world.condition("orders", "Synced"), "Unknown/Unauthorized");
     heal();
     await gone(world, "orders", 45_000);
     await assertNothingLeft(world);

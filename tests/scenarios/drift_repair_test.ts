@@ -63,7 +63,7 @@ Deno.test("R6: a repair that did not stick three times stops, says so, and is tr
     const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
     await world.until("it stops", stopped);
     assertEquals(modifies(world).length, 3);
-    assertEquals(world.get("orders")?.status?.repair?.[0]?.attempts, 3);
+    assertEquals(world.get("orders")?.status?.updateAttempts?.[0]?.attempts, 3);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
     await assertQuiet(world, 3 * 3_600_000);
     await world.run(2 * 3_600_000);
@@ -96,7 +96,7 @@ Deno.test("R6: one that dies in the middle of its three tries goes on counting",
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.until(
       "the second try is told",
-      () => world.get("orders")?.status?.repair?.[0]?.attempts === 2,
+      () => world.get("orders")?.status?.updateAttempts?.[0]?.attempts === 2,
     );
     process.crash();
     process = world.start();
@@ -127,7 +127,10 @@ Deno.test("R6: an edit and a changed reconcile value bring another try, a label 
     world.cloud.configure({ stubborn: [] });
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "2" });
     await world.available("orders");
-    assertEquals([databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.repair], [60, undefined]);
+    assertEquals([databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.updateAttempts], [
+      60,
+      undefined,
+    ]);
     await assertQuiet(world, POLLS);
   }));
 

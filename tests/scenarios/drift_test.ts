@@ -276,14 +276,14 @@ for (const word of ["Stopped", "rebooting"]) {
       const mark = world.cloud.ledger.mark();
       await world.until(
         "told",
-        () => world.condition("orders", "Ready") === "Unknown/Unreadable",
+        () => world.condition("orders", "Ready") === "Unknown/ObserveFailed",
         2 * PERIOD,
       );
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.run(2 * PERIOD);
       assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-      assertEquals(world.condition("orders", "Ready"), "Unknown/Unreadable");
-      assertEquals(world.condition("orders", "Synced"), "Unknown/Unreadable");
+      assertEquals(world.condition("orders", "Ready"), "Unknown/ObserveFailed");
+      assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
       assertStringIncludes(message(world, "orders", "Ready"), `"${id}" is "${word}"`);
       const { status } = world.get("orders")!;
       assertEquals([status?.providerState, status?.endpoint], [word, endpoint]);

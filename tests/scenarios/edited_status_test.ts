@@ -13,7 +13,12 @@ import { inWorld, type World } from "../support/world.ts";
 async function replacedJustNow(world: World): Promise<{ first: string; then: ExternalDatabaseStatus }> {
   world.cloud.settings.provisionFailures = 1;
   world.cluster.create("default", "orders");
-  await world.until("failed", () => world.get("orders")?.status?.removing !== undefined, 60_000, 10);
+  await world.until(
+    "failed",
+    () => world.get("orders")?.status?.deletingProviderId !== undefined,
+    60_000,
+    10,
+  );
   world.cloud.settings.provisionFailures = 0;
   const first = world.get("orders")!.status!.providerId!;
   await world.until(

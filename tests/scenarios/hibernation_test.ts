@@ -6,14 +6,14 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER } from "../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
-import type { Keeper } from "../../src/actor/runner.ts";
+import type { ActorRunner } from "../../src/actor/runner.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import type { Operator } from "../../src/controller/manager.ts";
 import { REFUSALS } from "../../src/providers/simulated/faults.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { databaseOf, inStep, MINUTE, PERIOD } from "../support/fleet.ts";
 
-function keeperOf(operator: Operator, name: string): Keeper {
+function keeperOf(operator: Operator, name: string): ActorRunner {
   for (const keeper of operator.supervisor.keepers) {
     if (keeper.object.metadata.name === name) return keeper;
   }
@@ -98,7 +98,7 @@ const WAKERS: Readonly<Record<string, readonly [(world: World) => void, (world: 
     ],
     "an outage": [
       (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
-      (w) => w.condition("orders", "Synced") === "Unknown/Unauthorised",
+      (w) => w.condition("orders", "Synced") === "Unknown/Unauthorized",
       1.5 * PERIOD,
     ],
     "an outage that lasts": [

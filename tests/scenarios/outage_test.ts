@@ -9,12 +9,12 @@ import { inWorld } from "../support/world.ts";
 import { databaseOf, fleet, inStep, MINUTE, PERIOD } from "../support/fleet.ts";
 
 const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
-  "401": { fault: { answer: REFUSALS.unauthenticated, effect: "none" }, reason: "Unauthorised" },
-  "403": { fault: { answer: REFUSALS.forbidden, effect: "none" }, reason: "Unauthorised" },
-  "500": { fault: { answer: REFUSALS.internalError, effect: "none" }, reason: "Unreadable" },
-  "503": { fault: { answer: REFUSALS.unavailable, effect: "none" }, reason: "Unreadable" },
-  "nothing": { fault: { answer: "stall", effect: "none" }, reason: "Unreadable" },
-  "broken connections": { fault: { answer: "lost", effect: "none" }, reason: "Unreadable" },
+  "401": { fault: { answer: REFUSALS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
+  "403": { fault: { answer: REFUSALS.forbidden, effect: "none" }, reason: "Unauthorized" },
+  "500": { fault: { answer: REFUSALS.internalError, effect: "none" }, reason: "ObserveFailed" },
+  "503": { fault: { answer: REFUSALS.unavailable, effect: "none" }, reason: "ObserveFailed" },
+  "nothing": { fault: { answer: "stall", effect: "none" }, reason: "ObserveFailed" },
+  "broken connections": { fault: { answer: "lost", effect: "none" }, reason: "ObserveFailed" },
 };
 
 for (const [words, { fault, reason }] of Object.entries(OUTAGES)) {
@@ -76,7 +76,7 @@ Deno.test("C5: Ready stays True for three whole periods of the resource's own le
     const heal = world.cloud.faults.outage(REFUSALS.unavailable);
     await world.run(25 * MINUTE);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
-    assertEquals(world.condition("orders", "Synced"), "Unknown/Unreadable");
+    assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
     await world.run(7 * MINUTE);
     assertEquals(world.condition("orders", "Ready"), "Unknown/ProviderUnavailable");
     heal();
@@ -104,7 +104,7 @@ Deno.test("C5: a restart in the middle of an outage says nothing that is not kno
     const heal = world.cloud.faults.outage(REFUSALS.forbidden);
     await world.until(
       "told",
-      () => world.condition("orders", "Synced") === "Unknown/Unauthorised",
+      () => world.condition("orders", "Synced") === "Unknown/Unauthorized",
       5 * MINUTE,
     );
     first.crash();

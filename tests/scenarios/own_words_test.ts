@@ -33,7 +33,11 @@ for (const [words, id] of Object.entries(VARYING)) {
         new URL(url).pathname === "/v1/databases"
           ? refusal(500, "InternalError", `no luck, ${id(++count)}, sorry`)
           : undefined;
-      await world.until("told", () => world.condition("d0", "Synced") === "Unknown/Unreadable", 5 * MINUTE);
+      await world.until(
+        "told",
+        () => world.condition("d0", "Synced") === "Unknown/ObserveFailed",
+        5 * MINUTE,
+      );
       await world.run(2 * PERIOD);
       const said = message(world, "d0");
       const before = world.cluster.writes.length;

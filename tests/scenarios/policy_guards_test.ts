@@ -19,7 +19,7 @@ const TAKES = {
 const dying = (spec: CrChange["spec"], finalSnapshot?: string) =>
   deleting({
     spec: { ...spec },
-    status: inStep({ removing: "db-1", ...(finalSnapshot === undefined ? {} : { finalSnapshot }) }),
+    status: inStep({ deletingProviderId: "db-1", ...(finalSnapshot === undefined ? {} : { finalSnapshot }) }),
     meta: { resourceVersion: "101" },
   });
 const doomed = (spec: CrChange["spec"], finalSnapshot?: string) =>

@@ -7,18 +7,18 @@
 import { assert, assertEquals } from "@std/assert";
 import { inWorld, type World } from "../support/world.ts";
 
-/** Lets the API server drop `status.removing`; counts the requests but watches. */
+/** Lets the API server drop `status.deletingProviderId`; counts the requests but watches. */
 function pruneRemoving(world: World): { requests: number } {
   const { cluster } = world;
   const patch = cluster.patchStatus.bind(cluster);
   cluster.patchStatus = (key, operations, options) =>
-    patch(key, operations.filter(({ path }) => path !== "/status/removing"), options);
+    patch(key, operations.filter(({ path }) => path !== "/status/deletingProviderId"), options);
   const seen = { requests: 0 };
   cluster.fault = ({ verb, phase }) => void (phase === "before" && verb !== "watch" && seen.requests++);
   return seen;
 }
 
-Deno.test("S5, L2: a deletion whose status.removing is not kept ends, without a loop", () =>
+Deno.test("S5, L2: a deletion whose status.deletingProviderId is not kept ends, without a loop", () =>
   inWorld({}, async (world) => {
     const seen = pruneRemoving(world);
     world.start();
@@ -31,7 +31,7 @@ Deno.test("S5, L2: a deletion whose status.removing is not kept ends, without a 
     assert(seen.requests < 40, `${seen.requests} requests`);
   }));
 
-Deno.test("S5, L1: a database that failed in provisioning is made anew though status.removing is not kept", () =>
+Deno.test("S5, L1: a database that failed in provisioning is made anew though status.deletingProviderId is not kept", () =>
   inWorld({}, async (world) => {
     const seen = pruneRemoving(world);
     world.cloud.configure({ provisionFailures: 1 });

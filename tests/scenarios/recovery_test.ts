@@ -90,7 +90,7 @@ const TROUBLES: Readonly<Record<string, Trouble>> = {
   "revoked credentials for a new resource": {
     fresh: true,
     make: (w) => w.cloud.faults.add({ verbs: ["create"], fault: { answer: REFUSALS.forbidden } }),
-    shows: ["Ready", "False/Unauthorised"],
+    shows: ["Ready", "False/Unauthorized"],
     says: /credentials do not allow/,
     within: [2_000, 70_000],
   },

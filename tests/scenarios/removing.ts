@@ -4,10 +4,12 @@ import { type CrChange, deleting, inStep, known, seen } from "../unit/statechart
 /** The CR as it is read again: its removal was said in the status. */
 export const last = (change: CrChange = {}) =>
   deleting({
-    status: inStep({ removing: "db-1" }),
+    status: inStep({ deletingProviderId: "db-1" }),
     ...change,
     meta: { resourceVersion: "101", ...change.meta },
   });
 
 /** What its actor knows. */
-export const doomed = known(deleting({ status: inStep({ removing: "db-1" }) }), { observation: seen() });
+export const doomed = known(deleting({ status: inStep({ deletingProviderId: "db-1" }) }), {
+  observation: seen(),
+});

@@ -34,7 +34,7 @@ Deno.test("S6: an unreadable database is told to its own resource alone, is not 
     const { id } = databaseOf(world, first);
     const mark = world.cloud.ledger.mark();
     bad.set(id, { id, message: `what it says of the database "${id}" is not valid (sizeGb: not a number)` });
-    await world.until("told", () => world.condition(first, "Synced") === "Unknown/Unreadable", 2 * PERIOD);
+    await world.until("told", () => world.condition(first, "Synced") === "Unknown/ObserveFailed", 2 * PERIOD);
     const told = world.get(first)?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
     assertMatch(told, new RegExp(`"${id}".*sizeGb`));
     world.cloud.edit(databaseOf(world, second).id, { sizeGb: 5 }); // the others are looked at as ever
@@ -70,7 +70,9 @@ Deno.test("S6: with an unreadable database that has no usable id, nothing that i
     bad.set(id, { message: "it lists a database without a usable id (id: not a string)" });
     world.cloud.remove(gone);
     await world.run(3 * PERIOD);
-    for (const name of [first, second]) assertEquals(world.condition(name, "Synced"), "Unknown/Unreadable");
+    for (const name of [first, second]) {
+      assertEquals(world.condition(name, "Synced"), "Unknown/ObserveFailed");
+    }
     for (const name of names.slice(2)) assertEquals(world.condition(name, "Synced"), "True/Available");
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
     assertEquals(world.lines.filter(isWarning).length, 1);

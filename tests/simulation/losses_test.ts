@@ -23,7 +23,7 @@ Deno.test("rule 7: a database that somebody deletes again and again is created a
       );
       waits.push(stage.time - from);
       await stage.available("a");
-      assertEquals(stage.get("a").status?.losses, n + 1);
+      assertEquals(stage.get("a").status?.recreateCount, n + 1);
     }
     assert((waits[0] ?? 0) < 40 * SECOND, String(waits));
     assert((waits[2] ?? 0) > 1.5 * MINUTE && (waits[4] ?? 0) > 6 * MINUTE, String(waits));

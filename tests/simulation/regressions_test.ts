@@ -338,7 +338,7 @@ Deno.test("Seed 1897: a finalizer written minutes ago proves nothing: the resour
     world.start({ reflector: { bookmarkLimitMs: 60 * MINUTE } });
     await world.run(1_000);
     world.cluster.create("default", "orders");
-    await world.until("told", () => world.condition("orders", "Ready") === "Unknown/Unauthorised");
+    await world.until("told", () => world.condition("orders", "Ready") === "Unknown/Unauthorized");
     world.cluster.delete("default", "orders");
     await world.until("orders is gone", () => world.get("orders") === undefined, 8 * MINUTE);
     assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for what is being deleted");

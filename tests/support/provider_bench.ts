@@ -8,10 +8,10 @@ import { TAG } from "../../src/api/constants.ts";
 import type { LogFields } from "../../src/telemetry/log.ts";
 import { noMetrics } from "../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../src/util/random.ts";
-import { AccountWatch } from "../../src/account/identity.ts";
-import { ProviderGateway } from "../../src/account/client.ts";
-import { Observer, type Round } from "../../src/account/poller.ts";
-import { Scheduler } from "../../src/account/rate_limiter.ts";
+import { AccountIdentity } from "../../src/account/identity.ts";
+import { ProviderClient } from "../../src/account/client.ts";
+import { type ListResult, Poller } from "../../src/account/poller.ts";
+import { RateLimiter } from "../../src/account/rate_limiter.ts";
 import {
   type Database,
   type DatabasePage,
@@ -45,7 +45,7 @@ export class Bench {
   readonly clock = new ManualClock();
   readonly lists: { readonly at: number; readonly options: ListOptions }[] = [];
   readonly infos: number[] = [];
-  readonly rounds: Round[] = [];
+  readonly rounds: ListResult[] = [];
   readonly unreadable: ProviderError[] = [];
   readonly lines: string[] = [];
   /** The fields of each line. */
@@ -59,9 +59,9 @@ export class Bench {
     readLagSeconds: 1,
     effectBoundSeconds: 10,
   });
-  onRound: (round: Round) => Promise<void> | void = () => {};
-  readonly observer: Observer;
-  readonly account: AccountWatch;
+  onRound: (round: ListResult) => Promise<void> | void = () => {};
+  readonly observer: Poller;
+  readonly account: AccountIdentity;
   readonly #abort = new AbortController();
   readonly #running: Promise<unknown>[] = [];
 
@@ -90,15 +90,15 @@ export class Bench {
       modify: none,
       delete: none,
     };
-    const gateway = new ProviderGateway({
+    const gateway = new ProviderClient({
       provider,
-      scheduler: new Scheduler({ clock }),
+      scheduler: new RateLimiter({ clock }),
       clock,
       metrics: noMetrics,
       callTimeoutMs: 30_000,
       fence: () => {},
     });
-    this.observer = new Observer({
+    this.observer = new Poller({
       gateway,
       clock,
       random,
@@ -114,7 +114,7 @@ export class Bench {
         onUnreadable: (error) => void this.unreadable.push(error),
       },
     });
-    this.account = new AccountWatch({ gateway, clock, random, log, onChange: () => void this.changes++ });
+    this.account = new AccountIdentity({ gateway, clock, random, log, onChange: () => void this.changes++ });
   }
 
   run(): void {

@@ -4,7 +4,11 @@
  * @module
  */
 import { systemClock } from "../../src/util/clock.ts";
-import { type OperatorServer, serveOperator, type ServeOperatorOptions } from "../../src/dashboard/server/http.ts";
+import {
+  type OperatorServer,
+  serveOperator,
+  type ServeOperatorOptions,
+} from "../../src/dashboard/server/http.ts";
 import { createMetrics } from "../../src/telemetry/prometheus.ts";
 
 /** Serves on a free port, healthy and ready where the options say nothing else; its timers are the system's. */

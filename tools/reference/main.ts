@@ -21,7 +21,7 @@ for (const { path, make } of PAGES) {
     console.error(`${path} is not what the code says: run "deno task docs:write"`);
     continue;
   }
-  await Deno.mkdir(new URL("../", file), { recursive: true });
+  await Deno.mkdir(new URL("./", file), { recursive: true });
   await Deno.writeTextFile(file, text);
   console.log(`Wrote ${path}`);
 }

@@ -6,3 +6,22 @@ export declare function pooledMap<T, R>(
   array: Iterable<T> | AsyncIterable<T>,
   iteratorFn: (data: T) => Promise<R>,
 ): AsyncIterableIterator<R>;
+export declare function deadline<T>(
+  p: Promise<T>,
+  ms: number,
+  options?: { signal?: AbortSignal },
+): Promise<T>;
+export declare function delay(
+  ms: number,
+  options?: { signal?: AbortSignal; persistent?: boolean },
+): Promise<void>;
+export declare function retry<T>(
+  fn: () => T | Promise<T>,
+  options?: {
+    maxAttempts?: number;
+    minTimeout?: number;
+    maxTimeout?: number;
+    multiplier?: number;
+    jitter?: number;
+  },
+): Promise<T>;

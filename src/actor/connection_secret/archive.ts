@@ -11,7 +11,7 @@ import { isSecretAsked, secretName } from "../../statechart/binding.ts";
 import type { ReleaseCause } from "../../statechart/decision.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "../operations/events.ts";
 import type { EffectEnv } from "../operations/env.ts";
 import { SecretClient } from "./client.ts";
@@ -39,7 +39,7 @@ export async function archive(
   const existing = await client.get(copy.metadata.name);
   if (existing !== undefined) {
     if (equal(existing.data ?? {}, copy.data)) return;
-    throw new StepError(
+    throw new OperationError(
       "taken",
       `Cannot archive credentials because Secret ${name} has other contents. Rename that Secret`,
     );
@@ -93,7 +93,12 @@ export async function releaseSecrets(
     }
   } catch (error) {
     // A terminating namespace can lose its RoleBindings first. Retrying would block its deletion forever.
-    if (!(error instanceof StepError) || error.code !== "forbidden") throw error;
-    env.log.log("warn", "Cannot clean up the connection Secret", { namespace, name, error: error.message });
+    if (!(error instanceof OperationError) || error.code !== "forbidden") throw error;
+    env.log.log("warn", "Cannot clean up the connection Secret", {
+      code: "SecretCleanupFailed",
+      namespace,
+      name,
+      error: error.message,
+    });
   }
 }

@@ -38,10 +38,10 @@ import {
 import { quote } from "../../statechart/model/drift.ts";
 import { ownership, specOf } from "../../statechart/facts.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { learn } from "../../statechart/learn.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "../operations/events.ts";
 import { archive, ownSecrets } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
@@ -220,9 +220,9 @@ function isOwn(object: ExternalDatabase, secret: StoredSecret): boolean {
   return ownerUid(secret) === object.metadata.uid;
 }
 
-function conflict(secret: StoredSecret): StepError {
+function conflict(secret: StoredSecret): OperationError {
   const name = quote(secret.metadata.name);
-  return new StepError(
+  return new OperationError(
     "taken",
     `The Secret ${name} ${ownerWords(secret)} and is not touched; give another name in ` +
       "spec.connectionSecretRef.name, or remove that Secret",
@@ -238,7 +238,7 @@ function requireMutable(
 ): void {
   if (secret.immutable !== true || !operations.some(({ path }) => path.startsWith("/data"))) return;
   if (!isOwn(object, secret)) throw conflict(secret);
-  throw new StepError(
+  throw new OperationError(
     "taken",
     `The Secret ${
       quote(secret.metadata.name)
@@ -250,8 +250,8 @@ function requireMutable(
 
 /** What of a connection Secret is sent to the provider; nothing, with what was learned, where it is not as it was written. */
 export type Held =
-  | { readonly password: Password; readonly learned: Learned }
-  | { readonly password?: undefined; readonly learned: Learned };
+  | { readonly password: Password; readonly learned: OperationResult }
+  | { readonly password?: undefined; readonly learned: OperationResult };
 
 /** A quorum read of the Secret, just before its password is sent: never from anything that was kept (K1). */
 export async function readPassword(
@@ -272,7 +272,7 @@ export async function readPassword(
 /** Makes the recorded database take the password that the Secret holds; setting it again changes nothing. */
 export const setPassword: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
-  if (id === undefined) throw new StepError("bug", "There is no providerId to set a password at");
+  if (id === undefined) throw new OperationError("bug", "There is no providerId to set a password at");
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
   const now = latest();
@@ -283,9 +283,9 @@ export const setPassword: EffectFunction = async (env, { knowledge, latest }, si
     !database.unknownState;
   if (!ready || object.status?.providerId !== id || !isHandled(now)) return { observation };
   const held = await readPassword(env, object, signal).catch((error: unknown) => {
-    throw error instanceof StepError ? error.knowing({ ...error.learned, observation }) : error;
+    throw error instanceof OperationError ? error.knowing({ ...error.learned, observation }) : error;
   });
-  const learned: Learned = { ...held.learned, observation };
+  const learned: OperationResult = { ...held.learned, observation };
   if (held.password === undefined) return learned;
   // One that the Secret says nothing new of is mended first: its facts may be those of another database.
   const current = learn(now, learned, view.now);

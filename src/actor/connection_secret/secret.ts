@@ -17,7 +17,12 @@ import { equal } from "../../util/equal.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
 import type { NewSecret, OwnerReference, StoredSecret } from "../../kube/secrets_port.ts";
-import { type ConnectionFacts, factsText, isComplete, type SecretSeen } from "../../statechart/model/connection_secret.ts";
+import {
+  type ConnectionFacts,
+  factsText,
+  isComplete,
+  type SecretSeen,
+} from "../../statechart/model/connection_secret.ts";
 
 /** A password and what is said of it. */
 export interface Password {

@@ -9,8 +9,8 @@ import { equal } from "../../util/equal.ts";
 import { messageOf } from "../../util/text.ts";
 import type { DatabaseEvent } from "../../statechart/events.ts";
 import type { ExternalState, Knowledge } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import type { Effect } from "../../statechart/vocabulary.ts";
 import { cut, messageKept, shared, sharedText } from "./intern.ts";
 
@@ -151,7 +151,7 @@ function internalCause(
   const effect = from.slice(from.lastIndexOf(".") + 1) as Effect;
   if (event.type.startsWith("xstate.error.")) return failedCause(effect, event.error, after);
   if (event.type.startsWith("xstate.done.")) {
-    return endedCause(effect, (event.output ?? {}) as Learned, before);
+    return endedCause(effect, (event.output ?? {}) as OperationResult, before);
   }
   return { kind: "other", type: event.type };
 }
@@ -165,15 +165,15 @@ function failedCause(
   return {
     kind: "failed",
     effect,
-    errorClass: error instanceof StepError ? error.errorClass : "bug",
-    code: error instanceof StepError ? error.code : undefined,
+    errorClass: error instanceof OperationError ? error.errorClass : "bug",
+    code: error instanceof OperationError ? error.code : undefined,
     message: messageKept(messageOf(error)),
     attempt: failure?.attempt,
     delayMs: failure?.at === undefined ? undefined : Math.max(0, Math.round(failure.until - failure.at)),
   };
 }
 
-function endedCause(effect: Effect, learned: Learned, before: Before): Cause {
+function endedCause(effect: Effect, learned: OperationResult, before: Before): Cause {
   const { observation, lookup, create, modify } = learned;
   if (learned.gone) return GONE;
   if (observation?.kind === "absent") {

@@ -25,6 +25,7 @@ export function toldOnce(
     if (told) return;
     told = true;
     log.log("error", "A step could not be noted in the history; further ones are only counted", {
+      code: "HistoryFailed",
       error: messageOf(error),
     });
   };

@@ -5,12 +5,12 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { ProviderGateway } from "../../account/client.ts";
+import type { ProviderClient } from "../../account/client.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { isAdopted, specOf } from "../../statechart/facts.ts";
 import type { ExternalState, Observation } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "./events.ts";
 import {
   type EffectEnv,
@@ -67,7 +67,7 @@ interface Lock {
   readonly finished: Promise<void>;
 }
 
-const underWay = new WeakMap<ProviderGateway, Map<string, Lock>>();
+const underWay = new WeakMap<ProviderClient, Map<string, Lock>>();
 
 function adoptionsOf({ gateway, clock }: EffectEnv) {
   const adoptions = underWay.get(gateway) ?? new Map<string, Lock>();
@@ -91,7 +91,7 @@ export async function exclusively<T>(
   while (adoptions.get(id)?.until === Number.POSITIVE_INFINITY) await adoptions.get(id)?.finished;
   const earlier = adoptions.get(id);
   if (earlier !== undefined && earlier.uid !== uid) {
-    throw new StepError("busy", `The database ${quote(id)} is busy`);
+    throw new OperationError("busy", `The database ${quote(id)} is busy`);
   }
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const mine = { uid, until: Number.POSITIVE_INFINITY, finished };
@@ -105,7 +105,7 @@ export async function exclusively<T>(
     settled();
     return result;
   } catch (error) {
-    if (error instanceof StepError && error.errorClass === "unknown") {
+    if (error instanceof OperationError && error.errorClass === "unknown") {
       const { provider } = env.view(uid);
       mine.until = env.clock.monotonic() + (provider?.effectBoundMs ?? 0);
     } else settled();
@@ -126,7 +126,7 @@ export interface Adoption {
 /**
  * Reads the database and checks that it can be adopted now. Changes nothing.
  *
- * @throws {StepError} If the database is missing, not authorized, or in a state that accepts no tags.
+ * @throws {OperationError} If the database is missing, not authorized, or in a state that accepts no tags.
  */
 export async function prepareAdoption(writer: TagWriter, id: string): Promise<Adoption> {
   const { env, object, signal } = writer;
@@ -140,7 +140,7 @@ export async function prepareAdoption(writer: TagWriter, id: string): Promise<Ad
     object.status?.providerId === undefined && database.tags[TAG.uid] !== undefined &&
     !isOriginal(database) && /-old\d+$/.test(database.identifier ?? "")
   ) {
-    throw new StepError(
+    throw new OperationError(
       "taken",
       `Database ${
         quote(id)
@@ -149,7 +149,7 @@ export async function prepareAdoption(writer: TagWriter, id: string): Promise<Ad
   }
   const { state, unknownState, providerState } = database;
   if (state !== "Available") {
-    throw new StepError(
+    throw new OperationError(
       "busy",
       `Database ${quote(id)} cannot be adopted while it is ${unknownState ? quote(providerState) : state}`,
       {
@@ -164,7 +164,7 @@ export async function prepareAdoption(writer: TagWriter, id: string): Promise<Ad
 export async function writeOwnerTags(
   writer: TagWriter,
   { database, namespaceUid, byGrant }: Adoption,
-): Promise<Learned & { readonly observation: Observation & { readonly kind: "present" } }> {
+): Promise<OperationResult & { readonly observation: Observation & { readonly kind: "present" } }> {
   const { env, object } = writer;
   const { id } = database;
   const { namespace, uid } = object.metadata;
@@ -178,7 +178,7 @@ export async function writeOwnerTags(
     ...(adopted ? { [TAG.adopted]: uid } : {}),
     ...(provisioned ? { [TAG.provisioned]: "true" } : {}),
   };
-  const tagged = (): Learned => ({ tagged: { id, at: env.clock.monotonic() } });
+  const tagged = (): OperationResult => ({ tagged: { id, at: env.clock.monotonic() } });
   if (Object.entries(tags).some(([key, value]) => (database.tags[key] ?? null) !== value)) {
     await writer.write(id, tags, (now) => {
       stillAllowed(env, now);
@@ -186,20 +186,22 @@ export async function writeOwnerTags(
         throw new SupersededError("The grant was revoked");
       }
     }).catch((error: unknown) => {
-      throw error instanceof StepError && error.errorClass === "unknown" ? error.knowing(tagged()) : error;
+      throw error instanceof OperationError && error.errorClass === "unknown"
+        ? error.knowing(tagged())
+        : error;
     });
   }
   const learned = tagged();
   const observation = await writer.read(id).catch((error: unknown) => {
-    throw error instanceof StepError ? error.knowing(learned) : error;
+    throw error instanceof OperationError ? error.knowing(learned) : error;
   });
   if (observation.kind === "absent") throw notFound(id, learned);
   if (observation.database.tags[TAG.uid] !== uid) throw accessRefused(id, learned);
   return { ...learned, observation };
 }
 
-function notFound(id: string, learned: Learned = {}): StepError {
-  return new StepError(
+function notFound(id: string, learned: OperationResult = {}): OperationError {
+  return new OperationError(
     "rejected",
     `The provider does not have database ${quote(id)}. Check spec.providerId`,
     { learned },

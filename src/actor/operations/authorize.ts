@@ -11,17 +11,17 @@ import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { isRetained } from "../../statechart/facts.ts";
 import type { ExternalState } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { type EffectEnv, lookUp, stepError } from "./env.ts";
 
 /**
  * Reads the resource's namespace and checks that the class accepts it.
  *
  * @returns The UID of the namespace.
- * @throws {StepError} With code `NotAllowed` if the class does not accept the namespace.
+ * @throws {OperationError} With code `NotAllowed` if the class does not accept the namespace.
  */
 export async function authorizeNamespace(
   env: EffectEnv,
@@ -35,7 +35,7 @@ export async function authorizeNamespace(
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
   // Retryable because namespaces are not watched: a retry is what detects a new label.
-  throw new StepError(
+  throw new OperationError(
     "retryable",
     `Class ${quote(name)} does not allow namespace ${
       quote(namespace)
@@ -59,7 +59,7 @@ export async function checkNamespaceSelector(
  * must also be granted to the namespace, or be an original that came from this cluster and namespace.
  *
  * @returns Whether the authorization depends on a grant.
- * @throws {StepError} {@linkcode accessRefused}, or the error of a failed read.
+ * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
 export async function authorizeAccess(
   env: EffectEnv,
@@ -94,8 +94,8 @@ export async function authorizeAccess(
 }
 
 /** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */
-export function accessRefused(id: string, learned: Learned = {}): StepError {
-  return new StepError(
+export function accessRefused(id: string, learned: OperationResult = {}): OperationError {
+  return new OperationError(
     "taken",
     `Access to database ${
       quote(id)
@@ -126,7 +126,9 @@ async function taggedResource(
       if (error.kind === "notFound") return undefined;
       // The original message names the owner, and this one is shown to the tenant.
       if (error.kind !== "forbidden") {
-        throw new StepError("kubernetes", `Cannot check for another owner (${error.kind})`, { cause: error });
+        throw new OperationError("kubernetes", `Cannot check for another owner (${error.kind})`, {
+          cause: error,
+        });
       }
     }
   }

@@ -23,12 +23,12 @@ import {
   specOf,
 } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { learn } from "../../statechart/learn.ts";
 import { statusOf } from "../../statechart/status.ts";
 import { isSecretAsked, secretName } from "../../statechart/binding.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import {
   byClassOfNow,
   createRequestOf,
@@ -44,7 +44,7 @@ import {
   stillWanted,
   SupersededError,
 } from "./env.ts";
-import { LateRead } from "./precondition_check.ts";
+import { PreconditionCheck } from "./precondition_check.ts";
 import { readPassword } from "../connection_secret/operations.ts";
 import { accountOf, writeStatus } from "./writes.ts";
 import { authorizeNamespace } from "./authorize.ts";
@@ -70,7 +70,7 @@ export const create: EffectFunction = async (env, { knowledge, decision, latest 
   }
   const read = object;
   /** What was proved before the create was queued for long is proved again. */
-  const again = new LateRead(env, { object: read, readAt: env.clock.monotonic() }, signal, (now) => {
+  const again = new PreconditionCheck(env, { object: read, readAt: env.clock.monotonic() }, signal, (now) => {
     if (now?.metadata.generation !== read.metadata.generation || now.status?.providerId !== undefined) {
       throw new SupersededError("The create is no longer wanted as it was");
     }
@@ -184,7 +184,7 @@ function refused(
   if (error instanceof NotSentError) return stepError(error, { object, create: { outcome: "refused", at } });
   if (!(error instanceof ProviderError)) {
     // Aborted at the very end: whoever comes next decides from what it finds.
-    return new StepError("unknown", messageOf(error), {
+    return new OperationError("unknown", messageOf(error), {
       learned: { object, create: { outcome: "unknown", at, under } },
       cause: error,
     });
@@ -199,7 +199,7 @@ function refused(
 }
 
 type Preflight =
-  | { readonly stop: Learned }
+  | { readonly stop: OperationResult }
   | { readonly stop?: undefined; readonly object: ExternalDatabase };
 
 /** Rule 3: a quorum read of the CR, then a lookup, in the same pass as the create. */
@@ -242,7 +242,7 @@ async function lookedFor(
     if (isCreatedElsewhere(k, view)) return { stop: { object, lookup } }; // decide says so
     // Which account took the create nobody can tell where another was heard of first after it.
     if (said !== undefined && said !== under) return { object };
-    throw new StepError(
+    throw new OperationError(
       "retryable",
       `Looking for what an earlier create brought: the provider's account is not sure to be ${quote(under)}`,
       { learned: { object, lookup } },
@@ -269,12 +269,13 @@ function reportWhenSlow(
       (error: unknown) => {
         // The create goes on; its own record or failure writes the status anew.
         env.log.log("debug", "Failed to report a slow create", {
+          code: "SlowCreateReportFailed",
           namespace: k.object.metadata.namespace,
           name: k.object.metadata.name,
           error: messageOf(error),
         });
         // A refused guard has read the resource anew: that is heard too.
-        return written = error instanceof StepError ? error.learned.object : undefined;
+        return written = error instanceof OperationError ? error.learned.object : undefined;
       },
     );
   }, SLOW_MS);

@@ -23,18 +23,18 @@ import {
   specProblem,
 } from "../../statechart/facts.ts";
 import type { Knowledge, Lookup, Observation } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import type { View } from "../../statechart/view.ts";
-import type { CrdWord } from "../../kube/crd_state_cache.ts";
-import { type Answer, NotSentError, type ProviderGateway } from "../../account/client.ts";
+import type { CrdStateCache } from "../../kube/crd_state_cache.ts";
+import { type Answer, NotSentError, type ProviderClient } from "../../account/client.ts";
 import type { History } from "../history/history.ts";
-import type { Passes } from "../reconcile_tracer.ts";
-import type { Lane } from "../../account/rate_limiter.ts";
+import type { ReconcileTracer } from "../reconcile_tracer.ts";
+import type { Priority } from "../../account/rate_limiter.ts";
 
 /** The part of {@linkcode EffectEnv} that belongs to the account that a resource's database is at. */
 export interface SiteEnv {
-  readonly gateway: ProviderGateway;
+  readonly gateway: ProviderClient;
   readonly view: (uid: string) => View;
   /** Asks the observer for a list soon: an absence is only certain once a whole list was counted (rule 12). */
   readonly requestRound: () => void;
@@ -56,7 +56,7 @@ export interface SiteEnv {
 export interface EffectEnv extends SiteEnv {
   readonly cluster: Cluster;
   /** What is known of the operator's own CRD (rule 13). */
-  readonly crd: CrdWord;
+  readonly crd: CrdStateCache;
   /** The cluster's Secrets; absent where this operator was given no way to them. */
   readonly secrets: Secrets | undefined;
   /** What passwords are made of. */
@@ -66,7 +66,7 @@ export interface EffectEnv extends SiteEnv {
   readonly log: Logger;
   readonly metrics: Metrics;
   /** Absent: no spans are made. */
-  readonly passes?: Pick<Passes, "effect"> | undefined;
+  readonly passes?: Pick<ReconcileTracer, "effect"> | undefined;
   readonly clusterId: () => string;
   /** Asks for a list of the cluster: what was read says that it went back in time. */
   readonly requestRelist: () => void;
@@ -77,7 +77,11 @@ export interface EffectEnv extends SiteEnv {
 }
 
 /** One effect. */
-export type EffectFunction = (env: EffectEnv, input: EffectInput, signal: AbortSignal) => Promise<Learned>;
+export type EffectFunction = (
+  env: EffectEnv,
+  input: EffectInput,
+  signal: AbortSignal,
+) => Promise<OperationResult>;
 
 /** The mutation is no longer wanted: the CR is being deleted, was paused, only observes, or is gone (rule 14). Nothing was sent. */
 export class SupersededError extends Error {
@@ -146,7 +150,7 @@ export async function freshWord(env: EffectEnv, signal: AbortSignal): Promise<vo
 export async function readById(
   env: EffectEnv,
   id: string,
-  lane: Lane,
+  lane: Priority,
   signal: AbortSignal,
 ): Promise<Observation> {
   let sentAt = env.clock.monotonic();
@@ -162,7 +166,12 @@ export async function readById(
 }
 
 /** Looks a CR's databases up by UID tag. */
-export async function lookUp(env: EffectEnv, uid: string, lane: Lane, signal: AbortSignal): Promise<Lookup> {
+export async function lookUp(
+  env: EffectEnv,
+  uid: string,
+  lane: Priority,
+  signal: AbortSignal,
+): Promise<Lookup> {
   try {
     const { value, sentAt } = await env.gateway.lookup({ [TAG.uid]: uid }, lane, signal);
     return { sentAt, found: value };
@@ -173,7 +182,7 @@ export async function lookUp(env: EffectEnv, uid: string, lane: Lane, signal: Ab
 
 /**
  * A quorum read of the CR. `undefined` when that UID is gone, a namesake or not. Kubernetes errors become
- * {@linkcode StepError}s.
+ * {@linkcode OperationError}s.
  */
 export async function readObject(
   env: EffectEnv,
@@ -198,7 +207,7 @@ export async function patching(
   known: ExternalDatabase,
   signal: AbortSignal,
   patch: () => Promise<ExternalDatabase>,
-): Promise<Learned & { readonly object?: ExternalDatabase | undefined }> {
+): Promise<OperationResult & { readonly object?: ExternalDatabase | undefined }> {
   try {
     return { object: await patch() };
   } catch (error) {
@@ -207,10 +216,10 @@ export async function patching(
     if (error.kind !== "conflict" && error.kind !== "invalid") throw stepError(error);
     const object = await readObject(env, known, signal).catch((failed: unknown) => {
       // Of the answer alone nobody knows whether it refused what a proxy had sent twice, and what landed at first.
-      throw failed instanceof StepError ? failed.of(error.kind) : failed;
+      throw failed instanceof OperationError ? failed.of(error.kind) : failed;
     });
     if (object === undefined) return { gone: true };
-    throw new StepError("conflict", error.message, { learned: { object }, cause: error });
+    throw new OperationError("conflict", error.message, { learned: { object }, cause: error });
   }
 }
 
@@ -219,15 +228,15 @@ export async function having<T>(object: ExternalDatabase, work: () => Promise<T>
   try {
     return await work();
   } catch (error) {
-    if (!(error instanceof StepError) || error.learned.object !== undefined) throw error;
+    if (!(error instanceof OperationError) || error.learned.object !== undefined) throw error;
     throw error.knowing({ ...error.learned, object });
   }
 }
 
-/** Translates what ports reject with into a {@linkcode StepError}; what is unknown stays as it is. */
-export function stepError(error: unknown, learned?: Learned): unknown {
+/** Translates what ports reject with into a {@linkcode OperationError}; what is unknown stays as it is. */
+export function stepError(error: unknown, learned?: OperationResult): unknown {
   if (error instanceof ProviderError) {
-    return new StepError(error.errorClass, error.message, {
+    return new OperationError(error.errorClass, error.message, {
       code: error.code,
       retryAfterMs: error.retryAfterMs ?? (error.errorClass === "throttled" ? 1_000 : undefined),
       learned,
@@ -235,7 +244,7 @@ export function stepError(error: unknown, learned?: Learned): unknown {
     });
   }
   if (error instanceof KubeError) {
-    return new StepError("kubernetes", error.message, {
+    return new OperationError("kubernetes", error.message, {
       code: error.kind,
       retryAfterMs: error.retryAfterMs,
       learned,
@@ -243,7 +252,7 @@ export function stepError(error: unknown, learned?: Learned): unknown {
     });
   }
   if (error instanceof NotSentError) {
-    return new StepError("retryable", error.message, { learned, cause: error });
+    return new OperationError("retryable", error.message, { learned, cause: error });
   }
   return error;
 }
@@ -256,8 +265,8 @@ export function stepError(error: unknown, learned?: Learned): unknown {
 export function changeFailed(
   env: EffectEnv,
   error: unknown,
-  { id, sentAt, seen }: { readonly id: string; readonly sentAt: number; readonly seen: Learned },
-): Learned {
+  { id, sentAt, seen }: { readonly id: string; readonly sentAt: number; readonly seen: OperationResult },
+): OperationResult {
   if (error instanceof SupersededError) return seen;
   const known = error instanceof ProviderError ? error.errorClass : undefined;
   if (known === "absent") return { ...seen, observation: { kind: "absent", id, sentAt } };

@@ -161,6 +161,7 @@ export function announceRelease(
   const left = cause !== "deleted" && cause !== "neverCreated";
   if (left) env.metrics.released(cause);
   env.log.log(left ? "warn" : "info", note, {
+    code: "FinalizerRemoved",
     namespace: object.metadata.namespace,
     name: object.metadata.name,
     uid: object.metadata.uid,
@@ -180,7 +181,7 @@ function kept(cause: ReleaseCause, k: Knowledge): boolean {
 /** Whether a resource as it was before it became Ready had never been Ready: a lost database is another matter. */
 function isFirst(before: ExternalDatabase): boolean {
   const ready = condition(before, "Ready");
-  if (ready?.status === "True" || before.status?.losses !== undefined) return false;
+  if (ready?.status === "True" || before.status?.recreateCount !== undefined) return false;
   const state = before.status?.state ?? "Pending";
   if (state === "Pending" || state === "Creating") return true;
   // It serves, and waits for the first password of its connection Secret.

@@ -8,8 +8,8 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { isRewound } from "../../kube/rewind.ts";
 import type { EffectInput, World } from "../../statechart/context.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { type DatabaseMachine, databaseMachine } from "../../statechart/machine.ts";
 import { type Effect, EFFECTS } from "../../statechart/vocabulary.ts";
 import { adopt } from "./adopt.ts";
@@ -54,7 +54,7 @@ export interface OperatorWorld extends World {
 export const operatorMachine: DatabaseMachine = databaseMachine.provide({
   actors: Object.fromEntries(EFFECTS.map((effect) => [
     effect,
-    fromPromise<Learned, EffectInput>(({ input, signal }) =>
+    fromPromise<OperationResult, EffectInput>(({ input, signal }) =>
       traced(
         (input.world as OperatorWorld).envOf(input.knowledge.object),
         effect,
@@ -70,7 +70,7 @@ function traced(
   effect: Effect,
   input: EffectInput,
   signal: AbortSignal,
-): Promise<Learned> {
+): Promise<OperationResult> {
   if (env.passes === undefined) return measured(env, effect, input, signal);
   return env.passes.effect(input.knowledge.object, effect, () => measured(env, effect, input, signal));
 }
@@ -80,7 +80,7 @@ async function measured(
   effect: Effect,
   input: EffectInput,
   signal: AbortSignal,
-): Promise<Learned> {
+): Promise<OperationResult> {
   const begun = env.clock.monotonic();
   env.history?.begin(input.knowledge.object.metadata.uid, signal);
   try {
@@ -90,26 +90,32 @@ async function measured(
   } catch (error) {
     if (!signal.aborted) {
       env.metrics.reconcile("error", (env.clock.monotonic() - begun) / 1_000, effect);
-      env.metrics.retry(error instanceof StepError ? error.errorClass : "bug", effect);
+      env.metrics.retry(error instanceof OperationError ? error.errorClass : "bug", effect);
       const { namespace, name, uid } = input.knowledge.object.metadata;
       // A throttled account throttles every call; the scheduler's pause is told once.
-      const throttled = error instanceof StepError && error.errorClass === "throttled";
+      const throttled = error instanceof OperationError && error.errorClass === "throttled";
       env.log.log(throttled ? "debug" : "warn", `Failed: ${effect}`, {
+        code: "OperationFailed",
+        operation: effect,
         namespace,
         name,
         uid,
-        class: error instanceof StepError ? error.errorClass : "bug",
+        class: error instanceof OperationError ? error.errorClass : "bug",
         error: messageOf(error),
       });
     }
-    if (!(error instanceof StepError)) throw error;
+    if (!(error instanceof OperationError)) throw error;
     const learned = judged(env, input, error.learned);
     throw learned === error.learned ? error : error.knowing(learned);
   }
 }
 
 /** Effects answer with what quorum reads and writes said: older than what was known before they began, it proves that the cluster went back. */
-function judged(env: EffectEnv, { knowledge, latest }: EffectInput, learned: Learned): Learned {
+function judged(
+  env: EffectEnv,
+  { knowledge, latest }: EffectInput,
+  learned: OperationResult,
+): OperationResult {
   const { object } = learned;
   // Told of that meanwhile: what was read before it bears a version that would hide what is there now.
   if (latest().rewinds !== knowledge.rewinds) {

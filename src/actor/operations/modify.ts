@@ -8,8 +8,8 @@ import { notAllowed } from "../../statechart/class_view.ts";
 import { type Change, describeChange, driftOf, isEmpty } from "../../statechart/model/drift.ts";
 import { ownership, policiesOf } from "../../statechart/facts.ts";
 import { countRepairs, partsOf, permitted } from "../../statechart/model/update_attempts.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import {
   byClassOfNow,
   changeFailed,
@@ -29,7 +29,7 @@ import { repointTarget } from "../../statechart/model/ownership.ts";
 /** Sends the one change that the newest CR and a fresh read ask for, or the part that is taken; nothing when they ask for none. */
 export const modify: EffectFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
-  if (id === undefined) throw new StepError("bug", "There is no providerId to modify");
+  if (id === undefined) throw new OperationError("bug", "There is no providerId to modify");
   await checkNamespaceSelector(env, knowledge.object, signal);
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
@@ -46,7 +46,7 @@ export const modify: EffectFunction = async (env, { knowledge, latest }, signal)
   const generation = object.metadata.generation;
   const again = liveRead(env, object, signal);
   let sentAt = env.clock.monotonic();
-  const send = async (part: Change): Promise<Learned> => {
+  const send = async (part: Change): Promise<OperationResult> => {
     const wanted = () => {
       stillWanted(latest, "change")();
       sentAt = env.clock.monotonic();

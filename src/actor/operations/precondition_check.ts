@@ -6,7 +6,7 @@
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { PROOF_MS } from "../../statechart/facts.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { type EffectEnv, isManaged, readObject, SupersededError } from "./env.ts";
 
 /** A read of a CR, and when it was sent (monotonic milliseconds). */
@@ -16,7 +16,7 @@ export interface Read {
 }
 
 /** What was read before a mutation was queued, read anew before it is sent: watches may have been silent since (rule 14). */
-export class LateRead {
+export class PreconditionCheck {
   /** What it showed, where it was made: no object where that UID is gone. */
   shown: { readonly object: ExternalDatabase | undefined } | undefined;
 
@@ -45,19 +45,19 @@ export function isUnchanged(live: ExternalDatabase, cached: ExternalDatabase): b
 }
 
 /** Returns a check that always reads the resource, for an irreversible change that was planned from the watch cache. */
-export function liveRead(env: EffectEnv, object: ExternalDatabase, signal: AbortSignal): LateRead {
-  return new LateRead(env, { object, readAt: Number.NEGATIVE_INFINITY }, signal, (live) => {
+export function liveRead(env: EffectEnv, object: ExternalDatabase, signal: AbortSignal): PreconditionCheck {
+  return new PreconditionCheck(env, { object, readAt: Number.NEGATIVE_INFINITY }, signal, (live) => {
     if (live === undefined || !isUnchanged(live, object)) throw new SupersededError("The resource changed");
   });
 }
 
 /** What a late read of a CR that is not known to be gone showed; nothing where there was none. */
-export function showed({ shown }: LateRead): Learned {
+export function showed({ shown }: PreconditionCheck): OperationResult {
   if (shown === undefined) return {};
   return shown.object === undefined ? { gone: true } : { object: shown.object };
 }
 
 /** What is known where a change was superseded: by what was read late, or else by what a watch told. */
-export function superseded({ object }: Knowledge, again: LateRead): Learned {
+export function superseded({ object }: Knowledge, again: PreconditionCheck): OperationResult {
   return again.shown === undefined ? { object } : showed(again);
 }

@@ -3,17 +3,17 @@
  *
  * @module
  */
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { isObserveOnly, isRemovalAsked, observedId } from "../../statechart/facts.ts";
 import { type EffectEnv, type EffectFunction, freshWord, lookUp, readById } from "./env.ts";
-import type { Lane } from "../../account/rate_limiter.ts";
+import type { Priority } from "../../account/rate_limiter.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
 import { vanished } from "../../statechart/vanished.ts";
 import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
 import { TAG } from "../../api/constants.ts";
 import { copiesOf } from "../../statechart/model/ownership.ts";
 
-function laneOf(k: Knowledge): Lane {
+function laneOf(k: Knowledge): Priority {
   const { deletionTimestamp, generation } = k.object.metadata;
   const edited = k.object.status?.observedGeneration !== generation;
   return deletionTimestamp !== undefined || edited ? "urgent" : "followUp";
@@ -100,6 +100,6 @@ export function absent(env: EffectEnv, k: Knowledge): void {
 function idOf(k: Knowledge): string {
   const { object } = k;
   const id = isObserveOnly(object) ? observedId(object) : object.status?.providerId;
-  if (id === undefined) throw new StepError("bug", "There is no providerId to read by");
+  if (id === undefined) throw new OperationError("bug", "There is no providerId to read by");
   return id;
 }

@@ -10,7 +10,7 @@ import { quote } from "../../statechart/model/drift.ts";
 import { everAvailable, ownership, policiesOf, specOf } from "../../statechart/facts.ts";
 import type { EffectInput } from "../../statechart/context.ts";
 import type { ExternalState } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { learn } from "../../statechart/learn.ts";
 import { isSnapshotSaid, snapshotOf } from "../../statechart/model/snapshot.ts";
 import { vanished } from "../../statechart/vanished.ts";
@@ -28,7 +28,7 @@ import {
   SupersededError,
 } from "./env.ts";
 import { emit } from "./events.ts";
-import { LateRead, type Read, showed } from "./precondition_check.ts";
+import { PreconditionCheck, type Read, showed } from "./precondition_check.ts";
 import { absent } from "./reads.ts";
 import { forbiddenDeletion } from "../../statechart/class_view.ts";
 
@@ -42,7 +42,7 @@ export const remove: EffectFunction = async (env, input, signal) => {
   const object = found ?? lost;
   if (object === undefined) return { gone: true };
   // What stands in for a vanished CR is nothing that was read.
-  const base: Learned = lost === undefined ? { object } : {};
+  const base: OperationResult = lost === undefined ? { object } : {};
   if (!mayRemove(object)) return base;
   const work = async () => {
     const crd = await crdState(env, signal);
@@ -57,9 +57,9 @@ async function removeOne(
   env: EffectEnv,
   { knowledge, decision, latest }: EffectInput,
   { object, readAt }: Read,
-  base: Learned,
+  base: OperationResult,
   signal: AbortSignal,
-): Promise<Learned> {
+): Promise<OperationResult> {
   const lost = vanished(knowledge)?.object;
   const id = object.status?.providerId;
   if (id === undefined || id !== (decision.database?.id ?? id)) return base;
@@ -80,7 +80,7 @@ async function removeOne(
   if (lost !== undefined) {
     const { namespace, name, uid } = object.metadata;
     const what = "A resource vanished while its database was being made; the database is deleted";
-    env.log.log("warn", what, { namespace, name, uid, providerId: id });
+    env.log.log("warn", what, { code: "UnrecordedDatabaseDeleted", namespace, name, uid, providerId: id });
   }
   const finalSnapshot = snapshotOf(object, database);
   if (finalSnapshot !== undefined) {
@@ -102,13 +102,13 @@ async function removeOne(
     // Turns at a slow cloud can be minutes away, and `kubectl delete crd` may come before them (rule 13).
     if (!env.crd.isEstablished) throw new SupersededError("The CRD may be going");
   };
-  const again = new LateRead(env, { object, readAt }, signal, (now) => {
+  const again = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
     if ((now === undefined) !== (lost !== undefined)) {
       throw new SupersededError("The deletion is no longer wanted");
     }
     if (now !== undefined) stillDoomed(now);
   });
-  const heard = (): Learned =>
+  const heard = (): OperationResult =>
     lost === undefined ? showed(again) : again.shown?.object ? { foundAlive: true } : {};
   try {
     await unprotect(env, object, database, signal, wanted, again);
@@ -138,7 +138,7 @@ async function unprotect(
   database: ExternalState,
   signal: AbortSignal,
   wanted: () => void,
-  again: LateRead,
+  again: PreconditionCheck,
 ): Promise<void> {
   if (database.deletionProtection !== true || specOf(object).deletionProtection !== false) return;
   if (database.state !== "Available") return; // takes no change
@@ -163,7 +163,7 @@ export const discard: EffectFunction = async (env, { knowledge, latest }, signal
   ) {
     return { object, observation };
   }
-  const again = new LateRead(env, { object, readAt }, signal, (now) => {
+  const again = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
     if (now === undefined || now.status?.providerId !== id || !isManaged(now)) {
       throw new SupersededError("The removal is no longer wanted");
     }
@@ -179,12 +179,12 @@ interface Doomed {
   /** The provider's id of the database. */
   readonly id: string;
   /** What was learned before it. */
-  readonly seen: Learned;
+  readonly seen: OperationResult;
   /** Throws a {@linkcode SupersededError} in the tick that would send it, where it is not wanted any more. */
   readonly wanted: () => void;
-  readonly again: LateRead;
+  readonly again: PreconditionCheck;
   /** What is learned of `again` where it was superseded. */
-  readonly heard: () => Learned;
+  readonly heard: () => OperationResult;
   readonly finalSnapshot?: string | undefined;
 }
 
@@ -192,7 +192,7 @@ async function send(
   env: EffectEnv,
   { object, id, seen, wanted, again, heard, finalSnapshot }: Doomed,
   signal: AbortSignal,
-): Promise<Learned> {
+): Promise<OperationResult> {
   const prepare = () => again.whenLate();
   try {
     const { answeredAt } = await env.gateway.delete(id, "urgent", signal, wanted, prepare, finalSnapshot);

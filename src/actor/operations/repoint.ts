@@ -12,7 +12,7 @@ import { quote } from "../../statechart/model/drift.ts";
 import { repointingSettlesInMs } from "../../statechart/facts.ts";
 import { repointTarget } from "../../statechart/model/ownership.ts";
 import { recordedStatus } from "../../statechart/recorded.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { exclusively, prepareAdoption, writeOwnerTags } from "./adopt.ts";
 import { emit } from "./events.ts";
 import { archiveCredentials } from "../connection_secret/archive.ts";
@@ -52,7 +52,7 @@ export const repoint: EffectFunction = async (env, { knowledge, latest }, signal
     return await exclusively(env, to, object, async () => {
       const adoption = await prepareAdoption(writer, to);
       if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
-        throw new StepError(
+        throw new OperationError(
           "rejected",
           `Database ${quote(to)} does not run spec.engine. Check spec.providerId`,
         );

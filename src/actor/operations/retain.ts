@@ -7,7 +7,7 @@ import { TAG } from "../../api/constants.ts";
 import { isRenamed, isRetained, policiesOf } from "../../statechart/facts.ts";
 import type { Observation } from "../../statechart/knowledge.ts";
 import { isOriginal, originalTag } from "../../statechart/model/ownership.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { type EffectFunction, isInReach, readObject } from "./env.ts";
 import { absent } from "./reads.ts";
 import { TagWriter } from "./tag_writer.ts";
@@ -64,7 +64,8 @@ export async function setRetained(
     });
   } catch (error) {
     // A failed database may refuse tags indefinitely. It is kept without the tag, and the Event names it.
-    const refused = error instanceof StepError && error.errorClass === "busy" && database.state === "Failed";
+    const refused = error instanceof OperationError && error.errorClass === "busy" &&
+      database.state === "Failed";
     if (!refused) throw error;
   }
 }

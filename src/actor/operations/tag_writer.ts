@@ -7,17 +7,17 @@ import { newerOf } from "../../api/resource_version.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { ownership } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge, Observation } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
-import { StepError } from "../../statechart/operation_error.ts";
-import type { Lane } from "../../account/rate_limiter.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
+import type { Priority } from "../../account/rate_limiter.ts";
 import { type EffectEnv, having, readById, stepError, SupersededError } from "./env.ts";
-import { LateRead, type Read, superseded } from "./precondition_check.ts";
+import { PreconditionCheck, type Read, superseded } from "./precondition_check.ts";
 
 /** Sends tag changes only while the resource still asks for them. */
 export class TagWriter {
   /** The live read of the resource that the changes are based on. */
   readonly object: ExternalDatabase;
-  readonly #recheck: LateRead;
+  readonly #recheck: PreconditionCheck;
 
   /** `isWanted` is evaluated on the newest copy of the resource just before each change is sent. */
   constructor(
@@ -28,11 +28,11 @@ export class TagWriter {
     private readonly isWanted: (object: ExternalDatabase) => boolean,
   ) {
     this.object = read.object;
-    this.#recheck = new LateRead(env, read, signal, (now) => this.#requireWanted(now));
+    this.#recheck = new PreconditionCheck(env, read, signal, (now) => this.#requireWanted(now));
   }
 
   /** Runs `work`. If a change is no longer wanted, returns the newest resource instead of failing. */
-  async run(work: () => Promise<Learned>): Promise<Learned> {
+  async run(work: () => Promise<OperationResult>): Promise<OperationResult> {
     try {
       return await having(this.object, work);
     } catch (error) {
@@ -74,12 +74,12 @@ export class TagWriter {
       );
     } catch (error) {
       const failure = stepError(error);
-      if (!(failure instanceof StepError) || failure.errorClass !== "unknown") throw failure;
+      if (!(failure instanceof OperationError) || failure.errorClass !== "unknown") throw failure;
       throw failure.knowing({ modify: { outcome: "unknown", at: this.env.clock.monotonic() } });
     }
   }
 
-  get #lane(): Lane {
+  get #lane(): Priority {
     return this.object.metadata.deletionTimestamp === undefined ? "create" : "urgent";
   }
 

@@ -27,13 +27,13 @@ import {
   specOf,
 } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge, Observation } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { hasFinalizer, isNew } from "../../statechart/model/resource.ts";
 import { lossesInARow } from "../../statechart/model/recreation.ts";
 import { recordedStatus } from "../../statechart/recorded.ts";
 import { releasedStatus } from "../../statechart/released.ts";
 import { statusChange, statusOf, type TimelessStatus, withTimes } from "../../statechart/status.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import { UNRECORDED_MS } from "../../statechart/view.ts";
 import {
   type EffectEnv,
@@ -65,7 +65,7 @@ export const finalize: EffectFunction = async (env, { latest }, signal) => {
     signal,
     () => env.cluster.patch(keyOf(object), operations, { signal }),
   ).catch((error: unknown) => {
-    const read = error instanceof StepError ? error.learned.object : undefined;
+    const read = error instanceof OperationError ? error.learned.object : undefined;
     if (read === undefined || !hasFinalizer(read)) throw error;
     return { object: read, finalizerOfAnother: true } as const;
   });
@@ -84,7 +84,7 @@ function isYoung(env: EffectEnv, { metadata }: ExternalDatabase): boolean {
 
 /** Records a database's id, with all else that is known, in one write (rule 6). */
 export const record: EffectFunction = async (env, { decision, knowledge, latest }, signal) => {
-  if (decision.database === undefined) throw new StepError("bug", "There is no database to record");
+  if (decision.database === undefined) throw new OperationError("bug", "There is no database to record");
   const account = await accountOf(env, latest(), decision.database, signal);
   // What another account holds is not to be seen under this one: it stands, whatever a stale copy made of it (S6, A2).
   if (
@@ -135,7 +135,7 @@ async function verifySuccessor(
   const seen = await readById(env, id, "create", signal);
   if (seen.kind === "present" && isSuccessor(object, seen.database)) return;
   const lookup = await lookUp(env, object.metadata.uid, "create", signal);
-  throw new StepError("retryable", `Database ${quote(id)} changed since it was listed`, {
+  throw new OperationError("retryable", `Database ${quote(id)} changed since it was listed`, {
     learned: { lookup },
   });
 }
@@ -225,16 +225,16 @@ export const reincarnate: EffectFunction = async (env, { decision, latest }, sig
     adopted: undefined,
     endpoint: undefined,
     providerState: undefined,
-    removing: undefined,
+    deletingProviderId: undefined,
     finalSnapshot: undefined,
     observeOnly: undefined,
     observed: undefined,
-    repair: undefined,
+    updateAttempts: undefined,
     conditions: withTimes(object.status, conditions, timestamp(env.clock)),
     ...(failed ? { provisioningFailures: (object.status?.provisioningFailures ?? 0) + 1 } : {}),
     ...(lost === undefined || failed ? {} : {
-      losses: Math.min(lossesInARow(object.status, env.clock.now()) + 1, MAX_INT32),
-      lastLossTime: timestamp(env.clock),
+      recreateCount: Math.min(lossesInARow(object.status, env.clock.now()) + 1, MAX_INT32),
+      lastRecreateTime: timestamp(env.clock),
       lostProviderId: lost,
     }),
   };
@@ -278,7 +278,10 @@ export const release: EffectFunction = async (env, { decision, latest, knowledge
   if (facts.object !== undefined && said !== undefined) {
     // What is released is followed no more: nobody tries again.
     await writeStatus(env, facts.object, said, signal).catch((error: unknown) =>
-      env.log.log("debug", "Failed to say that a resource was released", { error: messageOf(error) })
+      env.log.log("debug", "Failed to say that a resource was released", {
+        code: "FinalStatusFailed",
+        error: messageOf(error),
+      })
     );
   }
   return { ...facts, released: true };
@@ -296,13 +299,13 @@ function stillObserved(object: ExternalDatabase): JsonPatchOperation[] {
  * CR that vanishes (S2).
  */
 function unrecorded(error: unknown, account: string | undefined): never {
-  if (!(error instanceof StepError)) throw error;
+  if (!(error instanceof OperationError)) throw error;
   const asked = mayHaveLanded(error) ? { recordAsked: true as const } : {};
   throw error.knowing({ ...error.learned, seenUnder: account, ...asked });
 }
 
 /** Without an answer, or refused and not read since: a proxy may have sent it twice, and it landed at first. */
-function mayHaveLanded({ errorClass, code }: StepError): boolean {
+function mayHaveLanded({ errorClass, code }: OperationError): boolean {
   const unread = errorClass === "kubernetes" && (code === "conflict" || code === "invalid");
   return unread || UNANSWERED.has(code);
 }
@@ -313,8 +316,8 @@ async function unansweredRelease(
   object: ExternalDatabase,
   error: unknown,
   signal: AbortSignal,
-): Promise<Learned> {
-  if (!(error instanceof StepError) || !mayHaveLanded(error)) throw error;
+): Promise<OperationResult> {
+  if (!(error instanceof OperationError) || !mayHaveLanded(error)) throw error;
   let after: ExternalDatabase | undefined;
   try {
     after = await readObject(env, object, signal);
@@ -332,7 +335,7 @@ export function writeStatus(
   status: TimelessStatus,
   signal: AbortSignal,
   guard?: StatusGuard,
-): Promise<Learned & { readonly object?: ExternalDatabase | undefined }> {
+): Promise<OperationResult & { readonly object?: ExternalDatabase | undefined }> {
   const change: StatusChange = {
     // A field that was there and is not any more is removed.
     ...Object.fromEntries(Object.keys(object.status ?? {}).map((field) => [field, undefined])),
@@ -348,7 +351,7 @@ export async function statusPatch(
   object: ExternalDatabase,
   signal: AbortSignal,
   operations: readonly JsonPatchOperation[] | undefined,
-): Promise<Learned & { readonly object?: ExternalDatabase | undefined }> {
+): Promise<OperationResult & { readonly object?: ExternalDatabase | undefined }> {
   if (operations === undefined) return { object };
   return await patching(
     env,

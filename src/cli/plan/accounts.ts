@@ -12,9 +12,9 @@ import { noMetrics } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
-import { AbsenceLedger } from "../../account/circuit_breaker.ts";
-import { ProviderGateway } from "../../account/client.ts";
-import { Scheduler } from "../../account/rate_limiter.ts";
+import { CircuitBreaker } from "../../account/circuit_breaker.ts";
+import { ProviderClient } from "../../account/client.ts";
+import { RateLimiter } from "../../account/rate_limiter.ts";
 import { secretTexts } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { type DatabaseProvider, ProviderError, type ProviderInfo } from "../../providers/provider.ts";
@@ -26,8 +26,8 @@ import { Inventory } from "../../account/inventory.ts";
 /** One account. */
 export interface Account {
   readonly provider: ForecastProvider;
-  readonly gateway: ProviderGateway;
-  readonly absences: AbsenceLedger;
+  readonly gateway: ProviderClient;
+  readonly absences: CircuitBreaker;
   readonly inventory: Inventory;
   /** The description of the account, and why describing or listing it failed. */
   readonly info: ProviderInfo | undefined;
@@ -157,10 +157,10 @@ export class Accounts {
     }
     const provider = new ForecastProvider(real, tell);
     const inventory = new Inventory();
-    const gateway = new ProviderGateway({
+    const gateway = new ProviderClient({
       inventory,
       provider,
-      scheduler: new Scheduler({ clock, concurrency, ratePerSecond }),
+      scheduler: new RateLimiter({ clock, concurrency, ratePerSecond }),
       clock,
       metrics: noMetrics,
       callTimeoutMs,
@@ -184,7 +184,7 @@ export class Accounts {
       error,
       inventory,
       known: 0,
-      absences: new AbsenceLedger({
+      absences: new CircuitBreaker({
         clock,
         periodMs: Number.MAX_SAFE_INTEGER,
         known: () => account.known,

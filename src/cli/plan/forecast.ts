@@ -15,7 +15,7 @@ import { systemEntropy } from "../../util/passwords.ts";
 import type { Random } from "../../util/random.ts";
 import { isExpected } from "../../account/circuit_breaker.ts";
 import { classedCluster } from "../../controller/classes/defaulting_cluster.ts";
-import { CrdWord } from "../../kube/crd_state_cache.ts";
+import { CrdStateCache } from "../../kube/crd_state_cache.ts";
 import type { EffectEnv } from "../../actor/operations/env.ts";
 import { EFFECT_FUNCTIONS } from "../../actor/operations/mod.ts";
 import { passwordsOf } from "../../providers/info.ts";
@@ -25,9 +25,9 @@ import { decide } from "../../statechart/decide.ts";
 import { type Decision, isEffect } from "../../statechart/decision.ts";
 import { isObserveOnly, policiesOf } from "../../statechart/facts.ts";
 import { initialKnowledge, type Knowledge } from "../../statechart/knowledge.ts";
-import type { Learned } from "../../statechart/operation_result.ts";
+import type { OperationResult } from "../../statechart/operation_result.ts";
 import { fail, learn, succeed } from "../../statechart/learn.ts";
-import { StepError } from "../../statechart/operation_error.ts";
+import { OperationError } from "../../statechart/operation_error.ts";
 import type { View } from "../../statechart/view.ts";
 import type { Effect } from "../../statechart/vocabulary.ts";
 import type { Account, Accounts } from "./accounts.ts";
@@ -98,7 +98,7 @@ export class Forecast {
   async plan(asked: readonly Asked[]): Promise<PlannedResource[]> {
     this.#objects = asked.map(({ object }) => object);
     const places = new Map<Asked, Place>();
-    const looks = new Map<Asked, Learned>();
+    const looks = new Map<Asked, OperationResult>();
     for (const each of asked) {
       this.#o.cluster.put(each.object);
       const place = await this.#o.accounts.of(each.object);
@@ -115,7 +115,7 @@ export class Forecast {
   }
 
   /** What the operator's list would have told of the recorded database. */
-  async #look(object: ExternalDatabase, { account }: Place): Promise<Learned> {
+  async #look(object: ExternalDatabase, { account }: Place): Promise<OperationResult> {
     const { metadata, status } = object;
     const id = status?.providerId;
     if (id === undefined || account.info === undefined) return {};
@@ -136,7 +136,7 @@ export class Forecast {
     }
   }
 
-  async #one(asked: Asked, place: Place, look: Learned): Promise<PlannedResource> {
+  async #one(asked: Asked, place: Place, look: OperationResult): Promise<PlannedResource> {
     const { clock } = this.#o;
     const object = withClass(asked.object, this.#view(asked.object, place));
     const env = this.#env(place, () => k.object);
@@ -164,7 +164,7 @@ export class Forecast {
       return succeed(learn(k, learned, clock.monotonic()), step);
     } catch (error) {
       signal.throwIfAborted();
-      if (!(error instanceof StepError)) throw error;
+      if (!(error instanceof OperationError)) throw error;
       const { errorClass, code, message } = error;
       const failure = { effect: step, state: decision.state, errorClass, code, message, delayMs: NEVER_MS };
       return fail(learn(k, error.learned, clock.monotonic()), failure, clock.monotonic());
@@ -177,7 +177,7 @@ export class Forecast {
     return {
       cluster: classedCluster(cluster.cluster, (read) => this.#view(read, place)),
       secrets: cluster.secrets,
-      crd: new CrdWord(cluster.cluster, clock),
+      crd: new CrdStateCache(cluster.cluster, clock),
       entropy: systemEntropy,
       recorder: { record: () => {} },
       clock,

@@ -24,11 +24,11 @@ import { NO_PROVIDER } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import { classNameOf, type ClassView } from "../../statechart/class_view.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
-import { ClassSite, type ClassSiteOptions } from "./runtime.ts";
+import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
 import { classStatusOf, classStatusPatch, classWords } from "./status.ts";
 import { ClassWrites } from "./status_backoff.ts";
-import { Summons } from "../../account/poll_trigger.ts";
-import type { ProviderSite, SiteTuning } from "../../account/account.ts";
+import { PollTrigger } from "../../account/poll_trigger.ts";
+import type { ProviderAccount, SiteTuning } from "../../account/account.ts";
 
 /** What the operator is given to serve classes. */
 export interface ClassesDeps {
@@ -39,13 +39,13 @@ export interface ClassesDeps {
   readonly ownNamespace: string;
 }
 
-/** What a {@linkcode ClassDirectory} takes. */
+/** What a {@linkcode ClassRegistry} takes. */
 export interface DirectoryOptions {
   /** Absent: there are no classes, and one that a resource names is missing. */
   readonly classes: ClassesDeps | undefined;
   /** The site of the flags. */
-  readonly flags: ProviderSite;
-  readonly makeSite: (name: string, provider: DatabaseProvider) => ProviderSite;
+  readonly flags: ProviderAccount;
+  readonly makeSite: (name: string, provider: DatabaseProvider) => ProviderAccount;
   readonly tuning: SiteTuning;
   readonly callTimeoutMs: number;
   readonly clock: Clock;
@@ -56,9 +56,9 @@ export interface DirectoryOptions {
   /** Throws when this process may not write now (rule 21). */
   readonly fence: () => void;
   /** Whether a resource is of the site. */
-  readonly isUsed: (site: ProviderSite) => boolean;
+  readonly isUsed: (site: ProviderAccount) => boolean;
   /** The resources of a site must decide anew. */
-  readonly onChange: (site: ProviderSite) => void;
+  readonly onChange: (site: ProviderAccount) => void;
 }
 
 /** What a resource without class is told where the flags name no account. */
@@ -78,13 +78,13 @@ const NO_CRD_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 
 /** All classes. */
-export class ClassDirectory {
+export class ClassRegistry {
   readonly #o: DirectoryOptions;
-  readonly #sites = new Map<string, ClassSite>();
+  readonly #sites = new Map<string, ClassRuntime>();
   /** Under which class something may have been begun for a UID, "" being the flags'. */
   readonly #begun = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
-  readonly #summons: Summons;
+  readonly #summons: PollTrigger;
   readonly #writes = new ClassWrites();
   #signal: AbortSignal | undefined;
   #heard = false;
@@ -94,7 +94,7 @@ export class ClassDirectory {
 
   constructor(options: DirectoryOptions) {
     this.#o = options;
-    this.#summons = new Summons(options.clock, REPORT_DISTANCE_MS);
+    this.#summons = new PollTrigger(options.clock, REPORT_DISTANCE_MS);
     const { classes, clock, random, log, metrics } = options;
     this.#heard = classes === undefined;
     this.#reflector = classes && new Reflector<ExternalDatabaseClass>({
@@ -119,7 +119,7 @@ export class ClassDirectory {
   }
 
   /** The sites of all classes. */
-  *sites(): Iterable<ProviderSite> {
+  *sites(): Iterable<ProviderAccount> {
     for (const { site } of this.#sites.values()) yield site;
   }
 
@@ -175,7 +175,7 @@ export class ClassDirectory {
   }
 
   /** The site that a resource's database is, or is to be, at. */
-  siteOf(object: ExternalDatabase): ProviderSite {
+  siteOf(object: ExternalDatabase): ProviderAccount {
     const name = this.#nameOf(object, this.#default);
     return name === "" || this.#o.classes === undefined ? this.#o.flags : this.#siteOf(name).site;
   }
@@ -189,12 +189,12 @@ export class ClassDirectory {
     await Promise.all([...this.#sites.values()].map((known) => known.ended()));
   }
 
-  #siteOf(name: string): ClassSite {
+  #siteOf(name: string): ClassRuntime {
     const known = this.#sites.get(name);
     if (known !== undefined) return known;
     const { classes, tuning, callTimeoutMs, clock, random, log, metrics } = this.#o;
     if (classes === undefined) throw new Error("There are no classes here");
-    const options: ClassSiteOptions = {
+    const options: ClassRuntimeOptions = {
       name,
       makeSite: (provider) => this.#o.makeSite(name, provider),
       provide: classes.provide,
@@ -209,7 +209,7 @@ export class ClassDirectory {
       reflector: this.#o.reflector,
       onChange: () => this.#changed(name),
     };
-    const made = new ClassSite(options);
+    const made = new ClassRuntime(options);
     this.#sites.set(name, made);
     if (this.#signal !== undefined) made.begin(this.#signal);
     return made;
@@ -240,8 +240,11 @@ export class ClassDirectory {
         const none = kind === "notFound" || patience <= 0;
         if (told !== message) {
           told = message;
-          if (none) log.log("info", `There are no classes, as the CRD ${CLASS_CRD_NAME} is not installed`);
-          else log.log("warn", "Failed to list the classes", { error: message });
+          if (none) {
+            log.log("info", `There are no classes, as the CRD ${CLASS_CRD_NAME} is not installed`, {
+              code: "ClassCrdMissing",
+            });
+          } else log.log("warn", "Failed to list the classes", { code: "ClassListFailed", error: message });
         }
         this.#problem = message;
         if (none) this.#listed();
@@ -281,6 +284,7 @@ export class ClassDirectory {
     const names = marked.map(({ name }) => name);
     if (names.length > 1 && names.join() !== this.#defaults.join()) {
       this.#o.log.log("warn", "Several classes are marked as the default: the newest is", {
+        code: "MultipleDefaultClasses",
         default: names[0],
         others: names.slice(1).join(", "),
       });
@@ -289,6 +293,7 @@ export class ClassDirectory {
     if (names[0] === this.#default) return;
     this.#default = names[0];
     this.#o.log.log("info", "The default class", {
+      code: "DefaultClassChanged",
       databaseClass: this.#default ?? "none: the operator's own flags",
     });
     this.#everyone();
@@ -323,7 +328,7 @@ export class ClassDirectory {
     }
   }
 
-  async #reportOne(known: ClassSite, object: ExternalDatabaseClass, signal: AbortSignal): Promise<void> {
+  async #reportOne(known: ClassRuntime, object: ExternalDatabaseClass, signal: AbortSignal): Promise<void> {
     const { classes, clock, log, fence } = this.#o;
     const { name } = object.metadata;
     if (!this.#heard) return;
@@ -344,6 +349,7 @@ export class ClassDirectory {
       if (signal.aborted) return;
       const gone = error instanceof KubeError && error.kind === "notFound";
       log.log(gone ? "debug" : "warn", "Failed to write the status of a class", {
+        code: "ClassStatusFailed",
         databaseClass: name,
         error: messageOf(error),
       });

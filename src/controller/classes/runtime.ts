@@ -23,12 +23,12 @@ import type { ClassRequest } from "../../providers/from_class.ts";
 import { createNoProvider } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import type { ClassFacts } from "./status.ts";
-import type { ProviderSite, SiteTuning } from "../../account/account.ts";
+import type { ProviderAccount, SiteTuning } from "../../account/account.ts";
 
-/** What a {@linkcode ClassSite} takes. */
-export interface ClassSiteOptions {
+/** What a {@linkcode ClassRuntime} takes. */
+export interface ClassRuntimeOptions {
   readonly name: string;
-  readonly makeSite: (provider: DatabaseProvider) => ProviderSite;
+  readonly makeSite: (provider: DatabaseProvider) => ProviderAccount;
   /** Makes the provider; throws an Error that names the field at fault. */
   readonly provide: (request: ClassRequest, name: string) => DatabaseProvider;
   readonly port: Pick<ClassesPort, "secret">;
@@ -56,12 +56,12 @@ interface SecretWatch {
 }
 
 /** One class. */
-export class ClassSite {
+export class ClassRuntime {
   readonly name: string;
-  readonly site: ProviderSite;
+  readonly site: ProviderAccount;
   /** When the spec last changed, in monotonic milliseconds. */
   changedAt: number = Number.NEGATIVE_INFINITY;
-  readonly #o: ClassSiteOptions;
+  readonly #o: ClassRuntimeOptions;
   #object: ExternalDatabaseClass | undefined;
   #check: ClassCheck = {};
   /** Why no provider can be made of it. */
@@ -73,7 +73,7 @@ export class ClassSite {
   #signal: AbortSignal | undefined;
   #rotatedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ClassSiteOptions) {
+  constructor(options: ClassRuntimeOptions) {
     this.#o = options;
     this.name = options.name;
     this.site = options.makeSite(
@@ -138,7 +138,11 @@ export class ClassSite {
     this.#check = object === undefined ? {} : checkClass(object.spec);
     const { spec, problem } = this.#check;
     if (problem !== undefined) {
-      this.#o.log.log("warn", "A class cannot be used", { databaseClass: this.name, error: problem });
+      this.#o.log.log("warn", "A class cannot be used", {
+        code: "ClassUnusable",
+        databaseClass: this.name,
+        error: problem,
+      });
     }
     if (!equal(spec?.credentialsSecretRef, was?.credentialsSecretRef)) {
       this.#follow(spec?.credentialsSecretRef);
@@ -194,7 +198,11 @@ export class ClassSite {
       this.#stop();
     } catch (error) {
       this.#refused = messageOf(error);
-      log.log("warn", "A class cannot be used", { databaseClass: this.name, error: this.#refused });
+      log.log("warn", "A class cannot be used", {
+        code: "ClassUnusable",
+        databaseClass: this.name,
+        error: this.#refused,
+      });
     }
   }
 
@@ -206,6 +214,7 @@ export class ClassSite {
       await provider.close?.();
     } catch (error) {
       log.log("warn", "Failed to close a provider that was replaced", {
+        code: "ProviderCloseFailed",
         databaseClass: this.name,
         error: messageOf(error),
       });
@@ -278,6 +287,7 @@ export class ClassSite {
   #rotated(watch: SecretWatch): void {
     if (watch !== this.#secret) return;
     this.#o.log.log("info", "The credentials of a class were read", {
+      code: "ClassCredentialsLoaded",
       databaseClass: this.name,
       secret: `${watch.key.namespace}/${watch.key.name}`,
       there: watch.data !== undefined,

@@ -58,8 +58,8 @@ function ready({ refused, credentials, account, error }: ClassFacts): Told {
   if (refused !== undefined) return told("False", "NotAccepted", "The class cannot be used: see Accepted");
   if (credentials !== undefined) return told("False", "CredentialsMissing", normalise(credentials));
   if (error !== undefined) {
-    const reason = error.errorClass === "unauthorised"
-      ? "Unauthorised"
+    const reason = error.errorClass === "unauthorized"
+      ? "Unauthorized"
       : error.errorClass === "throttled"
       ? "Throttled"
       : "ProviderUnavailable";

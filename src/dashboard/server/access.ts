@@ -130,7 +130,10 @@ export class AccessGate {
       // What answers in the API server's stead may repeat what it was sent.
       const message = messageOf(error).replaceAll(token, "(the token)");
       if (message !== this.#told && !this.#o.signal.aborted) {
-        this.#o.log.log("warn", "Access cannot be reviewed; nobody new is let in", { error: message });
+        this.#o.log.log("warn", "Access cannot be reviewed; nobody new is let in", {
+          code: "AccessReviewFailed",
+          error: message,
+        });
       }
       this.#told = message;
       return "failed";

@@ -103,6 +103,7 @@ export async function followPair(options: FollowOptions, signal: AbortSignal): P
         use(pair);
         current = pair;
         log.log("info", "The server's certificate was changed", {
+          code: "CertificateReloaded",
           expires: new Date(pair.expiresAt).toISOString(),
         });
       }
@@ -113,6 +114,7 @@ export async function followPair(options: FollowOptions, signal: AbortSignal): P
       told = message;
       onFailure?.();
       log.log("error", "The server's new certificate cannot be used; the one before stays", {
+        code: "CertificateInvalid",
         error: message,
       });
     }

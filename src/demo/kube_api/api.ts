@@ -101,9 +101,14 @@ export function createEmbeddedApi(options: EmbeddedApiOptions): EmbeddedApi {
         context,
         fault,
         request.signal,
-        () => admitted ? respond(context, watches, request, url, path, log) : Promise.resolve(unauthorised()),
+        () => admitted ? respond(context, watches, request, url, path, log) : Promise.resolve(unauthorized()),
       );
-      log.log("debug", "Request answered", { verb, path: url.pathname, status: answer.status });
+      log.log("debug", "Request answered", {
+        code: "DemoApiRequest",
+        verb,
+        path: url.pathname,
+        status: answer.status,
+      });
       return answer;
     },
     close() {
@@ -162,7 +167,7 @@ function admit(request: Request, url: URL, token: string | undefined): boolean {
   return request.headers.get("authorization") === `Bearer ${token}`;
 }
 
-function unauthorised(): Response {
+function unauthorized(): Response {
   return json(failure({ code: 401, reason: "Unauthorized", message: "Unauthorized" }), 401);
 }
 
@@ -211,7 +216,11 @@ async function respond(
     }
     if (request.signal.aborted) throw error;
     const why = messageOf(error);
-    log.log("error", "The embedded API failed to answer", { path: url.pathname, error: why });
+    log.log("error", "The embedded API failed to answer", {
+      code: "DemoApiRequestFailed",
+      path: url.pathname,
+      error: why,
+    });
     return json(
       failure({ code: 500, reason: "InternalError", message: `Internal error occurred: ${why}` }),
       500,

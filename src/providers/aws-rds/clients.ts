@@ -93,7 +93,7 @@ export class AwsClients {
     } catch (cause) {
       if (cause instanceof ProviderError || call.signal.aborted) throw cause;
       const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorised", why, { code: "NoCredentials", cause });
+      throw new ProviderError("unauthorized", why, { code: "NoCredentials", cause });
     }
     return call.keys = await this.#inRole(base, call.signal);
   }
@@ -140,9 +140,9 @@ export class AwsClients {
       const known = asProviderError(call, error, this.#o.clock.now());
       if (!(known instanceof ProviderError)) throw known;
       const { errorClass, code, message, retryAfterMs } = known;
-      if (errorClass === "unauthorised") this.#source.refused(keys);
+      if (errorClass === "unauthorized") this.#source.refused(keys);
       throw new ProviderError(
-        errorClass === "rejected" ? "unauthorised" : errorClass,
+        errorClass === "rejected" ? "unauthorized" : errorClass,
         message.replace(/^[^:]*/, printable(what, 200)),
         {
           ...(code === undefined ? {} : { code }),

@@ -21,13 +21,13 @@ const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   ],
   [
     /^(AccessDenied|NotAuthorized|UnauthorizedOperation|AuthFailure|ExpiredToken|InvalidClientTokenId|UnrecognizedClient)$/,
-    "unauthorised",
+    "unauthorized",
   ],
   [
     /^(SignatureDoesNotMatch|InvalidSignature|IncompleteSignature|MissingAuthenticationToken|InvalidAccessKeyId|OptInRequired)$/,
-    "unauthorised",
+    "unauthorized",
   ],
-  [/^(InvalidIdentityToken|IDPRejectedClaim|RegionDisabled)$/, "unauthorised"],
+  [/^(InvalidIdentityToken|IDPRejectedClaim|RegionDisabled)$/, "unauthorized"],
   // Refused by the time in its signature, which the SDK sets right for the next; or for want of what may come back.
   [/^(RequestExpired|RequestTimeTooSkewed|RequestInTheFuture|IDPCommunicationError)$/, "retryable"],
   [/^InsufficientDBInstanceCapacity$/, "retryable"],

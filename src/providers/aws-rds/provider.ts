@@ -88,7 +88,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
       });
     } catch (cause) {
       const error = asProviderError(call, cause, now());
-      if (error instanceof ProviderError && error.errorClass === "unauthorised") clients.refused(call);
+      if (error instanceof ProviderError && error.errorClass === "unauthorized") clients.refused(call);
       throw error;
     }
   }

@@ -81,7 +81,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
         throw new ProviderError("retryable", `${ACTIONS[verb]}: given up before it was sent`);
       }
       const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorised", `${ACTIONS[verb]}: no token to send. ${why}`, { cause });
+      throw new ProviderError("unauthorized", `${ACTIONS[verb]}: no token to send. ${why}`, { cause });
     }
   }
 

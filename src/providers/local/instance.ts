@@ -143,6 +143,7 @@ export class Instance {
         if (signal.aborted) return false;
         const why = messageOf(error);
         log.log("warn", "Working on a local database failed; it is tried again", {
+          code: "LocalDatabaseFailed",
           id: this.#record.id,
           error: why,
         });
@@ -161,7 +162,7 @@ export class Instance {
         await this.#server.remove();
         this.#running = undefined;
         await folder.forget(id);
-        log.log("info", "A local database is deleted", { id });
+        log.log("info", "A local database is deleted", { code: "LocalDatabaseDeleted", id });
         return true;
       case "new":
         await heavy(() => this.#server.initialise(superuserPassword));
@@ -215,6 +216,7 @@ export class Instance {
       "info",
       adopted === undefined ? "A local database's server runs" : "A local database's server was found",
       {
+        code: "LocalDatabaseRunning",
         ...{ id, version, port: running.port, pid: running.pid },
       },
     );

@@ -102,7 +102,10 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     for (const id of await folder.servers()) {
       if (known.has(id)) continue;
       // A delete takes the server's folder away before the record: this record was lost, and the data may be wanted.
-      log.log("warn", "A local database has lost its record; its data are left as they are", { id });
+      log.log("warn", "A local database has lost its record; its data are left as they are", {
+        code: "LocalRecordMissing",
+        id,
+      });
       gone.add(id); // not to be given again: a server is made in an empty folder
     }
     for (const record of records) add(record);

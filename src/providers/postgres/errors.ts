@@ -30,7 +30,7 @@ export function isRefusal(error: unknown): boolean {
 /** Classes by SQLSTATE; the first pattern that fits (PostgreSQL's manual, appendix A). */
 const CLASSES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^(42P04|42710|23505)$/, "exists"], // duplicate database, duplicate object, the race of the two
-  [/^28...$/, "unauthorised"],
+  [/^28...$/, "unauthorized"],
   [/^(55006|55P03)$/, "busy"], // object in use, lock not available
   [/^XX000$/, "retryable"], // "tuple concurrently updated"
   [/^57014$/, "retryable"], // cancelled by the statement time-out: rolled back

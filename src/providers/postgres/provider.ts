@@ -78,7 +78,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     } catch (cause) {
       const error = asProviderError(call, cause);
-      if (error instanceof ProviderError && error.errorClass === "unauthorised") servers.refused();
+      if (error instanceof ProviderError && error.errorClass === "unauthorized") servers.refused();
       throw error;
     }
   }

@@ -180,7 +180,7 @@ export class ServerSet {
 
   constructor(private readonly options: ServerSetOptions) {}
 
-  /** In the order of the file. Class `unauthorised` when the file cannot be used. */
+  /** In the order of the file. Class `unauthorized` when the file cannot be used. */
   async current(call: Call): Promise<readonly Server[]> {
     const servers = await this.#listed(call);
     // A new server may be a physical copy of another, so identify all of them before using any.
@@ -199,7 +199,7 @@ export class ServerSet {
       return await this.#reading;
     } catch (cause) {
       const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorised", `${ACTIONS[call.verb]}: no server to ask. ${why}`, { cause });
+      throw new ProviderError("unauthorized", `${ACTIONS[call.verb]}: no server to ask. ${why}`, { cause });
     }
   }
 

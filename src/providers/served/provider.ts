@@ -89,7 +89,7 @@ const STATUS: Readonly<Record<ProviderErrorClass, readonly [number, string]>> = 
   throttled: [429, "Throttled"],
   busy: [409, "InvalidState"],
   exists: [409, "AlreadyExists"],
-  unauthorised: [403, "Forbidden"],
+  unauthorized: [403, "Forbidden"],
   retryable: [503, "Unavailable"],
   unknown: [500, "InternalError"],
   rejected: [400, "InvalidParameter"],

@@ -5,14 +5,14 @@
  *
  * @module
  */
-import type { Verdict } from "../decision.ts";
+import type { ConditionValue } from "../decision.ts";
 import type { ExternalState } from "../knowledge.ts";
 
 /**
  * What the condition `WithinQuota` is to say of a database that was just seen; `undefined` where it was not measured.
  * `usedGb` is rounded up, so that it says more than `sizeGb` exactly when the database holds more.
  */
-export function quotaVerdict({ usedGb, sizeGb }: ExternalState): Verdict | undefined {
+export function quotaVerdict({ usedGb, sizeGb }: ExternalState): ConditionValue | undefined {
   if (usedGb === undefined) return undefined;
   if (usedGb <= sizeGb) {
     return {

@@ -17,8 +17,8 @@ const ROW_MS = 4 * 3_600_000;
 
 /** Losses in a row so far. */
 export function lossesInARow(status: ExternalDatabaseStatus | undefined, wallNow: number): number {
-  const last = Date.parse(status?.lastLossTime ?? "");
-  return Number.isNaN(last) || wallNow - last > ROW_MS ? 0 : status?.losses ?? 0;
+  const last = Date.parse(status?.lastRecreateTime ?? "");
+  return Number.isNaN(last) || wallNow - last > ROW_MS ? 0 : status?.recreateCount ?? 0;
 }
 
 /** Milliseconds until a lost database may be created anew: none for the first, and none when a person asks. */
@@ -27,7 +27,7 @@ export function recreationWaitMs(k: Knowledge, view: View): number {
   const losses = lossesInARow(status, view.wallNow);
   if (losses === 0 || reconcileDue(k.object) || status?.observedGeneration !== metadata.generation) return 0;
   const wait = growingMs(WAIT, losses - 1);
-  const left = Date.parse(status?.lastLossTime ?? "") + wait - view.wallNow;
+  const left = Date.parse(status?.lastRecreateTime ?? "") + wait - view.wallNow;
   // A loss that is long to come was written by a wall clock that was wrong: when it was nobody can say. One that is a
   // little ahead is waited for.
   return left > 2 * wait ? 0 : Math.max(left, 0);

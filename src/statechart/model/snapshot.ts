@@ -53,13 +53,13 @@ export function isSnapshotSaid(k: Knowledge, object: ExternalDatabase, name: str
 
 /** The same of the removal of the database `id` (rule 12). */
 export function isRemovalSaid(k: Knowledge, object: ExternalDatabase, id: string): boolean {
-  return isSaid(k, object, "removing", id);
+  return isSaid(k, object, "deletingProviderId", id);
 }
 
 function isSaid(
   { reported }: Knowledge,
   { metadata, status }: ExternalDatabase,
-  field: "finalSnapshot" | "removing",
+  field: "finalSnapshot" | "deletingProviderId",
   value: string,
 ): boolean {
   return status?.[field] === value ||

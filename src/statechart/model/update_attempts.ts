@@ -28,7 +28,7 @@ export function permitted(
   const sent: Record<string, Change[Repair["field"]]> = {};
   let againMs: number | undefined;
   for (const [field, value] of wishes(change)) {
-    const known = k.repair.find((r) => r.field === field && r.wanted === String(value));
+    const known = k.repair.find((r) => r.field === field && r.desired === String(value));
     const left = known === undefined || known.attempts < MAX_REPAIRS || stirred
       ? 0
       : Date.parse(known.lastAttemptTime) + REPAIR_AGAIN_MS - view.wallNow;
@@ -57,13 +57,13 @@ export function countRepairs(repair: readonly Repair[], change: Change, time: st
   const wanted = new Map(wishes(change).map(([field, value]) => [field, String(value)]));
   const kept = repair.filter((r) => !wanted.has(r.field));
   const counted = [...wanted].map(([field, value]): Repair => {
-    const before = repair.find((r) => r.field === field && r.wanted === value);
-    return { field, wanted: value, attempts: (before?.attempts ?? 0) + 1, lastAttemptTime: time };
+    const before = repair.find((r) => r.field === field && r.desired === value);
+    return { field, desired: value, attempts: (before?.attempts ?? 0) + 1, lastAttemptTime: time };
   });
   return [...kept, ...counted];
 }
 
 /** The counts that still matter: a field that is in step, or asks for another value, starts anew. */
 export function pendingRepairs(repair: readonly Repair[], change: Change): readonly Repair[] {
-  return repair.filter((r) => change[r.field] !== undefined && String(change[r.field]) === r.wanted);
+  return repair.filter((r) => change[r.field] !== undefined && String(change[r.field]) === r.desired);
 }

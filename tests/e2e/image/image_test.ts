@@ -11,7 +11,9 @@ Deno.test("The image builds, and answers as a non-root user with nothing writabl
     await t.step(
       "deno task tool tools/release.ts --image gave it the version and the commit that it is made from",
       async () => {
-        const { version } = JSON.parse(await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)));
+        const { version } = JSON.parse(
+          await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)),
+        );
         const { Labels } = config;
         assertEquals(Labels["org.opencontainers.image.version"], version);
         assert(

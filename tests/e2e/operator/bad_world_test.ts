@@ -165,7 +165,7 @@ const CLOUDS: Readonly<
   "401 to all": {
     answer: () =>
       Response.json({ error: { code: "Unauthenticated", message: "Who are you" } }, { status: 401 }),
-    reason: "Unknown/Unauthorised",
+    reason: "Unknown/Unauthorized",
     says: /^The provider cannot be used yet: .*Unauthenticated: Who are you$/,
   },
 };

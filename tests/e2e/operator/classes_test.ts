@@ -127,7 +127,7 @@ Deno.test("two classes side by side: each its account, its token read from the o
     await apply(kube, manifest(ns, "b", { className: "class-west", sizeGb: 40 }));
     await eventually(
       "the old token is refused",
-      async () => await classCondition(kube, "class-west", "Ready") === "False/Unauthorised",
+      async () => await classCondition(kube, "class-west", "Ready") === "False/Unauthorized",
       90_000,
     );
     await kubectl(secret("class-west", "west-2"), "apply", "-f", "-");

@@ -167,7 +167,7 @@ Deno.test("classes of postgres, local and aws-rds: a resource of each is Ready a
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'externaldatabase-operator'",
       );
     }
-    await until("the refusal", async () => await classReady(ofServers) === "False/Unauthorised");
+    await until("the refusal", async () => await classReady(ofServers) === "False/Unauthorized");
     assertEquals(await classReady(here), "True/Available");
     assertEquals(
       conditionOf(await read(kube, ns, "here16"), "Synced"),

@@ -53,7 +53,7 @@ Deno.test("PostgreSQL: the operator never selects or harms a copy", async (t) =>
       for (const change of changes) {
         await change();
         await cluster.edit("orders", { sizeGb: ++sizeGb });
-        await cluster.reports("orders", ["ProviderUnavailable", "Unreadable"], `:${copy.port}`);
+        await cluster.reports("orders", ["ProviderUnavailable", "ObserveFailed"], `:${copy.port}`);
         assertEquals(await cluster.secret("orders"), secret);
         if (change === changes.at(-1)) await original.start();
         await cluster.setCredentials(listing(original));

@@ -122,7 +122,7 @@ Deno.test("C8: without a privilege a create is rejected with the server's words,
   }
 });
 
-Deno.test("Credentials that are refused: unauthorised, the file read again at once, no password in the message", async () => {
+Deno.test("Credentials that are refused: unauthorized, the file read again at once, no password in the message", async () => {
   const server = await serverOf(16);
   const { createPostgresProvider } = await import("../../../src/providers/postgres/provider.ts");
   const { systemClock } = await import("../../../src/util/clock.ts");
@@ -133,7 +133,7 @@ Deno.test("Credentials that are refused: unauthorised, the file read again at on
     readFile: () => Promise.resolve(`# rotated\n\n${server.urlOf({ ...OPERATOR, password })}\n`),
   });
   const error = await failure(provider.info(CALL));
-  assertEquals([error.errorClass, error.code], ["unauthorised", "28P01"]);
+  assertEquals([error.errorClass, error.code], ["unauthorized", "28P01"]);
   assert(!error.message.includes("hunter2"), error.message);
   password = OPERATOR.password;
   assert((await provider.info(CALL)).account?.startsWith("postgres/"));

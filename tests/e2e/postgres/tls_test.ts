@@ -74,7 +74,7 @@ Deno.test("TLS: the server's certificate and name are verified in every mode but
     await misled.close();
 
     const plain = providerOn(url);
-    assertEquals(await plain.info(CALL).catch((e) => e.errorClass), "unauthorised");
+    assertEquals(await plain.info(CALL).catch((e) => e.errorClass), "unauthorized");
     await plain.close();
   } finally {
     await Deno.remove(dir, { recursive: true });

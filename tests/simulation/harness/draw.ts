@@ -163,7 +163,7 @@ function drawActions(dice: Dice, names: readonly string[], chaosMs: number, repl
   many(swarm(0.2, 3), () => ({ do: "compact" }));
   many(swarm(0.25, 2), () => ({
     do: "kubeOutage",
-    kind: dice.pick(["unavailable", "unavailable", "unauthorised", "forbidden"]),
+    kind: dice.pick(["unavailable", "unavailable", "unauthorized", "forbidden"]),
     ms: spell(),
   }));
   if (dice.chance(0.08)) {

@@ -59,7 +59,7 @@ function drawActions(dice: Dice, names: readonly string[], chaosMs: number): Act
   many(0.2, 3, () => ({
     do: "kubeDenied",
     verb: dice.pick(["get", "list", "watch", "patch", "patchStatus", "crdState", "lease"]),
-    kind: dice.pick(["unauthorised", "forbidden"]),
+    kind: dice.pick(["unauthorized", "forbidden"]),
     ms: spell(),
   }));
   many(0.2, 3, () => ({

@@ -73,7 +73,7 @@ export const OTHER_FAULTS: Readonly<Record<string, Change>> = {
   "watches fall silent": deed({ do: "silenceWatches" }),
   "history forgotten": deed({ do: "compact" }),
   "cluster unreachable": deed({ do: "kubeOutage", kind: "unavailable", ms: SPELL_MS }),
-  "cluster: 401": deed({ do: "kubeOutage", kind: "unauthorised", ms: SPELL_MS }),
+  "cluster: 401": deed({ do: "kubeOutage", kind: "unauthorized", ms: SPELL_MS }),
   "cluster: 403": deed({ do: "kubeOutage", kind: "forbidden", ms: SPELL_MS }),
   // The processes.
   "the next dies too": (p) => ({ ...p, dooms: [null, { call: 5, when: "sent" }] }),

@@ -5,7 +5,13 @@
  */
 import { TAG } from "../../../src/api/constants.ts";
 import type { LeasePort } from "../../../src/kube/lease_port.ts";
-import type { JsonPatchOperation, Source, Watched, WatchEvent, WatchRequest } from "../../../src/kube/port.ts";
+import type {
+  JsonPatchOperation,
+  Source,
+  Watched,
+  WatchEvent,
+  WatchRequest,
+} from "../../../src/kube/port.ts";
 import type { Secrets } from "../../../src/kube/secrets_port.ts";
 import type { ClassesDeps } from "../../../src/controller/classes/registry.ts";
 import type { CallOptions, DatabaseProvider } from "../../../src/providers/provider.ts";

@@ -107,10 +107,10 @@ export class SimulatedKube {
   /** When the requests of the last second were taken in, in milliseconds; kept only under a limit. */
   #taken: number[] = [];
   /** While set every request fails so. */
-  outage: "unavailable" | "unauthorised" | "forbidden" | undefined;
+  outage: "unavailable" | "unauthorized" | "forbidden" | undefined;
 
   /** Verbs that are refused. */
-  readonly denied = new Map<KubeVerb, "unauthorised" | "forbidden">();
+  readonly denied = new Map<KubeVerb, "unauthorized" | "forbidden">();
 
   readonly secrets: SecretStore;
   readonly #namespaceUids = new Map<string, string>();
@@ -365,8 +365,8 @@ export class SimulatedKube {
         return undefined;
       case "unavailable":
         return new KubeError("network", "connection refused");
-      case "unauthorised":
-        return new KubeError("unauthorised", "Unauthorized", { status: 401 });
+      case "unauthorized":
+        return new KubeError("unauthorized", "Unauthorized", { status: 401 });
       case "forbidden":
         return new KubeError("forbidden", "externaldatabases is forbidden", { status: 403 });
     }

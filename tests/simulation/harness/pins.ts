@@ -4,7 +4,11 @@
  * @module
  */
 import { UNKNOWN_ACCOUNT } from "../../../src/providers/info.ts";
-import { checkSetting, type CloudSettings, DEFAULT_SETTINGS } from "../../../src/providers/simulated/settings.ts";
+import {
+  checkSetting,
+  type CloudSettings,
+  DEFAULT_SETTINGS,
+} from "../../../src/providers/simulated/settings.ts";
 import type { Plan } from "./plan.ts";
 
 /** The settings that are pinned. */

@@ -85,14 +85,14 @@ export type Deed =
   | { readonly do: "compact" }
   | {
     readonly do: "kubeOutage";
-    readonly kind: "unavailable" | "unauthorised" | "forbidden";
+    readonly kind: "unavailable" | "unauthorized" | "forbidden";
     readonly ms: number;
   }
   /** One verb is refused: a role that somebody changes. */
   | {
     readonly do: "kubeDenied";
     readonly verb: KubeVerb;
-    readonly kind: "unauthorised" | "forbidden";
+    readonly kind: "unauthorized" | "forbidden";
     readonly ms: number;
   }
   | { readonly do: "restore"; readonly ms: number; readonly bump: number }

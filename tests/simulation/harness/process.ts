@@ -10,7 +10,7 @@ import type { ClassesPort } from "../../../src/kube/class_port.ts";
 import type { EventRecord } from "../../../src/kube/port.ts";
 import type { Transition } from "../../../src/actor/runner.ts";
 import { createOperator, type OperatorDeps } from "../../../src/controller/manager.ts";
-import { Tenure } from "../../../src/controller/leader_runner.ts";
+import { LeaderRunner } from "../../../src/controller/leader_runner.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -83,7 +83,7 @@ export class SimulatedProcess {
   readonly hearing: Hearing;
   readonly #o: ProcessOptions;
   readonly #abort = new AbortController();
-  readonly #tenure: Tenure<Subject>;
+  readonly #tenure: LeaderRunner<Subject>;
   #calls = 0;
   #leaseCalls = 0;
   #open = 0;
@@ -124,7 +124,7 @@ export class SimulatedProcess {
         ...options.deps,
         classes: classes && gatedClasses(classes, gate),
       });
-    this.#tenure = new Tenure({
+    this.#tenure = new LeaderRunner({
       operator: make,
       ...shared,
       identity: options.name,

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { LogCode } from "../../../src/telemetry/log.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import type { EventRecord } from "../../../src/kube/port.ts";
 import { Budget } from "./budget.ts";
@@ -120,14 +121,17 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     log: (p, level, message, fields) => {
       if (trace.on) trace.add(world.time, p.name, `${level} ${message} ${JSON.stringify(fields ?? {})}`);
       safety?.bindings.told("a log line", () => `${message} ${JSON.stringify(fields ?? {})}`);
-      if (message.startsWith("Failed: ")) coverage.add("failure", `${message.slice(8)} ${fields?.["class"]}`);
-      if (fields?.["class"] === "bug" || DEFECTS.some((d) => message.startsWith(d))) {
+      const code = fields?.code;
+      if (code === "OperationFailed") {
+        coverage.add("failure", `${fields?.["operation"]} ${fields?.["class"]}`);
+      }
+      if (fields?.["class"] === "bug" || (code !== undefined && DEFECTS.includes(code))) {
         fail("F4", `${message}: ${fields?.["error"] ?? ""}`);
       }
       // Rule 22: the read that proves an orphan was answered in this very moment.
       const uid = String(fields?.["uid"]);
-      if (wasRestored && message.startsWith(WENT_BACK)) wentBack.add(uid);
-      const alive = message.startsWith(ORPHAN) && world.store.byUid(uid) !== undefined;
+      if (wasRestored && code === "ResourceRestored") wentBack.add(uid);
+      const alive = code === "OrphanFound" && world.store.byUid(uid) !== undefined;
       if (alive && safety?.books.isTainted(uid, "restored") === false) {
         fail("rule 22", `${fields?.["providerId"]} is called an orphan though ${fields?.["name"]} lives`);
       }
@@ -232,14 +236,5 @@ function describe({ metadata, status }: ExternalDatabase): string {
   return `: ${words.filter((w) => w).join(", ")}`;
 }
 
-/** What is logged of a resource that a list shows as it was. */
-const WENT_BACK = "A resource went back in time";
-/** What is logged of an orphan. */
-const ORPHAN = "A database has no resource any more";
-/** Log lines that only a defect writes. */
-const DEFECTS = [
-  "An actor crashed",
-  "Failed to hand a resource",
-  "The handler of",
-  "The operator failed",
-];
+/** Codes that only a bug in the operator logs. */
+const DEFECTS: readonly LogCode[] = ["ActorCrashed", "DispatchFailed", "HandlerFailed", "OperatorFailed"];

@@ -13,21 +13,21 @@ const NAMES = ["a", "b", "c"];
 
 /** What reads are answered with, and the reason that `Synced` gives. */
 const ANSWERS: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
-  "401": { fault: { answer: REFUSALS.unauthenticated }, reason: "Unauthorised" },
-  "403": { fault: { answer: REFUSALS.forbidden }, reason: "Unauthorised" },
+  "401": { fault: { answer: REFUSALS.unauthenticated }, reason: "Unauthorized" },
+  "403": { fault: { answer: REFUSALS.forbidden }, reason: "Unauthorized" },
   "404 to a list": {
     fault: { answer: { status: 404, code: "AccountNotFound", message: "No such account" } },
-    reason: "Unreadable",
+    reason: "ObserveFailed",
   },
   "429": { fault: { answer: { ...REFUSALS.throttled, retryAfterSeconds: 5 } }, reason: "Throttled" },
   "429 without a time": {
     fault: { answer: { ...REFUSALS.throttled, retryAfterSeconds: undefined } },
     reason: "Throttled",
   },
-  "500": { fault: { answer: REFUSALS.internalError }, reason: "Unreadable" },
-  "503": { fault: { answer: REFUSALS.unavailable }, reason: "Unreadable" },
-  "nothing, the connection breaks": { fault: { answer: "lost" }, reason: "Unreadable" },
-  "nothing, and never": { fault: { answer: "stall" }, reason: "Unreadable" },
+  "500": { fault: { answer: REFUSALS.internalError }, reason: "ObserveFailed" },
+  "503": { fault: { answer: REFUSALS.unavailable }, reason: "ObserveFailed" },
+  "nothing, the connection breaks": { fault: { answer: "lost" }, reason: "ObserveFailed" },
+  "nothing, and never": { fault: { answer: "stall" }, reason: "ObserveFailed" },
 };
 
 /** Ten minutes of it. `checked` is what must hold at every moment. */

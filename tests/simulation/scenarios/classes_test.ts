@@ -55,7 +55,7 @@ class Accounts {
       const wanted = this.tokens.get(account);
       const given = await token().catch(() => undefined);
       if (wanted !== undefined && given !== wanted) {
-        throw new ProviderError("unauthorised", `The token of "${account}" is refused`);
+        throw new ProviderError("unauthorized", `The token of "${account}" is refused`);
       }
       if (id !== undefined && cloud.get(id)?.tags[ACCOUNT_TAG] !== account) {
         throw new ProviderError("absent", `There is no database "${id}" in "${account}"`);

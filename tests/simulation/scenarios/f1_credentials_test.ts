@@ -105,7 +105,7 @@ Deno.test("F1: revoked for an hour and rotated: told, nothing changed, an edit a
     await stage.available(["a", "b", "c"]);
     const mark = stage.mark();
     keys.accepted = ["second"];
-    await stage.until("told", () => stage.condition("a", "Synced") === "Unknown/Unauthorised", 15 * MINUTE);
+    await stage.until("told", () => stage.condition("a", "Synced") === "Unknown/Unauthorized", 15 * MINUTE);
     stage.edit("b", { sizeGb: 40 });
     stage.remove("c");
     await stage.until("the deletion says so", () => stage.get("c").status?.state === "Deleting", 10 * SECOND);

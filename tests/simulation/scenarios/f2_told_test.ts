@@ -83,7 +83,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   "a state that nobody knows": {
     fail: (s) => void s.cloud.edit(s.id("a"), { word: "hibernated" }),
-    reason: "Unreadable",
+    reason: "ObserveFailed",
     says: "hibernated",
     cure: (s) => void s.cloud.edit(s.id("a"), { word: undefined }),
     passMs: LIST_MS,

@@ -102,7 +102,7 @@ async function givenUp(stage: Stage, since: number): Promise<void> {
   assertEquals(stage.condition("a", "Ready"), "True/Available"); // it can be used as it is
   assert(stage.message("a").includes("sizeGb 20 → 40"), stage.message("a"));
   assertEquals(stage.calls("modify", since).length, 3);
-  assertEquals(stage.get("a").status?.repair?.[0]?.attempts, 3);
+  assertEquals(stage.get("a").status?.updateAttempts?.[0]?.attempts, 3);
 }
 
 Deno.test("R6: a change that never sticks is sent three times, then once in hours, however often the operator restarts", () =>
@@ -124,7 +124,7 @@ Deno.test("R6: a change that never sticks is sent three times, then once in hour
     assert(stage.calls("modify", mark).length >= 5, "it never tried again");
     stage.cloud.configure({ stubborn: [] });
     await stage.available("a", 4 * HOUR + 20 * MINUTE);
-    assertEquals(stage.get("a").status?.repair, undefined);
+    assertEquals(stage.get("a").status?.updateAttempts, undefined);
   }));
 
 Deno.test("R6: killed at any call of three repairs that do not stick, it sends few, gives up, and an asking brings one more", () =>

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { AbsenceLedger } from "../../../src/account/circuit_breaker.ts";
+import { CircuitBreaker } from "../../../src/account/circuit_breaker.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { LONG } from "../../support/long.ts";
 
@@ -8,7 +8,7 @@ const PERIOD = 300_000;
 function bench(known: number) {
   const clock = new ManualClock();
   const changes: string[] = [];
-  const ledger = new AbsenceLedger({
+  const ledger = new CircuitBreaker({
     clock,
     periodMs: PERIOD,
     known: () => known,

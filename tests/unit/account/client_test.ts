@@ -7,8 +7,8 @@ import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
 import { type EffectEnv, readById } from "../../../src/actor/operations/env.ts";
 import { fencedCluster } from "../../../src/controller/fenced_cluster.ts";
-import { NotSentError, ProviderGateway } from "../../../src/account/client.ts";
-import { Scheduler } from "../../../src/account/rate_limiter.ts";
+import { NotSentError, ProviderClient } from "../../../src/account/client.ts";
+import { RateLimiter } from "../../../src/account/rate_limiter.ts";
 import {
   type CallOptions,
   type DatabasePage,
@@ -39,8 +39,8 @@ function gatewayTo(
   };
   const verbs = ["info", "get", "list", "create", "modify", "delete"];
   const provider = Object.fromEntries(verbs.map((v) => [v, call(v)])) as unknown as DatabaseProvider;
-  const scheduler = new Scheduler({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
-  const gateway = new ProviderGateway({
+  const scheduler = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
+  const gateway = new ProviderClient({
     provider: { ...provider, name: "test" },
     ...{ scheduler, clock, metrics: noMetrics, callTimeoutMs: 30_000, fence },
   });
@@ -143,13 +143,13 @@ Deno.test("design 7: a process that is asked to end sends nothing new", () =>
 function listing(page: (n: number) => DatabasePage) {
   const asked = { pages: 0 };
   const clock = new ManualClock();
-  const gateway = new ProviderGateway({
+  const gateway = new ProviderClient({
     provider: {
       name: "test",
       list: () => Promise.resolve(page(asked.pages++)),
     } as unknown as DatabaseProvider,
     ...{
-      scheduler: new Scheduler({ clock }),
+      scheduler: new RateLimiter({ clock }),
       clock,
       metrics: noMetrics,
       callTimeoutMs: 30_000,

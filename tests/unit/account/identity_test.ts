@@ -28,7 +28,7 @@ Deno.test("A2: an account that does not answer keeps its last word, says why, ba
   onBench("account", async (bench) => {
     bench.run();
     await bench.clock.advance(0);
-    bench.info = () => Promise.reject(new ProviderError("unauthorised", "Forbidden"));
+    bench.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     await bench.clock.advance(70_000);
     assertEquals([bench.account.info?.account, bench.account.error, bench.changes], ["acct", "Forbidden", 1]);
     const at = bench.account.infoAt;
@@ -140,13 +140,13 @@ Deno.test("A2: whoever waits for a word of now shares the question with others, 
 Deno.test("A2: whoever waits for a word is let go when the account does not answer, or was not to wait at all", () =>
   onBench("account", async (bench) => {
     const { account, clock } = bench;
-    bench.info = () => Promise.reject(new ProviderError("unauthorised", "Forbidden"));
+    bench.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     const { signal } = new AbortController();
     await account.heard(clock.monotonic(), signal);
     assertEquals([bench.infos.length, account.error, account.errorClass, account.infoAt], [
       1,
       "Forbidden",
-      "unauthorised",
+      "unauthorized",
       -Infinity,
     ]);
     await account.heard(clock.monotonic(), AbortSignal.abort());

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals, assertThrows } from "@std/assert";
-import { type ChangeKind, Changes } from "../../../src/account/mutation_lock.ts";
+import { type ChangeKind, MutationLock } from "../../../src/account/mutation_lock.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
@@ -13,7 +13,7 @@ const lost = new ProviderError("unknown", "no answer");
 
 function onClock() {
   const clock = new ManualClock();
-  const changes = new Changes(clock, () => BOUND_MS);
+  const changes = new MutationLock(clock, () => BOUND_MS);
   const may = (id: string, kind: ChangeKind) => {
     const turn = changes.turn(id, kind);
     try {

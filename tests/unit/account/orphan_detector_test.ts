@@ -4,14 +4,14 @@
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
-import type { Round } from "../../../src/account/poller.ts";
-import { OrphanWatch } from "../../../src/account/orphan_detector.ts";
+import type { ListResult } from "../../../src/account/poller.ts";
+import { OrphanDetector } from "../../../src/account/orphan_detector.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { cr, db, UID } from "../statechart/support.ts";
 
 const database = db() as Database;
 const listed = [{ database, sentAt: 0 }];
-const round: Round = {
+const round: ListResult = {
   sentAt: 0,
   byId: new Map([[database.id, { database, sentAt: 0 }]]),
   byUid: new Map([[UID, listed]]),
@@ -31,7 +31,7 @@ async function after(
       ? Promise.reject(new KubeError("notFound", "gone"))
       : Promise.resolve(cr({ meta: { uid: world.there } }));
   };
-  const watch = new OrphanWatch({
+  const watch = new OrphanDetector({
     cluster: { get } as unknown as Cluster,
     log: { log: () => {} },
     synced: () => world.synced ?? true,

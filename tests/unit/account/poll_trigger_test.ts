@@ -1,11 +1,11 @@
 import { assertEquals } from "@std/assert";
-import { Summons } from "../../../src/account/poll_trigger.ts";
+import { PollTrigger } from "../../../src/account/poll_trigger.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 Deno.test("a pause ends with its signal, also where that aborts in the tick that ends its first part", async () => {
   const clock = new ManualClock();
   const abort = new AbortController();
-  const summons = new Summons({
+  const summons = new PollTrigger({
     now: () => clock.now(),
     monotonic: () => clock.monotonic(),
     clearTimeout: (id) => clock.clearTimeout(id),

@@ -76,12 +76,12 @@ Deno.test("a list whose page token comes again ends as a failure", () =>
 
 Deno.test("C5: one failed list is not told, two in a row are, and retries back off to half a minute", () =>
   onBench("observer", async (bench) => {
-    bench.page = () => Promise.reject(new ProviderError("unauthorised", "Forbidden"));
+    bench.page = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     bench.run();
     await bench.clock.advance(0);
     assertEquals(bench.unreadable.length, 0);
     await bench.clock.advance(1_000);
-    assertEquals(bench.unreadable.map((e) => e.errorClass), ["unauthorised"]);
+    assertEquals(bench.unreadable.map((e) => e.errorClass), ["unauthorized"]);
     await bench.clock.advance(20 * 60_000);
     const gaps = bench.lists.slice(1).map((l, i) => l.at - bench.lists[i]!.at);
     assert(gaps.slice(6).every((g) => g >= 15_000 && g <= 30_000), gaps.join());

@@ -1,23 +1,23 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { sleep } from "../../../src/util/wait.ts";
 import {
-  type Lane,
   LANES,
+  type Priority,
   QueueFullError,
-  Scheduler,
-  type SchedulerOptions,
+  RateLimiter,
+  type RateLimiterOptions,
 } from "../../../src/account/rate_limiter.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 
 const never = new AbortController().signal;
 
 /** A scheduler whose calls take `ms`, and the lanes in the order in which their calls started. */
-function busy(ms: number, options: Partial<SchedulerOptions> = {}) {
+function busy(ms: number, options: Partial<RateLimiterOptions> = {}) {
   const clock = new ManualClock();
-  const scheduler = new Scheduler({ clock, concurrency: 1, ...options });
-  const started: { lane: Lane; at: number }[] = [];
+  const scheduler = new RateLimiter({ clock, concurrency: 1, ...options });
+  const started: { lane: Priority; at: number }[] = [];
   const origin = clock.monotonic();
-  const add = (lane: Lane, signal = never) =>
+  const add = (lane: Priority, signal = never) =>
     scheduler.run(lane, signal, async () => {
       started.push({ lane, at: clock.monotonic() - origin });
       if (ms > 0) await sleep(clock, ms);
@@ -86,7 +86,7 @@ Deno.test("Q2: after a pause no call of any lane starts before its time, and all
 
 Deno.test("Q2: after a pause few calls go at once, and more with each that succeeds", async () => {
   const clock = new ManualClock();
-  const scheduler = new Scheduler({ clock, concurrency: 64 });
+  const scheduler = new RateLimiter({ clock, concurrency: 64 });
   let running = 0, most = 0;
   const call = () =>
     scheduler.run("poll", never, async () => {
@@ -122,7 +122,7 @@ Deno.test("Q2: after a pause few calls go at once, and more with each that succe
 
 Deno.test("No more than the given number of calls run at once, whoever fails", async () => {
   const clock = new ManualClock();
-  const scheduler = new Scheduler({ clock, concurrency: 4 });
+  const scheduler = new RateLimiter({ clock, concurrency: 4 });
   let running = 0, most = 0;
   const results = Array.from({ length: 40 }, (_, i) =>
     scheduler.run("poll", never, async () => {
@@ -177,7 +177,7 @@ Deno.test("A call whose signal aborts leaves the queue at once and never starts"
 
 Deno.test("An abort after the start changes nothing for the queue: the slot comes back when the call ends", async () => {
   const clock = new ManualClock();
-  const scheduler = new Scheduler({ clock, concurrency: 1 });
+  const scheduler = new RateLimiter({ clock, concurrency: 1 });
   const abort = new AbortController();
   const running = scheduler.run("poll", abort.signal, () => sleep(clock, 100));
   abort.abort(new Error("too late"));

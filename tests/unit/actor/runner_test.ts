@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { assign, setup } from "xstate";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import { Keeper, type KeeperEnv, type Transition } from "../../../src/actor/runner.ts";
+import { ActorRunner, type RunnerEnv, type Transition } from "../../../src/actor/runner.ts";
 import type { DatabaseContext } from "../../../src/statechart/context.ts";
 import type { Decision } from "../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../src/statechart/knowledge.ts";
@@ -45,8 +45,8 @@ function idle(
     onCacheHit: () => {},
     onSettling: () => {},
     onFinal: () => {},
-  } as unknown as KeeperEnv;
-  const keeper = new Keeper(env, object);
+  } as unknown as RunnerEnv;
+  const keeper = new ActorRunner(env, object);
   keeper.start();
   return { clock, keeper, transitions, object };
 }

@@ -133,7 +133,11 @@ Deno.test("What holds a deletion back is said: protection, pause, a provider wit
 
 Deno.test("A deletion of what was never made, or is only observed, or is abandoned, lets the resource go", () =>
   onStage(async (stage) => {
-    await stage.put("gone", { database: false, deleted: true, status: { removing: "db-gone-gone" } });
+    await stage.put("gone", {
+      database: false,
+      deleted: true,
+      status: { deletingProviderId: "db-gone-gone" },
+    });
     const { id } = stage.cloud.insert({ name: "legacy" });
     await stage.put("watcher", {
       spec: { managementPolicy: "ObserveOnly", providerId: id },
@@ -210,7 +214,7 @@ Deno.test("A provider that does not answer is told, and nothing is planned: that
     assertEquals([code, plan.resources[0]?.outcome, plan.resources[0]?.reason], [
       1,
       "cannot",
-      "Unauthorised",
+      "Unauthorized",
     ]);
   }));
 

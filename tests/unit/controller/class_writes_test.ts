@@ -7,7 +7,13 @@ import { assert, assertEquals } from "@std/assert";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { type Accounts, amongAccounts, GOLD, ordersInGold, OWN_NAMESPACE } from "../../scenarios/classes_support.ts";
+import {
+  type Accounts,
+  amongAccounts,
+  GOLD,
+  ordersInGold,
+  OWN_NAMESPACE,
+} from "../../scenarios/classes_support.ts";
 
 /** Status writes while so much time passes, in milliseconds. */
 async function writesWithin({ world, classes }: Accounts, ms: number): Promise<number> {
@@ -43,7 +49,7 @@ function startWithoutSecret({ world, classes, cloud }: Accounts): void {
           ...inner,
           info: async (options) => {
             await credentials?.().catch((error) => {
-              throw new ProviderError("unauthorised", String(error));
+              throw new ProviderError("unauthorized", String(error));
             });
             return await inner.info(options);
           },
@@ -106,7 +112,7 @@ Deno.test("Classes, L4: other words, or another spec, are written at once in spi
     classes.apply("gold", { ...GOLD, allowed: { engines: ["postgres"] } });
     await world.run(6_000);
     assertEquals(classes.get("gold")?.status?.observedGeneration, 2);
-    await world.until("told", () => classes.condition("gold", "Ready") === "False/Unauthorised", 120_000);
+    await world.until("told", () => classes.condition("gold", "Ready") === "False/Unauthorized", 120_000);
   }));
 
 Deno.test("Classes, L4: one failure whose words hold another request id each time is written once", () =>
@@ -114,14 +120,14 @@ Deno.test("Classes, L4: one failure whose words hold another request id each tim
     const { world, classes } = accounts;
     accounts.tokens.get = () => {
       throw new ProviderError(
-        "unauthorised",
+        "unauthorized",
         `AccessDenied: not authorised (request id: ${crypto.randomUUID()})`,
       );
     };
     classes.apply("gold", GOLD);
     accounts.start();
     await world.run(60_000);
-    assertEquals(classes.condition("gold", "Ready"), "False/Unauthorised");
+    assertEquals(classes.condition("gold", "Ready"), "False/Unauthorized");
     assertEquals(await writesWithin(accounts, 600_000), 0);
   }));
 

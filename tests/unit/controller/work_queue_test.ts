@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { type Delivery, Inbox } from "../../../src/controller/work_queue.ts";
+import { type Delivery, WorkQueue } from "../../../src/controller/work_queue.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { cr } from "../statechart/support.ts";
 
@@ -12,7 +12,7 @@ function bench(deliver: (d: Delivery) => void = () => {}) {
   const clock = new ManualClock();
   const got: string[] = [];
   const errors: string[] = [];
-  const inbox = new Inbox(
+  const inbox = new WorkQueue(
     clock,
     (d) => {
       got.push(`${d.kind} ${d.object.metadata.uid} ${d.object.metadata.resourceVersion}`);

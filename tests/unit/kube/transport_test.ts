@@ -56,7 +56,7 @@ Deno.test("F5: a token file that rotated, with a line feed at its end, costs one
       const error = await failure(cluster.get(key, { signal: never }));
       assertEquals(
         [error.kind, api.requests.length],
-        ["unauthorised", 4],
+        ["unauthorized", 4],
         "an unchanged token is not tried twice",
       );
     }, { credentials: fileToken(file, systemClock) })
@@ -86,7 +86,7 @@ Deno.test("W10: answers of every kind become one tagged error each, readable, wi
     [
       "401 with an empty body",
       { status: 401 },
-      "unauthorised",
+      "unauthorized",
       /^Reading ExternalDatabase default\/a: .*401 Unauthorized without a reason$/,
     ],
     [

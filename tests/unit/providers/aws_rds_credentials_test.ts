@@ -15,7 +15,7 @@ function envOf(values: Record<string, string>): (name: string) => string | undef
 async function messageOf(promise: Promise<unknown>): Promise<string> {
   const error = await promise.then(() => undefined, (e: unknown) => e);
   assert(error instanceof ProviderError, String(error));
-  assertEquals(error.errorClass, "unauthorised");
+  assertEquals(error.errorClass, "unauthorized");
   return error.message;
 }
 
@@ -194,8 +194,8 @@ Deno.test("a role of another account is taken on with the keys, held, and taken 
   const signers = arrived.filter(({ action }) => action === "DescribeDBInstances").map(signer);
   assertEquals(signers, ["ROLE1", "ROLE1", "ROLE1", "ROLE2"]);
   const answers: readonly [Response | Promise<Response>, string][] = [
-    [refusal(403, "AccessDenied", "not allowed"), "unauthorised"],
-    [refusal(400, "ValidationError"), "unauthorised"],
+    [refusal(403, "AccessDenied", "not allowed"), "unauthorized"],
+    [refusal(400, "ValidationError"), "unauthorized"],
     [refusal(400, "Throttling"), "throttled"],
     [refusal(500, "InternalFailure"), "retryable"],
     [new Response("<html></html>"), "retryable"],

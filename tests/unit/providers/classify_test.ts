@@ -7,8 +7,8 @@ const VERBS: CallVerb[] = ["info", "get", "list", "create", "modify", "delete"];
 /** Status and code → classes of info, get, list, create, modify, delete. */
 const TABLE: [number, string | undefined, string][] = [
   [400, "InvalidParameter", "rejected rejected rejected rejected rejected rejected"],
-  [401, undefined, "unauthorised unauthorised unauthorised unauthorised unauthorised unauthorised"],
-  [403, "Forbidden", "unauthorised unauthorised unauthorised unauthorised unauthorised unauthorised"],
+  [401, undefined, "unauthorized unauthorized unauthorized unauthorized unauthorized unauthorized"],
+  [403, "Forbidden", "unauthorized unauthorized unauthorized unauthorized unauthorized unauthorized"],
   [403, "QuotaExceeded", "rejected rejected rejected rejected rejected rejected"],
   [404, "NotFound", "retryable absent retryable retryable absent absent"],
   [404, undefined, "retryable retryable retryable retryable retryable retryable"],

@@ -58,7 +58,7 @@ Deno.test("A class of http sends the token of its Secret as it is at each call, 
   assertEquals(sent, ["Bearer first", "Bearer second"]);
   data = { Token: "third" };
   const error = await assertRejects(() => provider.info({ signal }), ProviderError);
-  assertEquals([error.errorClass, sent.length], ["unauthorised", 2]);
+  assertEquals([error.errorClass, sent.length], ["unauthorized", 2]);
   assertStringIncludes(error.message, 'the Secret has no key "token"');
 });
 
@@ -69,7 +69,7 @@ Deno.test("A class of postgres whose servers are wrong says so and quotes nothin
     credentials: () => Promise.resolve({ servers: "mysql://me:hidden@db" }),
   }, options);
   const error = await assertRejects(() => provider.info({ signal }), ProviderError);
-  assertEquals(error.errorClass, "unauthorised");
+  assertEquals(error.errorClass, "unauthorized");
   assert(!error.message.includes("hidden"), error.message);
   await provider.close?.();
 });

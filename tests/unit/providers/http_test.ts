@@ -92,7 +92,7 @@ Deno.test("F5: a token file is re-read after a 401, trimmed, and never quoted", 
     },
   );
   const error = await assertRejects(() => provider.get("db-1", CALL), ProviderError);
-  assertEquals(error.errorClass, "unauthorised");
+  assertEquals(error.errorClass, "unauthorized");
   assertEquals(error.message, "Reading the database: Unauthenticated: [token] is\\u000aexpired");
   content = "  new-secret-token\r\n";
   await provider.get("db-1", CALL);
@@ -105,7 +105,7 @@ Deno.test("F5: a token file is re-read after a 401, trimmed, and never quoted", 
   ]);
 });
 
-Deno.test("a token file is read again after a minute, and its absence is unauthorised, with nothing sent", async () => {
+Deno.test("a token file is read again after a minute, and its absence is unauthorized, with nothing sent", async () => {
   let content: string | undefined = "one";
   const readFile = () =>
     content === undefined ? Promise.reject(new Error("ENOENT")) : Promise.resolve(content);
@@ -124,7 +124,7 @@ Deno.test("a token file is read again after a minute, and its absence is unautho
       beforeSend: () => fenced++,
     });
     const error = await assertRejects(() => create, ProviderError);
-    assertEquals([error.errorClass, fenced], ["unauthorised", 0]);
+    assertEquals([error.errorClass, fenced], ["unauthorized", 0]);
     const why = bad === undefined ? "ENOENT" : "it is empty, too long, or";
     assertStringIncludes(
       error.message,
@@ -141,7 +141,7 @@ Deno.test("a token file that does not answer costs five seconds, and the call sa
     readFile: () => new Promise(() => {}),
   });
   const error = await assertRejects(() => clock.until(provider.get("db-1", CALL)), ProviderError);
-  assertEquals([error.errorClass, sent.length], ["unauthorised", 0]);
+  assertEquals([error.errorClass, sent.length], ["unauthorized", 0]);
   assertStringIncludes(error.message, 'Reading the token file "/net/t": no answer within 5000 ms');
 });
 

@@ -174,8 +174,8 @@ Deno.test("errors come in the class that their SQLSTATE and the moment mean", ()
     ["42P04", "exists", "exists"],
     ["42710", "exists", "exists"],
     ["23505", "exists", "exists"],
-    ["28P01", "unauthorised", "unauthorised"],
-    ["28000", "unauthorised", "unauthorised"],
+    ["28P01", "unauthorized", "unauthorized"],
+    ["28000", "unauthorized", "unauthorized"],
     ["42501", "rejected", "rejected"],
     ["22023", "rejected", "rejected"],
     ["55006", "busy", "busy"],
@@ -227,7 +227,7 @@ Deno.test("what can no longer end within the call is not sent: retryable at firs
   assertEquals(assertThrows(() => call.send(), ProviderError).errorClass, "unknown");
 });
 
-Deno.test("a servers' file that cannot be used: unauthorised, named and not quoted; nothing is connected to", async () => {
+Deno.test("a servers' file that cannot be used: unauthorized, named and not quoted; nothing is connected to", async () => {
   const clock = new VirtualClock();
   const call = { signal: new AbortController().signal };
   const files: (() => Promise<string>)[] = [
@@ -238,7 +238,7 @@ Deno.test("a servers' file that cannot be used: unauthorised, named and not quot
   for (const readFile of files) {
     const provider = createPostgresProvider({ clock, urlFile: "/x/servers", readFile });
     const error = await clock.until(provider.info(call).catch((e) => e)) as ProviderError;
-    assertEquals(error.errorClass, "unauthorised");
+    assertEquals(error.errorClass, "unauthorized");
     assert(error.message.includes("/x/servers") && !error.message.includes("hunter2"), error.message);
   }
 });

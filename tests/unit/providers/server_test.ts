@@ -143,7 +143,7 @@ Deno.test("a bearer token is asked for where tokens are set, and /admin/ can be 
     assertEquals((await provider("good").info(CALL)).account, "simulated");
     for (const token of ["bad", undefined]) {
       const error = await assertRejects(() => provider(token).info(CALL), ProviderError);
-      assertEquals(error.errorClass, "unauthorised");
+      assertEquals(error.errorClass, "unauthorized");
     }
     const response = await fetch(`${base}/admin/settings`);
     await response.body?.cancel();

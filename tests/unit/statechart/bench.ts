@@ -8,7 +8,7 @@ import { type ActorRefFrom, createActor, fromPromise } from "xstate";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { EffectInput, World } from "../../../src/statechart/context.ts";
-import type { Learned } from "../../../src/statechart/operation_result.ts";
+import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import { type DatabaseMachine, databaseMachine } from "../../../src/statechart/machine.ts";
 import { statusChange, statusOf, withTimes } from "../../../src/statechart/status.ts";
 import { type Effect, EFFECTS } from "../../../src/statechart/vocabulary.ts";
@@ -21,7 +21,7 @@ export interface Run {
   readonly effect: Effect;
   readonly input: EffectInput;
   readonly signal: AbortSignal;
-  readonly resolve: (facts: Learned) => void;
+  readonly resolve: (facts: OperationResult) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -56,7 +56,7 @@ export class Bench {
     };
     const actors = Object.fromEntries(EFFECTS.map((effect) => [
       effect,
-      fromPromise<Learned, EffectInput>(({ input, signal }) =>
+      fromPromise<OperationResult, EffectInput>(({ input, signal }) =>
         new Promise((resolve, reject) => {
           const run: Run = { effect, input, signal, resolve, reject };
           this.runs.push(run);
@@ -115,7 +115,7 @@ export class Bench {
     };
     return this;
   }
-  present(change: Parameters<typeof db>[0] = {}): Learned {
+  present(change: Parameters<typeof db>[0] = {}): OperationResult {
     return { observation: { kind: "present", database: db(change), sentAt: this.clock.monotonic() } };
   }
 }

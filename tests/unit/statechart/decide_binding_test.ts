@@ -331,7 +331,10 @@ table("connection Secret", {
   },
   "D3: a deletion does not look at it": {
     k: known(
-      deleting({ spec: { connectionSecretRef: {} }, status: inStep({ binding: BINDING, removing: "db-1" }) }),
+      deleting({
+        spec: { connectionSecretRef: {} },
+        status: inStep({ binding: BINDING, deletingProviderId: "db-1" }),
+      }),
       {
         observation: seen(OURS),
         secret: { kind: "absent" },

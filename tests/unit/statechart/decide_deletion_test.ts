@@ -27,7 +27,7 @@ import { table } from "./decide_table.ts";
 const lookup = (found: readonly ExternalState[], ageMs = 50) => ({ sentAt: NOW - ageMs, found });
 const gone = { observation: absent(), lookup: lookup([]) };
 
-const removing = inStep({ state: "Deleting", removing: "db-1" });
+const removing = inStep({ state: "Deleting", deletingProviderId: "db-1" });
 const ours = { status: inStep() };
 const dead = (more: Parameters<typeof cr>[0] = {}) => deleting({ ...ours, ...more });
 table("deletion", {

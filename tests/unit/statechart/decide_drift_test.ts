@@ -21,9 +21,9 @@ const failed = (effect: "create" | "observe" | "modify" | "remove", errorClass: 
 });
 
 const again = WALL - 4 * 3_600_000;
-const repair = (field: "sizeGb" | "version", wanted: string, attempts: number, at = WALL - 1_000) => ({
+const repair = (field: "sizeGb" | "version", desired: string, attempts: number, at = WALL - 1_000) => ({
   field,
-  wanted,
+  desired,
   attempts,
   lastAttemptTime: new Date(at).toISOString(),
 });
@@ -69,8 +69,8 @@ table("drift", {
       observation: seen(db({ state: "Modifying", providerState: "Stopped", unknownState: true })),
     }),
     is: "Drifted/wait",
-    synced: "Unreadable",
-    ready: "Unknown/Unreadable",
+    synced: "ObserveFailed",
+    ready: "Unknown/ObserveFailed",
     message: /"db-1" is "Stopped"/,
   },
   "R5: another engine is reported": {
@@ -117,7 +117,7 @@ table("drift", {
     }),
     is: "Drifted/modify",
   },
-  "R6: another wanted value counts anew": {
+  "R6: another desired value counts anew": {
     k: known(withId(grown), { observation: seen(), repair: [repair("sizeGb", "40", 3)] }),
     is: "Drifted/modify",
   },

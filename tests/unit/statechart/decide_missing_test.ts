@@ -25,37 +25,60 @@ table("missing", {
   },
   "R7: once confirmed a new incarnation begins": { k: known(withId(), gone), is: "Drifted/reincarnate" },
   "rule 7: the second in a row waits a minute": {
-    k: known(withId({ status: inStep({ losses: 1, lastLossTime: "2025-12-31T23:59:30Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 1, lastRecreateTime: "2025-12-31T23:59:30Z" }) }),
+      gone,
+    ),
     is: "Drifted/wait",
     synced: "ExternalMissing",
   },
   "rule 7: and comes after that": {
-    k: known(withId({ status: inStep({ losses: 1, lastLossTime: "2025-12-31T23:59:00Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 1, lastRecreateTime: "2025-12-31T23:59:00Z" }) }),
+      gone,
+    ),
     is: "Drifted/reincarnate",
   },
   "rule 7: the wait grows with their number": {
-    k: known(withId({ status: inStep({ losses: 4, lastLossTime: "2025-12-31T23:53:00Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 4, lastRecreateTime: "2025-12-31T23:53:00Z" }) }),
+      gone,
+    ),
     is: "Drifted/wait",
   },
   "rule 7: to a quarter of an hour": {
-    k: known(withId({ status: inStep({ losses: 90, lastLossTime: "2025-12-31T23:45:00Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 90, lastRecreateTime: "2025-12-31T23:45:00Z" }) }),
+      gone,
+    ),
     is: "Drifted/reincarnate",
   },
   "rule 7: a row ends after hours": {
-    k: known(withId({ status: inStep({ losses: 90, lastLossTime: "2025-12-31T19:00:00Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 90, lastRecreateTime: "2025-12-31T19:00:00Z" }) }),
+      gone,
+    ),
     is: "Drifted/reincarnate",
   },
   "rule 7: a loss that is a little to come is waited for": {
-    k: known(withId({ status: inStep({ losses: 1, lastLossTime: "2026-01-01T00:00:30Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 1, lastRecreateTime: "2026-01-01T00:00:30Z" }) }),
+      gone,
+    ),
     is: "Drifted/wait",
   },
   "rule 7: one that a wrong clock put far ahead is not (seed 3161)": {
-    k: known(withId({ status: inStep({ losses: 1, lastLossTime: "2026-01-01T00:55:00Z" }) }), gone),
+    k: known(
+      withId({ status: inStep({ recreateCount: 1, lastRecreateTime: "2026-01-01T00:55:00Z" }) }),
+      gone,
+    ),
     is: "Drifted/reincarnate",
   },
   "rule 7: a person who edits the spec need not wait": {
     k: known(
-      withId({ status: inStep({ losses: 9, lastLossTime: "2025-12-31T23:59:59Z", observedGeneration: 0 }) }),
+      withId({
+        status: inStep({ recreateCount: 9, lastRecreateTime: "2025-12-31T23:59:59Z", observedGeneration: 0 }),
+      }),
       gone,
     ),
     is: "Drifted/reincarnate",

@@ -131,10 +131,10 @@ table("observed", {
   "C5: an unreadable list makes Synced unknown and Ready stays": {
     k: known(withId(), {
       observation: seen(),
-      unreadable: { errorClass: "unauthorised", message: "Forbidden" },
+      unreadable: { errorClass: "unauthorized", message: "Forbidden" },
     }),
     is: "Available/idle",
-    synced: "Unauthorised",
+    synced: "Unauthorized",
     ready: "True/Available",
     message: /Forbidden/,
   },
@@ -146,12 +146,12 @@ table("observed", {
   "C5: anything else": {
     k: known(withId(), { observation: seen(), unreadable: { errorClass: "retryable", message: "500" } }),
     is: "Available/idle",
-    synced: "Unreadable",
+    synced: "ObserveFailed",
   },
   "C5: one that reads by itself does not hang on the list": {
     k: known(withId({ spec: { pollInterval: "10s" } }), {
       observation: seen(),
-      unreadable: { errorClass: "unauthorised", message: "Forbidden" },
+      unreadable: { errorClass: "unauthorized", message: "Forbidden" },
     }),
     is: "Available/idle",
     synced: "Available",
@@ -163,7 +163,7 @@ table("observed", {
       unreadable: { errorClass: "retryable", message: "500" },
     }),
     is: "Available/idle",
-    synced: "Unreadable",
+    synced: "ObserveFailed",
     ready: "Unknown/ProviderUnavailable",
     waitMs: undefined,
   },
@@ -251,7 +251,9 @@ table("observed", {
   },
   "rule 7: failed before it was available: replaced": {
     k: known(
-      cr({ status: { providerId: "db-1", state: "Creating", observedGeneration: 1, removing: "db-1" } }),
+      cr({
+        status: { providerId: "db-1", state: "Creating", observedGeneration: 1, deletingProviderId: "db-1" },
+      }),
       { observation: seen(db({ state: "Failed" })) },
     ),
     is: "Creating/discard",
@@ -277,7 +279,7 @@ table("observed", {
           state: "Creating",
           observedGeneration: 1,
           provisioningFailures: 2,
-          removing: "db-1",
+          deletingProviderId: "db-1",
         },
       }),
       { observation: seen(db({ state: "Failed" })) },

@@ -17,7 +17,7 @@ const lookup = (found: readonly ExternalState[], ageMs = 50) => ({ sentAt: NOW -
 const PLAIN = { account: "acct", clientTokens: true, readLagMs: 1_000, effectBoundMs: 10_000 };
 const takes = { provider: { ...PLAIN, snapshots: true, deletionProtection: true } };
 const NAME = finalSnapshotName(cr(), "db-1");
-const said = { state: "Deleting" as const, removing: "db-1", finalSnapshot: NAME };
+const said = { state: "Deleting" as const, deletingProviderId: "db-1", finalSnapshot: NAME };
 const dead = (spec: CrChange["spec"], status = inStep()) => deleting({ spec: { ...spec }, status });
 const snapshot = { deletionPolicy: "Snapshot" as const };
 
@@ -27,7 +27,9 @@ const UNNAMED: Readonly<Record<string, { readonly k: Knowledge }>> = {
     k: known(dead(snapshot), { observation: seen() }),
   },
   "rule 17: also where only the snapshot is not named yet": {
-    k: known(dead(snapshot, inStep({ state: "Deleting", removing: "db-1" })), { observation: seen() }),
+    k: known(dead(snapshot, inStep({ state: "Deleting", deletingProviderId: "db-1" })), {
+      observation: seen(),
+    }),
   },
   "rule 17: however often that write fails": {
     k: known(dead(snapshot), { observation: seen(), attempts: { report: 9 } }),
@@ -38,7 +40,9 @@ const UNNAMED: Readonly<Record<string, { readonly k: Knowledge }>> = {
     }),
   },
   "D7: what failed later does": {
-    k: known(dead(snapshot, inStep({ removing: "db-1" })), { observation: seen(db({ state: "Failed" })) }),
+    k: known(dead(snapshot, inStep({ deletingProviderId: "db-1" })), {
+      observation: seen(db({ state: "Failed" })),
+    }),
   },
 };
 
@@ -58,7 +62,7 @@ table("final snapshots", {
     is: "Deleting/remove",
   },
   "rule 17: a CRD that does not know the field does not make it a loop": {
-    k: known(dead(snapshot, inStep({ state: "Deleting", removing: "db-1" })), {
+    k: known(dead(snapshot, inStep({ state: "Deleting", deletingProviderId: "db-1" })), {
       observation: seen(),
       reported: { text: `finalSnapshot: "${NAME}"`, resourceVersion: "100" },
     }),
@@ -77,7 +81,7 @@ table("final snapshots", {
     cause: "deleted",
   },
   "D7: what failed before it was usable holds nothing": {
-    k: known(dead(snapshot, inStep({ endpoint: undefined, removing: "db-1" })), {
+    k: known(dead(snapshot, inStep({ endpoint: undefined, deletingProviderId: "db-1" })), {
       observation: seen(db({ state: "Failed" })),
     }),
     is: "Deleting/remove",
@@ -100,7 +104,7 @@ table("protection by the spec", {
     cause: "deleted",
   },
   "D5: what is gone is let go": {
-    k: known(dead({ deletionProtection: true }, inStep({ removing: "db-1" })), {
+    k: known(dead({ deletionProtection: true }, inStep({ deletingProviderId: "db-1" })), {
       observation: absent(),
       lookup: lookup([]),
     }),

@@ -55,7 +55,7 @@ const status = fc.record({
     [r, s, why],
   ) => [condition("Ready", r, why), condition("Synced", s, why)]),
   repair: fc.constant([
-    { field: "sizeGb" as const, wanted: "50", attempts: 3, lastAttemptTime: "2026-01-01T00:00:00Z" },
+    { field: "sizeGb" as const, desired: "50", attempts: 3, lastAttemptTime: "2026-01-01T00:00:00Z" },
   ]),
 }, { requiredKeys: [] });
 

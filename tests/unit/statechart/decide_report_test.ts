@@ -21,7 +21,7 @@ Deno.test("rule 12: what is about to be removed is said first, so that a restart
     ]
   ) {
     const d = decide(k, view());
-    assertEquals([d.step, d.removing, statusOf(k, d).removing], ["report", "db-1", "db-1"]);
+    assertEquals([d.step, d.removing, statusOf(k, d).deletingProviderId], ["report", "db-1", "db-1"]);
     const said = { ...k, object: { ...k.object, status: statusOf(k, d) as typeof k.object.status } };
     assert(["remove", "discard"].includes(decide(said, view()).step));
   }

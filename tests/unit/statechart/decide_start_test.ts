@@ -76,9 +76,9 @@ table("before anything else", {
   },
   "F2: one that refuses the credentials is told apart": {
     k: known(cr()),
-    v: { provider: undefined, providerError: "401", providerErrorClass: "unauthorised" },
+    v: { provider: undefined, providerError: "401", providerErrorClass: "unauthorized" },
     is: "Pending/idle",
-    synced: "Unauthorised",
+    synced: "Unauthorized",
   },
   "A2: another account changes nothing, and Ready stays": {
     k: known(withId(), { observation: seen() }),

@@ -79,11 +79,11 @@ Deno.test("rule 18: a database that the spec names waits until no earlier create
 Deno.test("rule 23: a process that starts knows of the repairs that an earlier one counted", () => {
   const repair = [{
     field: "sizeGb" as const,
-    wanted: "50",
+    desired: "50",
     attempts: 3,
     lastAttemptTime: "2026-01-01T00:00:00Z",
   }];
-  assertEquals(initialKnowledge(cr({ status: inStep({ repair }) }), NOW).repair, repair);
+  assertEquals(initialKnowledge(cr({ status: inStep({ updateAttempts: repair }) }), NOW).repair, repair);
 });
 
 Deno.test("rule 10: a list that misses a database says nothing of it but that it is to be read", () => {

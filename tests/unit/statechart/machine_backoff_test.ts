@@ -8,9 +8,9 @@ import { createActor } from "xstate";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { World } from "../../../src/statechart/context.ts";
-import type { Learned } from "../../../src/statechart/operation_result.ts";
+import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import { databaseMachine, STEPS } from "../../../src/statechart/machine.ts";
-import { StepError } from "../../../src/statechart/operation_error.ts";
+import { OperationError } from "../../../src/statechart/operation_error.ts";
 import { EFFECTS, MUTATING } from "../../../src/statechart/vocabulary.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 import { cr, inStep } from "./support.ts";
@@ -20,7 +20,7 @@ import { Bench, LEADS, onBench } from "./bench.ts";
 Deno.test("rule 23: an edit ends a back-off at once, a label or a foreign annotation does not", () =>
   onBench(LEADS.create, async (bench) => {
     bench.reports();
-    bench.last.reject(new StepError("rejected", "no"));
+    bench.last.reject(new OperationError("rejected", "no"));
     await settle();
     assertEquals(bench.at, "Creating.backingOff");
     const before = bench.runs.length;
@@ -39,12 +39,12 @@ Deno.test("rule 23: a changed reconcile value does too, once", () =>
     bench.reports();
     const annotate = (value: string) =>
       bench.changed((o) => ({ metadata: { ...o.metadata, annotations: { [ANNOTATION.reconcile]: value } } }));
-    bench.last.reject(new StepError("rejected", "no"));
+    bench.last.reject(new OperationError("rejected", "no"));
     await settle();
     annotate("1");
     await settle();
     assertEquals(bench.at, "Creating.create");
-    bench.last.reject(new StepError("rejected", "no"));
+    bench.last.reject(new OperationError("rejected", "no"));
     await settle();
     assertEquals(bench.at, "Creating.backingOff");
     annotate("1");
@@ -56,10 +56,10 @@ Deno.test("rule 23: an edit that comes while the effect runs is tried at once wh
   onBench(LEADS.create, async (bench) => {
     bench.reports();
     bench.edited(50);
-    bench.last.reject(new StepError("rejected", "Version 14.2 is not offered"));
+    bench.last.reject(new OperationError("rejected", "Version 14.2 is not offered"));
     await settle();
     assertEquals([bench.at, bench.runs.filter((r) => r.effect === "create").length], ["Creating.create", 2]);
-    bench.last.reject(new StepError("rejected", "still not"));
+    bench.last.reject(new OperationError("rejected", "still not"));
     await settle();
     assertEquals(bench.at, "Creating.backingOff");
   }));
@@ -69,7 +69,7 @@ Deno.test("back-off grows with every failure and is over in its time", () =>
     bench.reports();
     const waits: number[] = [];
     for (let n = 0; n < 8; n++) {
-      bench.last.reject(new StepError("retryable", "503"));
+      bench.last.reject(new OperationError("retryable", "503"));
       await settle();
       const began = bench.clock.monotonic();
       await bench.clock.until(
@@ -101,7 +101,7 @@ Deno.test("S5: effects that bring nothing new are not run more than some twenty 
 
 Deno.test("S5: nor two effects in turns", () =>
   onBench(cr({ status: inStep({ state: "Creating" }) }), async (bench) => {
-    const absent = (id: string): Learned => ({
+    const absent = (id: string): OperationResult => ({
       observation: { kind: "absent", id, sentAt: bench.clock.monotonic() },
     });
     // observe and confirm in turns, each forgetting what the other brought

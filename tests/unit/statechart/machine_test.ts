@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { StepError } from "../../../src/statechart/operation_error.ts";
+import { OperationError } from "../../../src/statechart/operation_error.ts";
 import { settle } from "../../support/manual_clock.ts";
 import { cr } from "./support.ts";
 
@@ -33,7 +33,7 @@ Deno.test("rule 14: a create that fails of unknown outcome after the deletion ca
     const run = bench.last;
     bench.deleted();
     run.reject(
-      new StepError("unknown", "the connection broke", {
+      new OperationError("unknown", "the connection broke", {
         learned: { create: { outcome: "unknown", at: bench.clock.monotonic() } },
       }),
     );
@@ -87,7 +87,7 @@ Deno.test("rule 14: a deletion ends a back-off of any length at once", () =>
   onBench(LEADS.create, async (bench) => {
     bench.reports();
     bench.last.reject(
-      new StepError("rejected", "no", { learned: { create: { outcome: "refused", at: 1 } } }),
+      new OperationError("rejected", "no", { learned: { create: { outcome: "refused", at: 1 } } }),
     );
     await settle();
     assertEquals(bench.at, "Creating.backingOff");

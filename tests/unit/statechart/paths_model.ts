@@ -12,10 +12,10 @@ import { wantedFacts } from "../../../src/statechart/binding.ts";
 import type { DatabaseInput } from "../../../src/statechart/context.ts";
 import { isEffect } from "../../../src/statechart/decision.ts";
 import type { ExternalState, Knowledge } from "../../../src/statechart/knowledge.ts";
-import type { Learned } from "../../../src/statechart/operation_result.ts";
+import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import type { DatabaseMachine } from "../../../src/statechart/machine.ts";
 import { statusChange, statusOf, withTimes } from "../../../src/statechart/status.ts";
-import { StepError } from "../../../src/statechart/operation_error.ts";
+import { OperationError } from "../../../src/statechart/operation_error.ts";
 import type { Effect } from "../../../src/statechart/vocabulary.ts";
 import type { View } from "../../../src/statechart/view.ts";
 import { cr, db, inStep, NOW, tags, view } from "./support.ts";
@@ -141,7 +141,7 @@ export function serialize(snapshot: AnyMachineSnapshot): string {
     status?.finalSnapshot,
     status?.providerId,
     status?.state,
-    status?.removing,
+    status?.deletingProviderId,
     k.observation?.kind === "present" ? seen(k.observation.database) : k.observation?.id,
     k.lookup?.found.map(seen),
     Object.keys(k.failures),
@@ -222,18 +222,18 @@ function objects(k: Knowledge): ExternalDatabase[] {
 }
 
 /** What an effect may bring. */
-function outcomes(effect: Effect, s: Snapshot): Learned[] {
+function outcomes(effect: Effect, s: Snapshot): OperationResult[] {
   const { context: { knowledge: k, decision } } = s;
   const status = k.object.status ?? {};
   const { spec } = k.object;
   const named = spec.managementPolicy === "ObserveOnly" ? spec.providerId : undefined;
   const id = status.providerId ?? decision.database?.id ?? named ?? "db-1";
-  const see = (change: Partial<ExternalState> = {}, sentAt = NOW): Learned => ({
+  const see = (change: Partial<ExternalState> = {}, sentAt = NOW): OperationResult => ({
     observation: { kind: "present", database: db({ id, ...change }), sentAt },
   });
-  const lookup = (...found: ExternalState[]): Learned => ({ lookup: { found, sentAt: NOW } });
-  const absent: Learned = { observation: { kind: "absent", id, sentAt: NOW } };
-  const reads: Learned[] = [
+  const lookup = (...found: ExternalState[]): OperationResult => ({ lookup: { found, sentAt: NOW } });
+  const absent: OperationResult = { observation: { kind: "absent", id, sentAt: NOW } };
+  const reads: OperationResult[] = [
     see(),
     see({ state: "Provisioning" }, OLD),
     see({ state: "Modifying" }),
@@ -315,10 +315,10 @@ function secret({ context: { knowledge, world } }: Snapshot, n: number): SecretS
 
 /** How an effect may fail. */
 function errors(effect: Effect): unknown[] {
-  const refused = new StepError("kubernetes", "The API server is away");
+  const refused = new OperationError("kubernetes", "The API server is away");
   if (effect !== "create") return [refused];
   const failed = (outcome: "unknown" | "exists") =>
-    new StepError(outcome, "no", {
+    new OperationError(outcome, "no", {
       code: "TokenUsed",
       learned: { create: { outcome, at: NOW, code: "TokenUsed" } },
     });

@@ -13,7 +13,7 @@ import { cr, inStep, known, view, WALL } from "./support.ts";
 const at = (ms: number) => new Date(WALL + ms).toISOString();
 const size = (attempts: number, lastMs = -1_000, wanted = "50"): Repair => ({
   field: "sizeGb",
-  wanted,
+  desired: wanted,
   attempts,
   lastAttemptTime: at(lastMs),
 });
@@ -36,7 +36,7 @@ Deno.test("R6: the first three repairs of a field are permitted, the fourth wait
 Deno.test("R6: each field is counted by itself", () => {
   const both = { sizeGb: 50, version: "15" };
   assertEquals(permitted(k([size(3)]), view(), both).change, { version: "15" });
-  const version: Repair = { field: "version", wanted: "15", attempts: 3, lastAttemptTime: at(-60_000) };
+  const version: Repair = { field: "version", desired: "15", attempts: 3, lastAttemptTime: at(-60_000) };
   assertEquals(permitted(k([version]), view(), both).change, { sizeGb: 50 });
   assertEquals(permitted(k([version, size(3)]), view(), both), {
     change: {},
@@ -70,7 +70,11 @@ Deno.test("R6: a wall clock that was set back, or a time that is none, does not 
 
 Deno.test("R6: an accepted change is counted, and one with another value starts anew", () => {
   const once = countRepairs([], { sizeGb: 50, version: "15" }, at(0));
-  assertEquals(once.map((r) => [r.field, r.wanted, r.attempts]), [["version", "15", 1], ["sizeGb", "50", 1]]);
+  assertEquals(once.map((r) => [r.field, r.desired, r.attempts]), [["version", "15", 1], [
+    "sizeGb",
+    "50",
+    1,
+  ]]);
   const twice = countRepairs(once, { sizeGb: 50 }, at(1_000));
   assertEquals(twice.map((r) => [r.field, r.attempts, r.lastAttemptTime]), [
     ["version", 1, at(0)],
@@ -88,7 +92,7 @@ Deno.test("R6: a field that is in step, or asks for another value, keeps no coun
 
 Deno.test("R6: a change of one field counts for that field alone", () => {
   const fields = (change: { version?: string; sizeGb?: number }) =>
-    countRepairs([], change, at(0)).map((r) => `${r.field} ${r.wanted} ${r.attempts}`);
+    countRepairs([], change, at(0)).map((r) => `${r.field} ${r.desired} ${r.attempts}`);
   assertEquals(fields({ version: "15" }), ["version 15 1"]);
   assertEquals(fields({ sizeGb: 50 }), ["sizeGb 50 1"]);
 });

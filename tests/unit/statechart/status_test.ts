@@ -62,7 +62,7 @@ Deno.test("C5: what is not known stays: the endpoint, the id, what was observed"
   const k = known(withId());
   const status = statusOf(
     k,
-    decision({ synced: { status: "Unknown", reason: "Unreadable", message: "500" } }),
+    decision({ synced: { status: "Unknown", reason: "ObserveFailed", message: "500" } }),
   );
   assertEquals([status.endpoint, status.providerId, status.observed?.sizeGb], [
     "db-1.example:5432",
@@ -138,14 +138,14 @@ Deno.test("rule 7: failures of provisioning are forgotten once a database is ava
 Deno.test("R6: repair counts stand in the status while their field differs", () => {
   const repair = [{
     field: "sizeGb" as const,
-    wanted: "50",
+    desired: "50",
     attempts: 2,
     lastAttemptTime: "2026-01-01T00:00:00Z",
   }];
   const object = withId({ spec: { sizeGb: 50 } });
-  assertEquals(statusOf(known(object, { observation: seen(), repair }), decision()).repair, repair);
+  assertEquals(statusOf(known(object, { observation: seen(), repair }), decision()).updateAttempts, repair);
   const grown = seen(db({ sizeGb: 50 }));
-  assertEquals(statusOf(known(object, { observation: grown, repair }), decision()).repair, undefined);
+  assertEquals(statusOf(known(object, { observation: grown, repair }), decision()).updateAttempts, undefined);
 });
 
 Deno.test("rule 6: the write that records an id says all that is known, in one", () => {
@@ -216,7 +216,7 @@ Deno.test("L4: what differs only in ids and times is the same, and what differs 
 Deno.test("L4: a provider's message stays as it was first told while only its ids change; our own does not", () => {
   const say = (id: string, theirs?: true) => {
     const message = `The provider cannot be read: trace ${id}0000000`;
-    return decision({ synced: { status: "Unknown", reason: "Unreadable", message, theirs } });
+    return decision({ synced: { status: "Unknown", reason: "ObserveFailed", message, theirs } });
   };
   const first = statusOf(known(withId()), say("1", true));
   const conditions = withTimes(undefined, first.conditions, "2026-01-01T00:00:00Z");
@@ -288,7 +288,7 @@ Deno.test("L4: a failure says what was done, what came of it, and which step of 
   assertEquals(reason("remove", "busy"), "Deleting");
   assertEquals(reason("remove", "unknown"), "DeleteFailed");
   assertEquals(reason("observe", "throttled"), "Throttled");
-  assertEquals(reason("lookup", "unauthorised"), "Unauthorised");
+  assertEquals(reason("lookup", "unauthorized"), "Unauthorized");
   assertEquals(reason("observe", "retryable"), "ProviderUnavailable");
   assertEquals(reason("create", "kubernetes"), "Pending");
   assertEquals(reason("record", "kubernetes"), "Creating");
@@ -315,7 +315,7 @@ Deno.test("L4: what helps is told after a provider's words however long they are
     told({ errorClass: "throttled" }),
     "; all calls of the account wait, and go on by themselves",
   );
-  assertStringIncludes(told({ errorClass: "unauthorised" }), "; renew the operator's credentials");
+  assertStringIncludes(told({ errorClass: "unauthorized" }), "; renew the operator's credentials");
   assertStringIncludes(
     told({ effect: "lookup", errorClass: "retryable" }),
     "failed: no (retry step 3, the next within 4 s)",

@@ -1,7 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { seededRandom } from "../../../src/util/random.ts";
-import { retryDelayMs, StepError, type StepErrorClass } from "../../../src/statechart/operation_error.ts";
+import {
+  OperationError,
+  retryDelayMs,
+  type StepErrorClass,
+} from "../../../src/statechart/operation_error.ts";
 import { type Effect, EFFECTS } from "../../../src/statechart/vocabulary.ts";
 
 const least = { next: () => 0 };
@@ -68,7 +72,7 @@ Deno.test("Back-off: every wait is finite, positive and bounded, whatever failed
     "throttled",
     "busy",
     "exists",
-    "unauthorised",
+    "unauthorized",
     "retryable",
     "unknown",
     "rejected",
@@ -93,12 +97,16 @@ Deno.test("Back-off: every wait is finite, positive and bounded, whatever failed
 
 Deno.test("A step's error keeps what was learned, its code and its cause", () => {
   const cause = new Error("below");
-  const error = new StepError("busy", "not now", { code: "InvalidState", learned: { gone: true }, cause });
+  const error = new OperationError("busy", "not now", {
+    code: "InvalidState",
+    learned: { gone: true },
+    cause,
+  });
   assertEquals([error.errorClass, error.code, error.learned.gone, error.cause], [
     "busy",
     "InvalidState",
     true,
     cause,
   ]);
-  assertEquals(new StepError("bug", "plain").learned, {});
+  assertEquals(new OperationError("bug", "plain").learned, {});
 });

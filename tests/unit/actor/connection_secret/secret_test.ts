@@ -6,10 +6,20 @@
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import jsonpatch from "fast-json-patch";
 import fc from "fast-check";
-import { MANAGED_BY, OPERATOR_NAME, SECRET_ANNOTATION, SECRET_OWNER_LABEL } from "../../../../src/api/constants.ts";
+import {
+  MANAGED_BY,
+  OPERATOR_NAME,
+  SECRET_ANNOTATION,
+  SECRET_OWNER_LABEL,
+} from "../../../../src/api/constants.ts";
 import { uriSchemeOf } from "../../../../src/api/engines.ts";
 import { accessOf } from "../../../../src/providers/access.ts";
-import { factsOf, factsText, isComplete, splitEndpoint } from "../../../../src/statechart/model/connection_secret.ts";
+import {
+  factsOf,
+  factsText,
+  isComplete,
+  splitEndpoint,
+} from "../../../../src/statechart/model/connection_secret.ts";
 import {
   mend,
   newSecret,

@@ -10,14 +10,14 @@ import type { LogFields, LogLevel } from "../../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../../../src/util/random.ts";
 import { type EventRecord, type JsonPatchOperation, KubeError } from "../../../../src/kube/port.ts";
-import { CrdWord } from "../../../../src/kube/crd_state_cache.ts";
+import { CrdStateCache } from "../../../../src/kube/crd_state_cache.ts";
 import type { EffectEnv, EffectFunction } from "../../../../src/actor/operations/env.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { EffectInput, World } from "../../../../src/statechart/context.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
 import type { ExternalState, Knowledge } from "../../../../src/statechart/knowledge.ts";
-import type { Learned } from "../../../../src/statechart/operation_result.ts";
-import { StepError } from "../../../../src/statechart/operation_error.ts";
+import type { OperationResult } from "../../../../src/statechart/operation_result.ts";
+import { OperationError } from "../../../../src/statechart/operation_error.ts";
 import type { View } from "../../../../src/statechart/view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { db, NOW, view } from "../../statechart/support.ts";
@@ -66,7 +66,7 @@ export interface Run {
   /** What was asked of the cluster and of the cloud, in order. */
   readonly asked: readonly string[];
   readonly patches: readonly (readonly JsonPatchOperation[])[];
-  readonly learned: Learned;
+  readonly learned: OperationResult;
 }
 
 /** A world for effects that share a gateway; each run gives new answers. */
@@ -127,7 +127,7 @@ export class EffectRig {
       return this.#object(patched);
     };
     this.env = {
-      crd: new CrdWord({ crdState }, clock),
+      crd: new CrdStateCache({ crdState }, clock),
       cluster: {
         get: ({ namespace, name }: ObjectKey, { signal }: { readonly signal?: AbortSignal }) => {
           heeds(signal, "read");
@@ -222,11 +222,15 @@ export class EffectRig {
   }
 
   /** Runs an effect that fails; what it failed with. */
-  async failing(effect: EffectFunction, knowledge: Knowledge, answers: Answers = {}): Promise<StepError> {
+  async failing(
+    effect: EffectFunction,
+    knowledge: Knowledge,
+    answers: Answers = {},
+  ): Promise<OperationError> {
     try {
       await this.run(effect, knowledge, answers);
     } catch (error) {
-      if (error instanceof StepError) return error;
+      if (error instanceof OperationError) return error;
       throw error;
     }
     throw new Error("The effect did not fail");
@@ -248,6 +252,6 @@ export function failing(
   effect: EffectFunction,
   knowledge: Knowledge,
   answers: Answers = {},
-): Promise<StepError> {
+): Promise<OperationError> {
   return new EffectRig().failing(effect, knowledge, answers);
 }

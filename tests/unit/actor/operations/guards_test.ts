@@ -13,7 +13,7 @@ import { retain } from "../../../../src/actor/operations/retain.ts";
 import { reincarnate } from "../../../../src/actor/operations/writes.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
-import { StepError } from "../../../../src/statechart/operation_error.ts";
+import { OperationError } from "../../../../src/statechart/operation_error.ts";
 import {
   absent,
   cr,
@@ -82,9 +82,9 @@ Deno.test("L4: a slow create does not say again what its own read shows to be sa
 });
 
 Deno.test("rule 15: a lookup that is refused is none that found nothing (S6)", async () => {
-  const unlooked = new ProviderError("unauthorised", "no");
-  const error = await assertRejects(() => run(create, known(cr()), { unlooked }), StepError);
-  assertEquals([error.errorClass, error.learned.lookup], ["unauthorised", undefined]);
+  const unlooked = new ProviderError("unauthorized", "no");
+  const error = await assertRejects(() => run(create, known(cr()), { unlooked }), OperationError);
+  assertEquals([error.errorClass, error.learned.lookup], ["unauthorized", undefined]);
 });
 
 /** As a newer build may let a CR ask for. */
@@ -133,19 +133,19 @@ Deno.test("design 4: the answers of a create and of a change are what is known o
 Deno.test("rule 23: a change that was accepted is counted for its field and value, on top of those before", async () => {
   const before = {
     field: "sizeGb" as const,
-    wanted: "50",
+    desired: "50",
     attempts: 1,
     lastAttemptTime: "2025-12-31T00:00:00Z",
   };
   const { learned } = await run(modify, { ...grown, repair: [before] });
-  assertEquals(learned.repair?.map((r) => [r.field, r.wanted, r.attempts]), [["sizeGb", "50", 2]]);
+  assertEquals(learned.repair?.map((r) => [r.field, r.desired, r.attempts]), [["sizeGb", "50", 2]]);
   assertEquals((await run(modify, grown)).learned.repair?.map((r) => r.attempts), [1]);
 });
 
-const doomed = known(deleting({ status: inStep({ removing: "db-1" }) }), { observation: seen() });
+const doomed = known(deleting({ status: inStep({ deletingProviderId: "db-1" }) }), { observation: seen() });
 const last = (change: CrChange = {}) =>
   deleting({
-    status: inStep({ removing: "db-1" }),
+    status: inStep({ deletingProviderId: "db-1" }),
     ...change,
     meta: { resourceVersion: "101", ...change.meta },
   });
@@ -174,7 +174,7 @@ Deno.test("rules 9 and 13: a delete asks cluster, CRD and cloud just before it, 
     "a management that is not known here is asked for": { read: last(unheardOf) },
     "a management that is not known here was heard of meanwhile": { latest: known(last(unheardOf)) },
   });
-  await assertRejects(() => run(remove, doomed, { crd: "unreadable" }), StepError);
+  await assertRejects(() => run(remove, doomed, { crd: "unreadable" }), OperationError);
 });
 
 Deno.test("design 6: of a create, a change and a delete only a definite refusal says that nothing was done", async () => {
@@ -183,7 +183,7 @@ Deno.test("design 6: of a create, a change and a delete only a definite refusal 
     try {
       return (await run(effect, k, { refusal })).learned;
     } catch (error) {
-      return (error as StepError).learned;
+      return (error as OperationError).learned;
     }
   };
   const outcome = async (errorClass: ProviderError["errorClass"]) => ({
@@ -201,13 +201,18 @@ Deno.test("design 6: of a create, a change and a delete only a definite refusal 
   });
   assertEquals(await outcome("exists"), { ...none, create: "exists" });
   assertEquals(await outcome("absent"), { ...none, create: "refused" });
-  for (const refused of ["throttled", "busy", "unauthorised", "retryable", "rejected"] as const) {
+  for (const refused of ["throttled", "busy", "unauthorized", "retryable", "rejected"] as const) {
     assertEquals(await outcome(refused), { ...none, create: "refused" }, refused);
   }
 });
 
 Deno.test("rule 7: what failed before it was available is removed only if a read just before still says so", () => {
-  const status = { state: "Creating" as const, providerId: "db-1", incarnation: 1, removing: "db-1" };
+  const status = {
+    state: "Creating" as const,
+    providerId: "db-1",
+    incarnation: 1,
+    deletingProviderId: "db-1",
+  };
   const failed = db({ state: "Failed" });
   return guarded(discard, "delete", known(cr({ status }), { observation: seen(failed) }), {
     database: failed,
@@ -253,7 +258,7 @@ Deno.test("rule 18: an adoption reads the tags that it wrote again; whose they a
   assertEquals([sent, learned.observation?.kind], [["modify"], "present"]);
   const lost = await assertRejects(
     () => run(adopt, taker, { database: bare, then: foreign, view: { allowAdoption: true } }),
-    StepError,
+    OperationError,
   );
   assertEquals([lost.errorClass, lost.learned.tagged !== undefined], ["taken", true]);
 });

@@ -7,7 +7,7 @@ import { operatorMachine } from "../../../../src/actor/operations/mod.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
-import { StepError } from "../../../../src/statechart/operation_error.ts";
+import { OperationError } from "../../../../src/statechart/operation_error.ts";
 import type { Effect } from "../../../../src/statechart/vocabulary.ts";
 import { cr, deleting, inStep, known, seen, UID } from "../../statechart/support.ts";
 import { type Answers, EffectRig } from "./fixture.ts";
@@ -50,7 +50,7 @@ Deno.test("an effect is counted with the seconds that it took", async () => {
 Deno.test("F2: an effect that fails is counted and logged, once and with whom it concerns", async () => {
   const failed = async (refusal: Error) => {
     const { learned, counted, rig } = invoked("create", known(cr()), { slowMs: 500, refusal });
-    await assertRejects(() => learned, StepError);
+    await assertRejects(() => learned, OperationError);
     return { counted, lines: rig.lines };
   };
   assertEquals(await failed(new ProviderError("busy", "not now")), {
@@ -96,12 +96,12 @@ Deno.test("W8: an answer older than what was known is told as a cluster that wen
     patched: new KubeError("conflict", "changed meanwhile"),
     read: { ...old, metadata: { ...old.metadata, finalizers: [] } },
   });
-  const error = await assertRejects(() => refused.learned, StepError);
+  const error = await assertRejects(() => refused.learned, OperationError);
   assertEquals([error.errorClass, error.learned.rewound, refused.rig.told], ["conflict", "150", ["relist"]]);
   const plain = invoked("finalize", known(newest), { patched: cr({ meta: { resourceVersion: "151" } }) });
   assertEquals([(await plain.learned).rewound, plain.rig.told], [undefined, []]);
   const failing = invoked("observe", here, { database: new ProviderError("retryable", "no") });
-  const same = await assertRejects(() => failing.learned, StepError);
+  const same = await assertRejects(() => failing.learned, OperationError);
   assert(same.cause instanceof ProviderError, "an error that brings nothing new stays the same");
 });
 

@@ -4,7 +4,7 @@ import { TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { modify } from "../../../../src/actor/operations/modify.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
-import type { StepError } from "../../../../src/statechart/operation_error.ts";
+import type { OperationError } from "../../../../src/statechart/operation_error.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { cr, db, deleting, inStep, known, NOW, seen, tags } from "../../statechart/support.ts";
 import { type Answers, EffectRig, failing, run } from "./fixture.ts";
@@ -92,7 +92,7 @@ Deno.test("R5: of several fields each is sent alone once all together were refus
     };
     const end = await rig.run(modify, all, { refusal, database }).then(
       ({ learned }) => learned.repair?.map(({ field }) => field).join(),
-      (error: StepError) => error.message,
+      (error: OperationError) => error.message,
     );
     return [asked, end, rig.events.map(({ note }) => note.split(":")[0])];
   };

@@ -32,7 +32,12 @@ Deno.test("rule 14: a delete that waited for its turn for more than ten seconds 
   }
 });
 
-const failedStatus = { state: "Creating" as const, providerId: "db-1", incarnation: 1, removing: "db-1" };
+const failedStatus = {
+  state: "Creating" as const,
+  providerId: "db-1",
+  incarnation: 1,
+  deletingProviderId: "db-1",
+};
 const failed = db({ state: "Failed" });
 const spoilt = known(cr({ status: failedStatus }), { observation: seen(failed) });
 

@@ -144,7 +144,12 @@ Deno.test("S2: the database of a CR that vanished while it was made is deleted, 
   assertEquals([terminating.sent, terminating.learned], [[], { crdTerminating: true }]);
 });
 
-const failedStatus = { state: "Creating" as const, providerId: "db-1", incarnation: 1, removing: "db-1" };
+const failedStatus = {
+  state: "Creating" as const,
+  providerId: "db-1",
+  incarnation: 1,
+  deletingProviderId: "db-1",
+};
 const failed = db({ state: "Failed" });
 const spoilt = known(cr({ status: failedStatus }), { observation: seen(failed) });
 

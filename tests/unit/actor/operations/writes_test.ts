@@ -6,7 +6,7 @@ import { type JsonPatchOperation, KubeError, type KubeErrorKind } from "../../..
 import { finalize, record, reincarnate, release, report } from "../../../../src/actor/operations/writes.ts";
 import { stepError } from "../../../../src/actor/operations/env.ts";
 import { ProviderError, type ProviderErrorClass } from "../../../../src/providers/provider.ts";
-import type { StepError } from "../../../../src/statechart/operation_error.ts";
+import type { OperationError } from "../../../../src/statechart/operation_error.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
 import { learn } from "../../../../src/statechart/learn.ts";
@@ -272,7 +272,7 @@ const conflict: { readonly decision: Partial<Decision> } = {
 Deno.test("L3: a call is tried again when its answer says so, a throttled one that names no time in a second", () => {
   const again = (errorClass: ProviderErrorClass, retryAfterMs?: number) => {
     const error = new ProviderError(errorClass, "no", retryAfterMs === undefined ? {} : { retryAfterMs });
-    return (stepError(error) as StepError).retryAfterMs;
+    return (stepError(error) as OperationError).retryAfterMs;
   };
   assertEquals(again("throttled", 30_000), 30_000);
   assertEquals(again("throttled"), 1_000);
@@ -288,7 +288,7 @@ Deno.test("S5: a report writes what is new, tells it, and is known by what it sa
       conditions: [condition("Ready", "False", "Conflict"), condition("Synced", "False", "Conflict")],
     },
   });
-  const k = known(cr({ status: inStep({ repair: [] }) }));
+  const k = known(cr({ status: inStep({ updateAttempts: [] }) }));
   const { patches, learned } = await rig.run(report, k, { ...conflict, patched });
   const status = written(inStep(), patches[0]);
   assertEquals(status["state"], "Drifted");
@@ -307,10 +307,10 @@ Deno.test("S5: a report writes what is new, tells it, and is known by what it sa
 });
 
 Deno.test("rule 7: what does not hold any more is removed from the status", async () => {
-  const status = inStep({ provisioningFailures: 1, removing: "db-1" });
+  const status = inStep({ provisioningFailures: 1, deletingProviderId: "db-1" });
   const { patches } = await run(report, known(cr({ status }), { observation: seen() }), conflict);
   const removed = (patches[0] ?? []).flatMap((o) => o.op === "remove" ? [o.path] : []);
-  assertEquals(removed.toSorted(), ["/status/provisioningFailures", "/status/removing"]);
+  assertEquals(removed.toSorted(), ["/status/deletingProviderId", "/status/provisioningFailures"]);
   const bare = await run(report, known(withoutStatus(cr())), conflict);
   assertEquals(written({}, bare.patches[0])["state"], "Drifted");
 });
@@ -361,7 +361,7 @@ async function reborn(knowledge: Knowledge, answers: Answers = {}) {
 }
 
 Deno.test("rule 7: a lost database is let go with all that was said of it, counted, and told", async () => {
-  const full = inStep({ adopted: true, removing: "db-9", repair: [], losses: 2 });
+  const full = inStep({ adopted: true, deletingProviderId: "db-9", updateAttempts: [], recreateCount: 2 });
   const { status, events, patch } = await reborn(known(cr({ status: full }), { observation: absent() }));
   assertEquals(tested(patch).filter((test) => /uid|status.(providerId|incarnation)/.test(test)), [
     `/metadata/uid ${UID}`,
@@ -373,9 +373,9 @@ Deno.test("rule 7: a lost database is let go with all that was said of it, count
     account: "acct",
     incarnation: 2,
     observedGeneration: 1,
-    losses: 1,
+    recreateCount: 1,
     lostProviderId: "db-1",
-    lastLossTime: WALL,
+    lastRecreateTime: WALL,
   });
   assertEquals(events.map(({ regarding: _, ...event }) => event), [{
     type: "Warning",
@@ -388,8 +388,8 @@ Deno.test("rule 7: a lost database is let go with all that was said of it, count
 
 Deno.test("rule 7: losses in a row are counted, up to what a status can hold", async () => {
   const losses = async (losses: number) => {
-    const status = inStep({ losses, lastLossTime: WALL });
-    return (await reborn(known(cr({ status })))).status["losses"];
+    const status = inStep({ recreateCount: losses, lastRecreateTime: WALL });
+    return (await reborn(known(cr({ status })))).status["recreateCount"];
   };
   assertEquals(await losses(2), 3);
   assertEquals(await losses(2 ** 31 - 1), 2 ** 31 - 1);
@@ -398,7 +398,7 @@ Deno.test("rule 7: losses in a row are counted, up to what a status can hold", a
 Deno.test("rule 7: one that failed and was removed counts as a failure, not as a loss, and was told before", async () => {
   const asked = { removals: { "db-1": NOW } };
   const first = await reborn(known(cr({ status: inStep() }), asked));
-  assertEquals([first.status["provisioningFailures"], first.status["losses"], first.events], [
+  assertEquals([first.status["provisioningFailures"], first.status["recreateCount"], first.events], [
     1,
     undefined,
     [],

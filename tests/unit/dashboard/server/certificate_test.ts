@@ -1,6 +1,12 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { systemClock } from "../../../../src/util/clock.ts";
-import { followPair, LOOK_MS, type Pair, PairError, readPair } from "../../../../src/dashboard/server/certificate.ts";
+import {
+  followPair,
+  LOOK_MS,
+  type Pair,
+  PairError,
+  readPair,
+} from "../../../../src/dashboard/server/certificate.ts";
 import { type Listener, openListener } from "../../../../src/dashboard/server/listener.ts";
 import { ManualClock, settle } from "../../../support/manual_clock.ts";
 import { selfSigned, type TestPair } from "../../../support/self_signed.ts";

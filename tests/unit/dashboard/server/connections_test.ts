@@ -6,7 +6,11 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Clock } from "../../../../src/util/clock.ts";
 import { ANSWER_MS, IDLE_MS, MAX_CONNECTIONS } from "../../../../src/dashboard/server/connections.ts";
-import { MAX_ANSWERS, type OperatorServer, type ServeOperatorOptions } from "../../../../src/dashboard/server/http.ts";
+import {
+  MAX_ANSWERS,
+  type OperatorServer,
+  type ServeOperatorOptions,
+} from "../../../../src/dashboard/server/http.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";

@@ -5,7 +5,12 @@
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { CLIENT_BYTES } from "../../../../src/dashboard/server/api/clients.ts";
-import { FleetStream, HEARTBEAT_MS, LINGER_MS, MAX_CLIENTS } from "../../../../src/dashboard/server/api/stream.ts";
+import {
+  FleetStream,
+  HEARTBEAT_MS,
+  LINGER_MS,
+  MAX_CLIENTS,
+} from "../../../../src/dashboard/server/api/stream.ts";
 import { STREAM_INTERVAL_MS } from "../../../../src/dashboard/server/api/types.ts";
 import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
 import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";

@@ -1,5 +1,10 @@
 /** One database and its history for the page's tests, in the types of the API. @module */
-import type { CallRecord, DatabaseDetail, FleetRow, HistoryEntry } from "../../../../src/dashboard/server/api/types.ts";
+import type {
+  CallRecord,
+  DatabaseDetail,
+  FleetRow,
+  HistoryEntry,
+} from "../../../../src/dashboard/server/api/types.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
 /** A history that creates a database, loses step with it and repairs it. */

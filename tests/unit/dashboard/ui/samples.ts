@@ -1,6 +1,11 @@
 /** Fleets for the page's tests, in the types of the API. @module */
 import { tally } from "../../../../src/dashboard/ui/fleet/query.ts";
-import type { AccountSummary, FleetRow, FleetSummary, OrphanRow } from "../../../../src/dashboard/server/api/types.ts";
+import type {
+  AccountSummary,
+  FleetRow,
+  FleetSummary,
+  OrphanRow,
+} from "../../../../src/dashboard/server/api/types.ts";
 import { topOf } from "../../../../src/statechart/path.ts";
 
 /** The present of every sample. */

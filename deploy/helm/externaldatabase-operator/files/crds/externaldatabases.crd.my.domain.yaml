@@ -228,7 +228,7 @@ spec:
                     type: string
                     maxLength: 253
                 lostProviderId:
-                  description: ID of the last database that went missing and was replaced by an empty one. See lastLossTime.
+                  description: ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.
                   type: string
                   maxLength: 253
                 providerState:
@@ -258,7 +258,7 @@ spec:
                   description: Name of the final snapshot that a deletion takes, or has taken, before it deletes the database.
                   type: string
                   maxLength: 63
-                removing:
+                deletingProviderId:
                   description: Identifier of the database whose deletion was, or is about to be, asked for.
                   type: string
                   maxLength: 253
@@ -267,12 +267,12 @@ spec:
                   type: integer
                   minimum: 0
                   format: int32
-                losses:
+                recreateCount:
                   description: Databases in a row that were gone at the provider and were created anew; each makes the next wait longer.
                   type: integer
                   minimum: 0
                   format: int32
-                lastLossTime:
+                lastRecreateTime:
                   description: When the last database of those that losses counts was given up.
                   type: string
                   format: date-time
@@ -301,7 +301,7 @@ spec:
                       description: What it holds, in GiB rounded up, where sizeGb is a quota that nothing enforces.
                       type: integer
                       format: int32
-                repair:
+                updateAttempts:
                   description: Repairs that have not taken effect yet.
                   maxItems: 8
                   type: array
@@ -320,7 +320,7 @@ spec:
                         minimum: 0
                         format: int32
                         description: Repairs sent for this wanted value.
-                      wanted:
+                      desired:
                         type: string
                         maxLength: 63
                         description: The wanted value, as text. Another one starts a new count.
@@ -331,7 +331,7 @@ spec:
                     required:
                       - field
                       - attempts
-                      - wanted
+                      - desired
                       - lastAttemptTime
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
