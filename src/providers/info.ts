@@ -1,11 +1,11 @@
 /**
- * What to believe of an account that does not describe itself, or not wholly.
+ * Defaults for accounts that report none, or only some, of their capabilities.
  *
  * @module
  */
 import type { InfoField, ProviderInfo } from "./provider.ts";
 
-/** What an account says of itself by cloud-api.md. */
+/** The fields of the `GET /v1` response in docs/cloud-api.md. */
 export const INFO_FIELDS = [
   "account",
   "clientTokens",
@@ -15,10 +15,7 @@ export const INFO_FIELDS = [
   "snapshots",
 ] as const satisfies readonly InfoField[];
 
-/**
- * What a 404 of the contract to `GET /v1` means (cloud-api.md): account unknown, no tokens, 15 s read lag, 30 s effect
- * bound. Passwords and final snapshots are of the contract.
- */
+/** The values assumed for a cloud that returns 404 for `GET /v1`. */
 export const UNKNOWN_ACCOUNT: ProviderInfo = {
   account: undefined,
   clientTokens: false,
@@ -26,27 +23,29 @@ export const UNKNOWN_ACCOUNT: ProviderInfo = {
   effectBoundSeconds: 30,
   passwords: "asked",
   snapshots: true,
-  unsaid: INFO_FIELDS,
+  unreported: INFO_FIELDS,
 };
 
-/** Whether the account said nothing at all. */
-export function isSilent({ unsaid = [] }: ProviderInfo): boolean {
-  return INFO_FIELDS.every((field) => unsaid.includes(field));
+/** Returns true if the account reported no field at all. */
+export function reportsNothing({ unreported = [] }: ProviderInfo): boolean {
+  return INFO_FIELDS.every((field) => unreported.includes(field));
 }
 
-/** An answer with what it leaves unsaid as the same account said it `before`; as it is where that is another account. */
-export function completed(answer: ProviderInfo, before: ProviderInfo): ProviderInfo {
-  const { unsaid = [] } = answer;
-  if (unsaid.length === 0 || answer.account !== before.account) return answer;
-  const known = unsaid.filter((field) => !before.unsaid?.includes(field));
+/** Fills in unreported fields from the previous response, if both responses come from the same account. */
+export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): ProviderInfo {
+  const { unreported = [] } = current;
+  if (unreported.length === 0 || current.account !== previous.account) return current;
+  const known = unreported.filter((field) => !previous.unreported?.includes(field));
   return {
-    ...answer,
-    ...Object.fromEntries(known.map((field) => [field, before[field]])),
-    unsaid: unsaid.filter((field) => !known.includes(field)),
+    ...current,
+    ...Object.fromEntries(known.map((field) => [field, previous[field]])),
+    unreported: unreported.filter((field) => !known.includes(field)),
   };
 }
 
-/** Whether the account's databases get a connection Secret; `unsaid` where that is not surely the account's own word. */
-export function passwordsOf({ doubtful, passwords }: ProviderInfo): ProviderInfo["passwords"] | "unsaid" {
-  return doubtful ? "unsaid" : passwords;
+/** Returns the account's password support, or `unknown` if the response may have come from a proxy. */
+export function passwordSupport(
+  { unverified, passwords }: ProviderInfo,
+): ProviderInfo["passwords"] | "unknown" {
+  return unverified ? "unknown" : passwords;
 }

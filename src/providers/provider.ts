@@ -1,17 +1,17 @@
 /**
- * The port to a cloud: what the operator asks of a provider, and the classes its errors come in.
+ * The interface that every provider implements, and the errors that it returns.
  *
- * A provider translates; it decides nothing, retries nothing and caches nothing. Scheduling, back-off, deadlines
- * and fencing happen around it. The contract suite in `tests/unit/providers/` is what every provider must pass.
+ * A provider only translates calls. Its caller handles rate limits, retries, caching, timeouts and fencing.
+ * Every provider must pass the contract suite in `tests/contract/provider/`.
  *
  * @module
  */
 import { beginningOf } from "../util/text.ts";
 
-/** What a cloud says a database is doing. Unknown words of a cloud are mapped to the nearest by its provider. */
+/** The state of a database. Each provider maps its own status values to the closest of these. */
 export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Deleting" | "Failed";
 
-/** One external database as the provider last saw it. */
+/** An external database, as read from its provider. */
 export interface Database {
   /** Assigned by the cloud, opaque, never reused. */
   readonly id: string;
@@ -29,15 +29,12 @@ export interface Database {
   readonly version: string;
   /** Size in GiB. */
   readonly sizeGb: number;
-  /**
-   * What the database holds, in GiB rounded up, where `sizeGb` is a quota that nothing enforces; absent where it is not
-   * measured.
-   */
+  /** Space used, in GiB rounded up. Reported only by providers for which `sizeGb` is an unenforced quota. */
   readonly usedGb?: number | undefined;
   readonly state: DatabaseState;
-  /** The cloud's own word for its state, shown as `status.providerState`; equals `state` where there is none. */
+  /** The provider's own status value, shown as `status.providerState`. Equals `state` if it has none. */
   readonly providerState: string;
-  /** `providerState` is a word that the provider does not know: nobody can say whether the database serves. */
+  /** Set if `providerState` is not recognized, so the database may or may not accept connections. */
   readonly unknownState?: true | undefined;
   /** `host:port`; absent until the first `Available`. */
   readonly endpoint?: string | undefined;
@@ -45,49 +42,51 @@ export interface Database {
   /** RFC 3339. */
   readonly createdAt: string;
   /**
-   * How a client logs in, beside the endpoint and the password; absent where the provider gives no logins. `type` is the
-   * URI scheme, such as `postgresql` or `mysql`.
+   * Connection details other than the endpoint and password. Absent if the provider does not manage logins.
+   * `type` is the URI scheme, such as `postgresql` or `mysql`.
    */
   readonly access?:
     | { readonly type: string; readonly database?: string | undefined; readonly username: string }
     | undefined;
   /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
   readonly managedPassword?: boolean | undefined;
-  /** The provider refuses to delete it; absent where it knows no such protection (D5). */
+  /**
+   * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
+   */
   readonly deletionProtection?: boolean | undefined;
   /** A change accepted but not yet visible in the values above (RDS: PendingModifiedValues). */
   readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
 }
 
-/** What a provider account is and promises; rule 5 and cloud-api.md. */
+/** The identity, capabilities and consistency guarantees of a provider account. */
 export interface ProviderInfo {
   /** Identity of the account, or `undefined` when it cannot be known. */
   readonly account: string | undefined;
-  /** Whether a repeated create with the same token gives the first database. */
+  /** Whether repeating a create with the same client token returns the original database. */
   readonly clientTokens: boolean;
   /** How long a new database may be missing from lists, in seconds. */
   readonly readLagSeconds: number;
-  /** The longest time after sending in which a call may still take effect, in seconds. */
+  /** Maximum time between sending a request and the request taking effect, in seconds. */
   readonly effectBoundSeconds: number;
   /**
-   * Whether passwords can be set, by a create and by a change. `always`: its databases are of no use without, so that a
-   * connection Secret is the rule; `asked`: where a resource asks for one. @default never
+   * Password support. With `always`, every database needs a password and gets a connection Secret by default.
+   * With `asked`, only resources that request a Secret get a password. Absent if passwords cannot be set.
    */
   readonly passwords?: "always" | "asked" | undefined;
-  /** Whether a delete can take a final snapshot first (D7). @default false */
+  /** Whether a delete can take a final snapshot first. @default false */
   readonly snapshots?: boolean | undefined;
   /** Deletion policy of a created database when neither the resource nor its class sets one. @default "Delete" */
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
-  /** Whether deletion protection can be set (D5). @default false */
+  /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
-  /** What of this the account did not say, and is assumed of it. @default nothing: it said all */
-  readonly unsaid?: readonly InfoField[] | undefined;
-  /** It may be that somebody else answered in the account's place, who says nothing of it. */
-  readonly doubtful?: true | undefined;
+  /** The fields that the account did not report. They hold assumed values. @default nothing: it said all */
+  readonly unreported?: readonly InfoField[] | undefined;
+  /** Set if the response may have come from a proxy or gateway instead of the provider. */
+  readonly unverified?: true | undefined;
 }
 
-/** One thing that an account says of itself. */
-export type InfoField = Exclude<keyof ProviderInfo, "unsaid" | "doubtful">;
+/** A field that an account can report. */
+export type InfoField = Exclude<keyof ProviderInfo, "unreported" | "unverified">;
 
 /** A request for a new database. */
 export interface CreateRequest {
@@ -96,92 +95,103 @@ export interface CreateRequest {
   readonly version: string;
   readonly sizeGb: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** UID + incarnation (rule 4). */
+  /** Idempotency key, derived from the resource's UID and incarnation. */
   readonly clientToken: string;
-  /** Of the login that {@linkcode Database.access} names; sent only to a provider that takes passwords. Never logged. */
+  /**
+   * Password for the user in {@linkcode Database.access}, if the provider supports passwords. Never logged.
+   */
   readonly password?: string | undefined;
   readonly deletionProtection?: boolean | undefined;
 }
 
-/** A change of an existing database; absent fields stay. `null` removes a tag. */
+/** Changes to a database. Omitted fields are left unchanged, and `null` removes a tag. */
 export interface ModifyRequest {
   readonly version?: string | undefined;
   readonly sizeGb?: number | undefined;
   readonly tags?: Readonly<Record<string, string | null>> | undefined;
-  /** A new password of the login that {@linkcode Database.access} names. Setting the one it has changes nothing. Never logged. */
+  /** New password for the user in {@linkcode Database.access}. Setting it again is harmless. Never logged. */
   readonly password?: string | undefined;
   readonly deletionProtection?: boolean | undefined;
 }
 
-/** What every call takes. */
+/** Options common to all provider calls. */
 export interface CallOptions {
-  /** Ends the call; the provider rejects with a {@linkcode ProviderError} of class `unknown` (mutations) or `retryable` (reads). */
+  /** Aborts the call. An aborted mutation fails as `unknown`, and an aborted read as `retryable`. */
   readonly signal: AbortSignal;
   /**
-   * Called by every mutating verb synchronously, in the very tick in which the request is handed to the transport;
-   * what it throws is rethrown unchanged and nothing is sent (fencing, rule 21).
+   * Fencing hook, which stops a replica that has lost leadership from changing anything. A mutating method
+   * calls it in the same tick in which it sends the request. If the hook throws, nothing is sent and the
+   * error is rethrown.
    */
   readonly beforeSend?: (() => void) | undefined;
   /** Precondition of a modify or delete: the call fails as `busy` if the database no longer has this identifier. */
   readonly identifier?: string | undefined;
 }
 
-/** What a list takes. */
+/** Options for listing databases. */
 export interface ListOptions extends CallOptions {
-  /** All of them must match. A provider without a tag filter filters itself. */
+  /** Only databases with all of these tags are returned. */
   readonly tags: Readonly<Record<string, string>>;
   readonly pageToken?: string | undefined;
-  /** Items of a page, at most 100. Missing: as many as the provider gives at once. */
+  /** Page size, at most 100. Defaults to the provider's own page size. */
   readonly limit?: number;
 }
 
-/** A database on a page that the provider cannot make sense of: it is there, and nothing else is known of it (S6). */
+/** A listed database whose record could not be parsed. */
 export interface UnreadableDatabase {
-  /** Absent when not even the id can be used. */
+  /** Absent if the id is also invalid. */
   readonly id?: string;
-  /** Names the database and the field at fault; fit for a status. */
+  /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
 }
 
 /** One page of a list. */
 export interface DatabasePage {
   readonly items: readonly Database[];
-  /** What hides no other item, and is never to be taken as absent (S6). @default none */
+  /**
+   * Records that could not be parsed. These databases exist and must not be treated as deleted. @default none
+   */
   readonly unreadable?: readonly UnreadableDatabase[];
   readonly nextPageToken?: string | undefined;
 }
 
-/** A cloud that can hold databases. Every method rejects with {@linkcode ProviderError} only (and what `beforeSend` throws). */
+/**
+ * A service that hosts databases. Methods reject only with {@linkcode ProviderError} or an error from
+ * `beforeSend`.
+ */
 export interface DatabaseProvider {
-  /** Its name in flags, logs and metrics. */
+  /** The name used in flags, logs and metrics. */
   readonly name: string;
-  /** Account identity and promises. Asked again whenever credentials may have changed. */
+  /** Returns the account's identity and capabilities. Called again whenever credentials may have changed. */
   info(options: CallOptions): Promise<ProviderInfo>;
-  /** One database; class `absent` when the cloud says it is not there. Reads its own writes. */
+  /** Returns a database, reflecting all earlier writes. Fails as `absent` if it does not exist. */
   get(id: string, options: CallOptions): Promise<Database>;
-  /** One page of the databases that carry all of `tags`. */
+  /** Returns one page of the databases that have all of `tags`. */
   list(options: ListOptions): Promise<DatabasePage>;
-  /** Sends a create; resolves with the (new or, by token, first) database. */
+  /** Creates a database, or returns the database already created with the same client token. */
   create(request: CreateRequest, options: CallOptions): Promise<Database>;
-  /** Sends a change; class `busy` when the database's state does not allow it now. */
+  /** Changes a database. Fails as `busy` if its current state does not allow the change. */
   modify(id: string, request: ModifyRequest, options: CallOptions): Promise<Database>;
-  /** Sends a delete; resolves once it was accepted (the database may live on in `Deleting`). Class `absent` when gone. */
+  /**
+   * Starts deleting a database, which may stay in `Deleting` for a while. Fails as `absent` if it does not
+   * exist.
+   */
   delete(id: string, options: CallOptions & { readonly finalSnapshot?: string | undefined }): Promise<void>;
-  /** Ends what it holds, such as connections; a later call opens it anew. Absent where there is nothing to end. */
+  /** Releases connections and similar resources. A later call reopens them. */
   close?(): Promise<void>;
 }
 
 /**
- * What an error means for what happens next (design.md 6).
+ * The category of an error, which determines how the caller reacts.
  *
- * - `absent`: the cloud says it is not there
- * - `throttled`: too many calls; the whole account waits, `retryAfterMs` where it is named
- * - `busy`: not in this state; wait for the state
- * - `exists`: a create met an earlier one (token used, name taken); look up
- * - `unauthorized`: credentials refused; re-read them, retry
- * - `retryable`: no effect; retry
- * - `unknown`: a mutating call that may or may not have taken effect
- * - `rejected`: the request itself is refused; needs a change, still retried slowly
+ * - `absent`: the provider confirmed that the database does not exist.
+ * - `throttled`: rate limit exceeded. All calls to the account pause.
+ * - `busy`: the database's current state does not allow the request.
+ * - `exists`: the client token or name is already used. Look up the existing database.
+ * - `unauthorized`: the credentials were rejected. Reload them and retry.
+ * - `retryable`: the call failed and changed nothing.
+ * - `unknown`: a mutation may or may not have taken effect.
+ * - `rejected`: the request is invalid. It is retried, but slowly.
  */
 export type ProviderErrorClass =
   | "absent"
@@ -193,7 +203,9 @@ export type ProviderErrorClass =
   | "unknown"
   | "rejected";
 
-/** The only error that a provider rejects with. Its message is fit for a status: no header, no secret, at most 512 characters. */
+/**
+ * A failed provider call. The message is shown in status, so it has no secrets and at most 512 characters.
+ */
 export class ProviderError extends Error {
   override readonly name = "ProviderError";
   constructor(
@@ -202,7 +214,7 @@ export class ProviderError extends Error {
     options: {
       /** The cloud's own code, such as `InvalidParameter`. */
       readonly code?: string;
-      /** How long the cloud asks the whole account to wait, in milliseconds; of whatever class. */
+      /** How long to pause all calls to the account, in milliseconds. Any error class can set it. */
       readonly retryAfterMs?: number;
       readonly cause?: unknown;
     } = {},

@@ -163,8 +163,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     async info(call) {
       return await ask({ verb: "info", method: "GET", path: "" }, call, (json) => {
         if (json !== undefined) return parseInfo(json);
-        const doubtful = pages > 0 && clock.monotonic() - pagesSince < DOUBTED_MS;
-        return { ...UNKNOWN_ACCOUNT, ...(doubtful ? { doubtful } : {}) };
+        const unverified = pages > 0 && clock.monotonic() - pagesSince < DOUBTED_MS;
+        return { ...UNKNOWN_ACCOUNT, ...(unverified ? { unverified } : {}) };
       });
     },
     async get(id, call) {

@@ -202,7 +202,7 @@ const infoBody = z.object({
 });
 
 /**
- * The account. A field that is missing or makes no sense is told as unsaid, and taken as of {@linkcode UNKNOWN_ACCOUNT}.
+ * The account. A field that is missing or makes no sense is told as unreported, and taken as of {@linkcode UNKNOWN_ACCOUNT}.
  * Throws {@linkcode AnswerError} when it is no object.
  */
 export function parseInfo(value: unknown): ProviderInfo {
@@ -210,7 +210,7 @@ export function parseInfo(value: unknown): ProviderInfo {
   if (!result.success) throw new AnswerError("the answer is not an object");
   const { data } = result;
   const { passwords = UNKNOWN_ACCOUNT.passwords } = data;
-  const unsaid = INFO_FIELDS.filter((field) => data[field] === undefined);
+  const unreported = INFO_FIELDS.filter((field) => data[field] === undefined);
   return {
     account: data.account,
     clientTokens: data.clientTokens ?? UNKNOWN_ACCOUNT.clientTokens,
@@ -218,7 +218,7 @@ export function parseInfo(value: unknown): ProviderInfo {
     effectBoundSeconds: data.effectBoundSeconds ?? UNKNOWN_ACCOUNT.effectBoundSeconds,
     passwords: passwords === "never" ? undefined : passwords,
     snapshots: data.snapshots ?? UNKNOWN_ACCOUNT.snapshots,
-    ...(unsaid.length === 0 ? {} : { unsaid }),
+    ...(unreported.length === 0 ? {} : { unreported }),
   };
 }
 

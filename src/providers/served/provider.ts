@@ -28,9 +28,9 @@ async function answer(provider: DatabaseProvider, call: CloudCall): Promise<Clou
   const options = { signal: NEVER };
   switch (call.verb) {
     case "info": {
-      const { passwords = "never", snapshots = false, unsaid, ...rest } = await provider.info(options);
+      const { passwords = "never", snapshots = false, unreported, ...rest } = await provider.info(options);
       const said = Object.entries({ ...rest, passwords, snapshots })
-        .filter(([field]) => !unsaid?.some((other) => other === field));
+        .filter(([field]) => !unreported?.some((other) => other === field));
       return { status: 200, body: Object.fromEntries(said) };
     }
     case "get":
