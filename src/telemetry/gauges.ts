@@ -1,146 +1,157 @@
 /**
- * The metrics that are read rather than told: the fleet and the accounts as they are, and the process.
+ * Metrics that are collected at scrape time: resources, provider accounts and the process.
  *
- * prom-client's default metrics are not used: under Deno its event-loop lag missed a block of 200 ms and its memory
- * gauge read 0.
+ * The default metrics of prom-client are not used. Under Deno they miss event loop stalls and report zero
+ * memory.
  *
  * @module
  */
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
-import { waitsForPerson } from "../statechart/attention.ts";
 import { accountLabel, finite, type Instruments } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
-import type { AccountReading, ActorReading, Readings } from "./readings.ts";
+import type { AccountSample, ActorSample, OperatorSample } from "./samples.ts";
 
-/** Makes the gauges; the result sets them to what was read, and forgets what is no more. */
-export function createReader(
-  make: Instruments,
+/** Registers the gauges and returns a function that updates them and removes obsolete series. */
+export function createGaugeUpdater(
+  instruments: Instruments,
   controller: string,
   capped: (label: string, value: string) => string,
-): (readings: Readings) => void {
-  const fleet = fleetReader(make, capped);
-  const accounts = accountReader(make, controller, capped);
-  const leading = make.gauge(
+): (sample: OperatorSample) => void {
+  const fleet = resourceGauges(instruments, capped);
+  const accounts = accountGauges(instruments, controller, capped);
+  const leading = instruments.gauge(
     "leader_election_master_status",
-    "1 in the process that works, 0 in one that stands by or stops.",
+    "1 if this replica is the leader, 0 if it is on standby or shutting down.",
     "name",
   );
-  const synced = make.gauge(
+  const synced = instruments.gauge(
     "externaldatabase_resources_synced",
-    "1 while all resources are listed and readable.",
+    "1 if all resources have been listed and can be read, otherwise 0.",
   );
-  const contact = make.gauge(
+  const contact = instruments.gauge(
     "externaldatabase_kubernetes_contact_timestamp_seconds",
-    "Time of the last sign of life from the Kubernetes API.",
+    "Time of the last response or watch event from the Kubernetes API.",
   );
-  const connections = make.gauge("externaldatabase_http_connections", "Open connections to the HTTP server.");
-  const streams = make.gauge("externaldatabase_stream_clients", "Open streams of server-sent events.");
+  const connections = instruments.gauge(
+    "externaldatabase_http_connections",
+    "Open connections to the HTTP server.",
+  );
+  const streams = instruments.gauge("externaldatabase_stream_clients", "Open server-sent event streams.");
   leading.set({ name: controller }, 0);
-  return (readings) => {
-    leading.set({ name: controller }, readings.leading ? 1 : 0);
-    synced.set(readings.synced ? 1 : 0);
-    // Not `reset`, which would leave a contact in 1970.
-    if (readings.kubernetesAt === undefined) contact.remove();
-    else contact.set(finite(readings.kubernetesAt / 1_000));
-    connections.set(finite(readings.httpConnections ?? 0));
-    streams.set(finite(readings.streamClients ?? 0));
-    fleet(readings.actors);
-    accounts(readings.accounts);
+  return (sample) => {
+    leading.set({ name: controller }, sample.leading ? 1 : 0);
+    synced.set(sample.synced ? 1 : 0);
+    // `reset` would export 0, which means a timestamp in 1970.
+    if (sample.lastKubeContactAt === undefined) contact.remove();
+    else contact.set(finite(sample.lastKubeContactAt / 1_000));
+    connections.set(finite(sample.httpConnections ?? 0));
+    streams.set(finite(sample.streamClients ?? 0));
+    fleet(sample.actors);
+    accounts(sample.accounts);
   };
 }
 
-function fleetReader(
-  make: Instruments,
+function resourceGauges(
+  instruments: Instruments,
   capped: (label: string, value: string) => string,
-): (actors: Iterable<ActorReading>) => void {
-  const actors = make.gauge(
+): (actors: Iterable<ActorSample>) => void {
+  const actors = instruments.gauge(
     "externaldatabase_actors",
-    "Actors by the top-level state of their statechart and the reason of the condition that says most.",
+    "Resources by top-level state and the reason of their most significant condition.",
     "state",
     "reason",
   );
-  const asleep = make.gauge("externaldatabase_actors_asleep", "Actors that sleep until something changes.");
-  const attention = make.gauge(
+  const asleep = instruments.gauge(
+    "externaldatabase_actors_asleep",
+    "Idle actors that are suspended until their resource or database changes.",
+  );
+  const attention = instruments.gauge(
     "externaldatabase_attention",
-    "Resources that wait for a person, by reason.",
+    "Resources that need manual intervention, by reason.",
     "reason",
   );
-  const oldest = make.gauge(
+  const oldest = instruments.gauge(
     "externaldatabase_oldest_unready_seconds",
-    "Age of the oldest resource that was never Ready, waits for no person and is not paused.",
+    "Age of the oldest resource that has never been Ready, excluding those that are paused or need intervention.",
   );
-  const replaced = make.gauge(
+  const replaced = instruments.gauge(
     "externaldatabase_replaced",
     "Resources whose database went missing and was replaced by an empty one.",
   );
-  const lastReplacement = make.gauge(
+  const lastReplacement = instruments.gauge(
     "externaldatabase_last_replacement_timestamp_seconds",
     "Time of the latest replacement in any resource's status, or 0 if there is none.",
   );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
-    let sleepers = 0;
+    let suspendedCount = 0;
     let age = 0;
     let replacements = 0;
     let replacedAt = 0;
+    attention.reset();
     for (const actor of all) {
+      if (actor.needsAttention) attention.inc({ reason: capped("reason", actor.reason) });
       let reasons = byStateAndReason.get(actor.state);
       if (!reasons) byStateAndReason.set(actor.state, reasons = new Map());
       reasons.set(actor.reason, (reasons.get(actor.reason) ?? 0) + 1);
-      if (actor.asleep) sleepers++;
-      age = Math.max(age, actor.newForSeconds ?? 0);
+      if (actor.asleep) suspendedCount++;
+      age = Math.max(age, actor.unreadySeconds ?? 0);
       if (actor.replacedAt !== undefined) replacements++;
       replacedAt = Math.max(replacedAt, finite(actor.replacedAt ?? 0));
     }
     actors.reset();
-    attention.reset();
     for (const [state, reasons] of byStateAndReason) {
       for (const [reason, count] of reasons) {
         actors.inc({ state: capped("state", state), reason: capped("reason", reason) }, count);
-        if (waitsForPerson(reason)) attention.inc({ reason: capped("reason", reason) }, count);
       }
     }
-    asleep.set(sleepers);
+    asleep.set(suspendedCount);
     oldest.set(finite(age));
     replaced.set(replacements);
     lastReplacement.set(replacedAt / 1_000);
   };
 }
 
-function accountReader(
-  make: Instruments,
+function accountGauges(
+  instruments: Instruments,
   controller: string,
   capped: (label: string, value: string) => string,
-): (accounts: readonly AccountReading[]) => void {
-  const depth = make.gauge("workqueue_depth", "Calls to the cloud that wait for their start.", "name");
-  const by = (name: string, help: string) => make.gauge(name, help, "database_class");
-  const queue = make.gauge(
+): (accounts: readonly AccountSample[]) => void {
+  const depth = instruments.gauge("workqueue_depth", "Provider calls waiting in the rate limiter.", "name");
+  const classGauge = (name: string, help: string) => instruments.gauge(name, help, "database_class");
+  const queue = instruments.gauge(
     "externaldatabase_cloud_queue_depth",
-    "Calls to the cloud that wait for their start, by lane.",
+    "Provider calls waiting in the rate limiter, by priority (the lane label).",
     "database_class",
     "lane",
   );
-  const running = by("externaldatabase_cloud_calls_in_flight", "Calls to the cloud under way.");
-  const throttled = by(
+  const running = classGauge("externaldatabase_cloud_calls_in_flight", "Provider calls in progress.");
+  const throttled = classGauge(
     "externaldatabase_cloud_throttled",
-    "1 while the cloud throttles the account, or asks it to wait by a 503.",
+    "1 while calls are paused because the provider throttled the account or requested a delay with HTTP 503.",
   );
-  const throttledTime = make.counter(
+  const throttledTime = instruments.counter(
     "externaldatabase_cloud_throttled_seconds_total",
-    "How long the cloud throttled the account, or asked it to wait.",
+    "Total time that calls were paused because the provider throttled the account or requested a delay.",
     "database_class",
   );
-  const listed = by(
+  const listed = classGauge(
     "externaldatabase_last_list_timestamp_seconds",
-    "Begin of the last complete list of the account; before the first, when the account began to be observed.",
+    "Start time of the account's last complete database list, or of polling if no list has completed.",
   );
-  const period = by("externaldatabase_list_period_seconds", "How often the account is to be listed.");
-  const absent = by(
+  const period = classGauge(
+    "externaldatabase_list_period_seconds",
+    "Interval between polls of the account's database list.",
+  );
+  const absent = classGauge(
     "externaldatabase_mass_absence",
-    "Resources held back because many databases of the account turned absent together.",
+    "Resources blocked by the circuit breaker because many of the account's databases disappeared at once.",
   );
-  const orphans = by("externaldatabase_orphans", "External databases whose resource is gone.");
+  const orphans = classGauge(
+    "externaldatabase_orphans",
+    "External databases whose resource no longer exists.",
+  );
   const all = [queue, running, throttled, throttledTime, listed, period, absent, orphans];
   depth.set({ name: controller }, 0);
   return (accounts) => {
@@ -157,65 +168,77 @@ function accountReader(
       throttledTime.inc(labels, finite(account.throttledMs / 1_000));
       listed.set(labels, finite(account.listedAt / 1_000));
       period.set(labels, finite(account.periodMs / 1_000));
-      absent.inc(labels, finite(account.massAbsent));
+      absent.inc(labels, finite(account.blockedByBreaker));
       orphans.inc(labels, finite(account.orphans));
     }
     depth.set({ name: controller }, waiting);
   };
 }
 
-/** Bounds of the event loop's lag, in seconds. */
+/** Histogram buckets for event loop lag, in seconds. */
 const LAG_SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
-/** The process: memory, processor, event loop, lost log lines. */
+/** Registers the metrics for memory, CPU time, event loop lag and lost log lines. */
 export function addProcessGauges(
-  make: Instruments,
+  instruments: Instruments,
   options: {
     readonly loop?: LoopMonitor | undefined;
     readonly lostLogLines?: (() => number) | undefined;
     readonly version?: string | undefined;
   },
 ): void {
-  make.gauge("externaldatabase_build_info", "1; the label is the version of this program.", "version")
+  instruments.gauge(
+    "externaldatabase_build_info",
+    "Always 1. The label contains the operator version.",
+    "version",
+  )
     .set({ version: options.version ?? "unknown" }, 1);
   const startedAt = performance.timeOrigin / 1_000;
-  make.read(
+  instruments.collectedGauge(
     "process_start_time_seconds",
-    "When the process started, in seconds since the Unix epoch.",
+    "Start time of the process, in seconds since the Unix epoch.",
     () => startedAt,
   );
-  make.readCounter("process_cpu_seconds_total", "Processor time of the process.", () => {
+  instruments.collectedCounter("process_cpu_seconds_total", "Total user and system CPU time.", () => {
     const { user, system } = cpuUsage();
     return (user + system) / 1e6;
   });
-  make.read("process_resident_memory_bytes", "Resident memory of the process.", () => Deno.memoryUsage().rss);
-  make.read("deno_heap_used_bytes", "Heap in use.", () => Deno.memoryUsage().heapUsed);
-  make.read(
+  instruments.collectedGauge(
+    "process_resident_memory_bytes",
+    "Resident memory of the process.",
+    () => Deno.memoryUsage().rss,
+  );
+  instruments.collectedGauge(
+    "deno_heap_used_bytes",
+    "V8 heap memory in use.",
+    () => Deno.memoryUsage().heapUsed,
+  );
+  instruments.collectedGauge(
     "deno_heap_limit_bytes",
-    "Heap at which the process ends for lack of memory.",
+    "V8 heap size limit. The process exits if it exceeds this limit.",
     () => getHeapStatistics().heap_size_limit,
   );
-  make.read(
+  instruments.collectedGauge(
     "deno_external_memory_bytes",
-    "Memory of the engine outside its heap.",
+    "Memory that V8 uses outside its heap.",
     () => Deno.memoryUsage().external,
   );
   const { loop, lostLogLines } = options;
   if (loop) {
-    make.read(
+    instruments.collectedGauge(
       "deno_event_loop_lag_seconds",
-      "How late the event loop was at its last tick.",
+      "Most recent event loop lag sample.",
       () => loop.lagMs() / 1_000,
     );
-    const lags = make.histogram(
+    const lags = instruments.histogram(
       "deno_event_loop_delay_seconds",
-      "How late the event loop was, at each of its ticks.",
+      "Distribution of event loop lag samples.",
       LAG_SECONDS,
     );
     loop.onTick((lagMs) => lags.observe(finite(lagMs / 1_000)));
   }
   if (lostLogLines) {
-    make.readCounter(
+    instruments.collectedCounter(
       "externaldatabase_log_lines_lost_total",
       "Log lines that could not be written.",
       lostLogLines,

@@ -1,59 +1,69 @@
 /**
- * Makes counters, gauges and histograms in one registry, remembers what each is, and keeps labels and numbers sane.
+ * Helpers that register Prometheus metrics, limit label cardinality and sanitize values.
  *
  * @module
  */
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import type { MetricDescription } from "./prometheus.ts";
 
-/** Different values of one label that are told apart; later ones count as `other`. */
+/** Describes a metric for the reference documentation. */
+export interface MetricDescription {
+  readonly name: string;
+  readonly type: "counter" | "gauge" | "histogram";
+  readonly labels: readonly string[];
+  readonly help: string;
+}
+
+/** Maximum number of distinct values per label. Further values are reported as `other`. */
 export const MAX_LABEL_VALUES = 64;
 
-/** The account of the flags as a label: no class can have this name, and an empty value would be no label at all. */
+/**
+ * Label value for the account configured by command-line flags. It is not a valid class name, so it cannot
+ * collide with a class. An empty value would not work, because Prometheus drops empty labels.
+ */
 const FLAGS_ACCOUNT = "(flags)";
 
-/** A class of databases, or the account of the flags, as the label `database_class`. */
+/** Returns the `database_class` label for a class name, where `""` means the account configured by flags. */
 export function accountLabel(databaseClass: string): string {
   return databaseClass === "" ? FLAGS_ACCOUNT : databaseClass;
 }
 
-/** The makers of one registry. */
+/** Creates metrics in one registry and records their descriptions for the reference documentation. */
 export class Instruments {
-  readonly #described: MetricDescription[] = [];
+  readonly #descriptions: MetricDescription[] = [];
 
   constructor(private readonly registry: Registry) {}
 
-  /** What was made so far, by name. */
-  get described(): readonly MetricDescription[] {
-    return this.#described.toSorted((a, b) => a.name < b.name ? -1 : 1);
+  /** The registered metrics, sorted by name. */
+  get descriptions(): readonly MetricDescription[] {
+    return this.#descriptions.toSorted((a, b) => a.name < b.name ? -1 : 1);
   }
 
-  /** A number that only grows; its name ends with `_total`. Without labels it begins with 0. */
+  /** Registers a counter. Its name must end in `_total`. */
   counter<L extends string>(name: string, help: string, ...labelNames: L[]): Counter<L> {
-    this.#described.push({ name, help, labels: labelNames, type: "counter" });
+    this.#descriptions.push({ name, help, labels: labelNames, type: "counter" });
     return new Counter<L>({ name, help, labelNames, registers: [this.registry] });
   }
 
-  /** A number that goes up and down. */
+  /** Registers a gauge. */
   gauge<L extends string>(name: string, help: string, ...labelNames: L[]): Gauge<L> {
-    this.#described.push({ name, help, labels: labelNames, type: "gauge" });
+    this.#descriptions.push({ name, help, labels: labelNames, type: "gauge" });
     return new Gauge<L>({ name, help, labelNames, registers: [this.registry] });
   }
 
-  /** A distribution with upper bounds `buckets`. */
+  /** Registers a histogram with the given bucket upper bounds. */
   histogram<L extends string>(
     name: string,
     help: string,
     buckets: readonly number[],
     ...labelNames: L[]
   ): Histogram<L> {
-    this.#described.push({ name, help, labels: labelNames, type: "histogram" });
+    this.#descriptions.push({ name, help, labels: labelNames, type: "histogram" });
     return new Histogram<L>({ name, help, labelNames, buckets: [...buckets], registers: [this.registry] });
   }
 
-  /** A gauge without labels whose value is asked for when the metrics are read. */
-  read(name: string, help: string, value: () => number): void {
-    this.#described.push({ name, help, labels: [], type: "gauge" });
+  /** Registers an unlabeled gauge that calls `value` on every scrape. */
+  collectedGauge(name: string, help: string, value: () => number): void {
+    this.#descriptions.push({ name, help, labels: [], type: "gauge" });
     new Gauge({
       name,
       help,
@@ -64,9 +74,9 @@ export class Instruments {
     });
   }
 
-  /** As {@linkcode Instruments.read}, of a number that only grows. */
-  readCounter(name: string, help: string, value: () => number): void {
-    this.#described.push({ name, help, labels: [], type: "counter" });
+  /** Registers an unlabeled counter that calls `value` on every scrape. */
+  collectedCounter(name: string, help: string, value: () => number): void {
+    this.#descriptions.push({ name, help, labels: [], type: "counter" });
     new Counter({
       name,
       help,
@@ -79,12 +89,15 @@ export class Instruments {
   }
 }
 
-/** prom-client throws on NaN and Infinity; a broken number must not break what it measures. */
+/** Replaces negative and non-finite values with 0, because prom-client throws on them. */
 export function finite(value: number): number {
   return Number.isFinite(value) ? Math.max(0, value) : 0;
 }
 
-/** Lets {@linkcode MAX_LABEL_VALUES} values of each label through and calls the rest `other`. */
+/**
+ * Returns a function that keeps the first {@linkcode MAX_LABEL_VALUES} values of each label and maps the rest
+ * to `other`.
+ */
 export function labelCap(): (label: string, value: string) => string {
   const seen = new Map<string, Set<string>>();
   return (label, value) => {

@@ -1,10 +1,10 @@
 /**
- * The logger port: what the operator's parts write to; the format is chosen in `src/dashboard/server/`.
+ * The logging interface. `logger.ts` implements it.
  *
  * @module
  */
 
-/** Severity, least first. */
+/** Log levels, in increasing severity. */
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** Identifies the kind of a log line. Alerts and tests match the code, because the wording can change. */

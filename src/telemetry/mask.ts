@@ -1,17 +1,17 @@
 /**
- * Masks credentials inside URLs, for every text that leaves the process.
+ * Masks credentials in URLs before text is logged or displayed.
  *
  * @module
  */
 
 /**
- * `scheme://user:password@` and `scheme://token@`. The first form lets the password hold `/`, `?` and `#`, which
- * people paste unescaped; masking a little too much is the cheaper mistake.
+ * Matches `scheme://user:password@` and `scheme://token@`. The password may contain `/`, `?` and `#`, because
+ * users often paste these unescaped. Masking too much is safer than masking too little.
  */
 const USERINFO =
   /\b([a-z][a-z0-9+.-]{0,31}:\/\/)(?:[^\s:@"'<>]{0,256}:[^\s"'<>]{0,1024}@|[^\s/?#@"'<>]{1,1024}@)/gi;
 
-/** `text` with the credentials of every URL in it replaced by `***`. */
+/** Replaces the credentials of every URL in `text` with `***`. */
 export function maskUrls(text: string): string {
   return text.includes("://") ? text.replace(USERINFO, "$1***@") : text;
 }

@@ -1,53 +1,56 @@
 /**
- * The metrics port: what the operator's parts count; Prometheus is one implementation of it (`src/dashboard/server/`).
+ * The interface for recording metrics. `prometheus.ts` implements it.
  *
- * What has a value at any time, such as the length of a queue, is not told but read when the metrics are.
+ * Current values, such as queue lengths, are collected at scrape time instead. See `samples.ts`.
  *
  * @module
  */
 
-/** Outcome of one pass of an actor's effect, as controller-runtime names them. */
+/** Result of an actor's operation, using the names from controller-runtime. */
 export type ReconcileResult = "success" | "error" | "requeue" | "requeue_after";
 
-/** The account that a call goes to. */
+/** Result of authenticating and authorizing an HTTP request. */
+export type AccessOutcome = "allowed" | "denied" | "unauthenticated" | "limited" | "failed";
+
+/** Identifies the provider account that receives a call. */
 export interface AccountLabels {
   /** Name of the provider. */
   readonly provider: string;
-  /** Name of the class of databases; `""` for the account of the flags. */
+  /** Class name, or `""` for the account configured by command-line flags. */
   readonly databaseClass: string;
 }
 
-/** Counters and observations. Durations are in seconds, as Prometheus has them. */
+/** Records counters and histograms. Durations are in seconds. */
 export interface Metrics {
-  /** One effect of an actor ended. */
-  reconcile(result: ReconcileResult, seconds: number, effect: string): void;
-  /** One transition between top-level states; `from` is `undefined` for a new actor, `to` for one that stopped. */
+  /** Records a completed operation. */
+  reconcile(result: ReconcileResult, seconds: number, operation: string): void;
+  /** Records a top-level transition. `from` is undefined when an actor starts, and `to` when it stops. */
   transition(from: string | undefined, to: string | undefined): void;
-  /** One provider call ended; `outcome` is `ok` or a provider error class. */
+  /** Records a completed provider call. `outcome` is `ok` or a provider error class. */
   cloudCall(account: AccountLabels, verb: string, outcome: string, seconds: number): void;
-  /** One provider call was started, after so long in its lane. */
-  queued(databaseClass: string, lane: string, seconds: number): void;
-  /** One Kubernetes request ended; `code` is the HTTP status or an error kind. */
+  /** Records how long a provider call waited in the rate limiter. */
+  queued(databaseClass: string, priority: string, seconds: number): void;
+  /** Records a completed Kubernetes request. `code` is the HTTP status or an error kind. */
   kubeRequest(verb: string, code: string, seconds: number): void;
-  /** An actor asked its cache. */
+  /** Records a lookup in an actor's external state cache. */
   cache(hit: boolean): void;
-  /** A watch was opened again. */
+  /** Records that a watch reconnected. */
   watchRestart(cause: string): void;
-  /** A failed effect is to be retried. */
-  retry(errorClass: string, effect: string): void;
-  /** An external database was left behind on purpose or by force. */
+  /** Records that a failed operation will be retried. */
+  retry(errorClass: string, operation: string): void;
+  /** Records that a resource was deleted without deleting its database. */
   released(cause: "retain" | "abandon" | "observeOnly" | "crdDeleted"): void;
-  /** A resource is Ready for the first time, so long after it was made. */
+  /** Records the age of a resource when it first becomes Ready. */
   ready(databaseClass: string, seconds: number): void;
-  /** A database was found to differ though its spec had not changed, for that reason; or is as the spec asks again. */
+  /** Records that drift was detected or corrected. Spec changes do not count as drift. */
   drift(what: "found" | "repaired", reason: string): void;
-  /** An actor crashed. */
+  /** Records an actor crash. */
   crash(): void;
-  /** A step or a call of an actor could not be noted in its history. */
-  noteFailed(): void;
+  /** Records a failure to add a transition or call to an actor's history. */
+  historyFailed(): void;
 }
 
-/** Metrics that count nothing. */
+/** A {@linkcode Metrics} implementation that does nothing. */
 export const noMetrics: Metrics = {
   reconcile: () => {},
   transition: () => {},
@@ -61,5 +64,5 @@ export const noMetrics: Metrics = {
   ready: () => {},
   drift: () => {},
   crash: () => {},
-  noteFailed: () => {},
+  historyFailed: () => {},
 };

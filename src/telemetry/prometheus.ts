@@ -1,240 +1,233 @@
 /**
- * The {@linkcode Metrics} port over prom-client, in a registry of its own.
+ * Implements {@linkcode Metrics} with prom-client.
  *
- * Names are controller-runtime's and client-go's where the meaning is theirs, else `externaldatabase_…`. Every label
- * value comes from a closed set or is capped ({@linkcode MAX_LABEL_VALUES}): no CR's data can make series without end.
+ * Metrics that have an equivalent in controller-runtime or client-go use the same name. Every label has a
+ * limited number of values, so user input cannot create unlimited series.
  *
  * @module
  */
 import { Registry } from "prom-client";
-import type { Metrics } from "./metrics.ts";
-import { addProcessGauges, createReader } from "./gauges.ts";
-import { accountLabel, finite, Instruments, labelCap } from "./instruments.ts";
-import type { Access } from "../dashboard/server/access.ts";
+import type { AccessOutcome, Metrics } from "./metrics.ts";
+import { addProcessGauges, createGaugeUpdater } from "./gauges.ts";
+import { accountLabel, finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
-import type { Readings } from "./readings.ts";
+import type { OperatorSample } from "./samples.ts";
 
 /** The controller's name in controller-runtime's metrics. */
 const CONTROLLER = "externaldatabase";
 
-/** Bounds in seconds; calls to a cloud take from milliseconds to its deadline. */
+/** Histogram buckets for request durations, in seconds. */
 const CALL_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
-/** A call may wait as long as its account is throttled. */
+/** Histogram buckets for queue time. Calls can wait for minutes while an account is throttled. */
 const QUEUE_SECONDS = [0.001, 0.01, 0.1, 0.5, 1, 5, 15, 30, 60, 120, 300, 600];
-/** A database takes from seconds to the better part of an hour to make. */
+/** Histogram buckets for provisioning time, which ranges from seconds to about an hour. */
 const READY_SECONDS = [1, 5, 15, 30, 60, 120, 300, 600, 900, 1_200, 1_800, 3_600, 7_200];
 
-/** What {@linkcode createMetrics} takes. */
+/** Options for {@linkcode createMetrics}. */
 export interface MetricsOptions {
-  /** Shown when given. */
+  /** Enables the event loop metrics. */
   readonly loop?: LoopMonitor | undefined;
-  /** Lines that the logger lost, shown when given. */
+  /** Enables the counter of lost log lines. */
   readonly lostLogLines?: (() => number) | undefined;
-  /** Version of this program. @default unknown */
+  /** The operator version. @default unknown */
   readonly version?: string | undefined;
 }
 
-/** What one metric is. */
-export interface MetricDescription {
-  readonly name: string;
-  readonly type: "counter" | "gauge" | "histogram";
-  readonly labels: readonly string[];
-  readonly help: string;
-}
-
-/** {@linkcode Metrics} that can be read. */
+/** {@linkcode Metrics} that Prometheus can scrape. */
 export interface PrometheusMetrics extends Metrics {
-  /** All metrics in Prometheus' text format. */
+  /** Returns all metrics in the Prometheus text format. */
   render(): Promise<string>;
   /** The content type of {@linkcode render}. */
   readonly contentType: string;
-  /** From now on `read` is asked at each {@linkcode render} for what has a value at any time. */
-  attach(read: () => Readings): void;
-  /** One request ended at the gate of the HTTP server so. */
-  access(outcome: Access): void;
-  /** The HTTP server uses a certificate that expires then, Unix milliseconds; or a changed one could not be used. */
+  /** Sets the function that supplies gauge values on every scrape. */
+  attach(read: () => OperatorSample): void;
+  /** Records the outcome of authenticating and authorizing an HTTP request. */
+  access(outcome: AccessOutcome): void;
+  /** Records the expiry of the serving certificate in Unix milliseconds, or a failed reload. */
   certificate(expiresAt: number | "failed"): void;
-  /** What there is, by name. */
+  /** Returns a description of every metric, sorted by name. */
   describe(): readonly MetricDescription[];
 }
 
-/** Metrics in a registry of their own. */
+/** Creates the operator's metrics in a new registry. */
 export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   const registry = new Registry();
-  const make = new Instruments(registry);
-  const reconciles = make.counter(
+  const instruments = new Instruments(registry);
+  const reconciles = instruments.counter(
     "controller_runtime_reconcile_total",
-    "Effects of actors that ended, by result.",
+    "Completed reconcile operations, by result.",
     "controller",
     "result",
   );
-  const errors = make.counter(
+  const errors = instruments.counter(
     "controller_runtime_reconcile_errors_total",
-    "Effects of actors that failed.",
+    "Failed reconcile operations.",
     "controller",
   );
-  const panics = make.counter(
+  const panics = instruments.counter(
     "controller_runtime_reconcile_panics_total",
-    "Actors that crashed and were started again.",
+    "Actor crashes that caused a restart.",
     "controller",
   );
-  const reconcileTime = make.histogram(
+  const reconcileTime = instruments.histogram(
     "controller_runtime_reconcile_time_seconds",
-    "How long an actor's effect took.",
+    "Duration of reconcile operations.",
     CALL_SECONDS,
     "controller",
   );
-  const effectTime = make.histogram(
+  const operationTime = instruments.histogram(
     "externaldatabase_effect_duration_seconds",
-    "How long an actor's effect took, by effect.",
+    "Duration of reconcile operations, by operation (the effect label).",
     CALL_SECONDS,
     "effect",
   );
-  const retries = make.counter(
+  const retries = instruments.counter(
     "externaldatabase_retries_total",
-    "Effects that failed and are tried again, by class of the error.",
+    "Retries of failed operations, by operation (the effect label) and error class.",
     "effect",
     "class",
   );
-  const transitions = make.counter(
+  const transitions = instruments.counter(
     "externaldatabase_transitions_total",
     "Transitions between top-level states.",
     "from",
     "to",
   );
-  const readyTime = make.histogram(
+  const readyTime = instruments.histogram(
     "externaldatabase_time_to_ready_seconds",
-    "Age of a resource when it was Ready for the first time.",
+    "Time from the creation of a resource until it first became Ready.",
     READY_SECONDS,
     "database_class",
   );
-  const found = make.counter(
+  const found = instruments.counter(
     "externaldatabase_drift_found_total",
-    "Databases that came to differ though the spec had not changed, by the reason told.",
+    "Times that a database drifted from an unchanged spec, by condition reason.",
     "reason",
   );
-  const repaired = make.counter(
+  const repaired = instruments.counter(
     "externaldatabase_drift_repaired_total",
-    "Such databases that are as the spec asks again, by the reason told when they were found.",
+    "Times that a drifted database matched its spec again, by the reason reported at detection.",
     "reason",
   );
-  const released = make.counter(
+  const released = instruments.counter(
     "externaldatabase_released_total",
-    "External databases left behind on purpose or by force.",
+    "External databases that were kept when their resource was deleted, by cause.",
     "cause",
   );
-  const cloudCalls = make.counter(
+  const cloudCalls = instruments.counter(
     "externaldatabase_cloud_calls_total",
-    "Calls to the cloud, by outcome (ok, an error class, or notSent).",
+    "Provider calls, by outcome (ok, an error class, or notSent).",
     "provider",
     "database_class",
     "verb",
     "outcome",
   );
-  const cloudTime = make.histogram(
+  const cloudTime = instruments.histogram(
     "externaldatabase_cloud_call_duration_seconds",
-    "How long a call to the cloud took, from its start.",
+    "Duration of provider calls, excluding time in the rate limiter.",
     CALL_SECONDS,
     "provider",
     "database_class",
     "verb",
   );
-  const queueTime = make.histogram(
+  const queueTime = instruments.histogram(
     "externaldatabase_cloud_queue_duration_seconds",
-    "How long a call to the cloud waited for its start.",
+    "Time that provider calls waited in the rate limiter.",
     QUEUE_SECONDS,
     "database_class",
     "lane",
   );
-  const requests = make.counter(
+  const requests = instruments.counter(
     "rest_client_requests_total",
     "Requests to the Kubernetes API, by status code or error kind.",
     "code",
     "method",
   );
-  const requestTime = make.histogram(
+  const requestTime = instruments.histogram(
     "rest_client_request_duration_seconds",
-    "How long a request to the Kubernetes API took.",
+    "Duration of Kubernetes API requests.",
     CALL_SECONDS,
     "method",
   );
-  const restarts = make.counter(
+  const restarts = instruments.counter(
     "externaldatabase_watch_restarts_total",
-    "Watches opened again, by cause.",
+    "Watch reconnections, by cause.",
     "cause",
   );
-  const hits = make.counter(
+  const hits = instruments.counter(
     "externaldatabase_cache_hits_total",
-    "Changes of a resource that were judged by the cached observation, without a read.",
+    "Resource changes that were reconciled from cached database state, without a provider call.",
   );
-  const misses = make.counter(
+  const misses = instruments.counter(
     "externaldatabase_cache_misses_total",
-    "Single reads of a recorded database.",
+    "Provider calls that read a single database by its recorded ID.",
   );
-  const accesses = make.counter(
+  const accesses = instruments.counter(
     "externaldatabase_http_access_total",
-    "Requests to the HTTP server by how they ended at its gate, where it has one.",
+    "HTTP requests by authentication and authorization outcome, if authentication is enabled.",
     "outcome",
   );
-  const expiry = make.gauge(
+  const expiry = instruments.gauge(
     "externaldatabase_tls_certificate_expiry_timestamp_seconds",
-    "When the certificate of the HTTP server expires, where it has one.",
+    "Expiry time of the HTTP server's certificate, if TLS is enabled.",
   );
-  const reloads = make.counter(
+  const reloads = instruments.counter(
     "externaldatabase_tls_reload_failures_total",
-    "Changed certificates of the HTTP server that could not be used.",
+    "Failed reloads of the HTTP server's certificate.",
   );
-  const unnoted = make.counter(
+  const historyFailures = instruments.counter(
     "externaldatabase_history_failures_total",
-    "Steps and calls of actors that could not be noted in their history.",
+    "Transitions and calls that could not be recorded in an actor's history.",
   );
   expiry.remove();
   const capped = labelCap();
   const classLabel = (databaseClass: string) => capped("database_class", accountLabel(databaseClass));
-  const refresh = createReader(make, CONTROLLER, capped);
-  addProcessGauges(make, options);
+  const refresh = createGaugeUpdater(instruments, CONTROLLER, capped);
+  addProcessGauges(instruments, options);
 
   const controller = CONTROLLER;
   reconciles.inc({ controller, result: "success" }, 0);
   errors.inc({ controller }, 0);
   panics.inc({ controller }, 0);
 
-  let read: (() => Readings) | undefined;
-  /** Classes whose series begin with 0: else the first Ready would be no increase. */
+  let read: (() => OperatorSample) | undefined;
+  /**
+   * Classes whose histogram is initialized. Without an initial 0, `increase()` misses the first observation.
+   */
   const zeroed = new Set<string>();
   return {
     contentType: registry.contentType,
     render: () => {
-      const readings = read?.();
-      for (const { databaseClass } of readings?.accounts ?? []) {
+      const sample = read?.();
+      for (const { databaseClass } of sample?.accounts ?? []) {
         const label = classLabel(databaseClass);
         if (!zeroed.has(label)) readyTime.zero({ database_class: label });
         zeroed.add(label);
       }
-      if (readings) refresh(readings);
+      if (sample) refresh(sample);
       return registry.metrics();
     },
     attach: (source) => void (read = source),
-    describe: () => make.described,
-    reconcile(result, took, effect) {
+    describe: () => instruments.descriptions,
+    reconcile(result, seconds, effect) {
       reconciles.inc({ controller, result });
       if (result === "error") errors.inc({ controller });
-      reconcileTime.observe({ controller }, finite(took));
-      effectTime.observe({ effect: capped("effect", effect) }, finite(took));
+      reconcileTime.observe({ controller }, finite(seconds));
+      operationTime.observe({ effect: capped("effect", effect) }, finite(seconds));
     },
     transition(from, to) {
       if (from !== undefined && to !== undefined && from !== to) {
         transitions.inc({ from: capped("state", from), to: capped("state", to) });
       }
     },
-    cloudCall(account, verb, outcome, took) {
+    cloudCall(account, verb, outcome, seconds) {
       const labels = {
         provider: capped("provider", account.provider),
         database_class: classLabel(account.databaseClass),
         verb: capped("verb", verb),
       };
       cloudCalls.inc({ ...labels, outcome: capped("outcome", outcome) });
-      cloudTime.observe(labels, finite(took));
+      cloudTime.observe(labels, finite(seconds));
     },
     queued(databaseClass, lane, waited) {
       queueTime.observe(
@@ -242,10 +235,10 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
         finite(waited),
       );
     },
-    kubeRequest(verb, code, took) {
+    kubeRequest(verb, code, seconds) {
       const method = capped("method", verb);
       requests.inc({ code: capped("code", code), method });
-      requestTime.observe({ method }, finite(took));
+      requestTime.observe({ method }, finite(seconds));
     },
     cache: (hit) => (hit ? hits : misses).inc(),
     watchRestart: (cause) => restarts.inc({ cause: capped("cause", cause) }),
@@ -259,7 +252,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
     },
     drift: (what, reason) => (what === "found" ? found : repaired).inc({ reason: capped("reason", reason) }),
     crash: () => panics.inc({ controller }),
-    noteFailed: () => unnoted.inc(),
+    historyFailed: () => historyFailures.inc(),
     access: (outcome) => accesses.inc({ outcome }),
     certificate(expiresAt) {
       if (expiresAt === "failed") reloads.inc();

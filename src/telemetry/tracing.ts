@@ -1,56 +1,55 @@
 /**
- * The tracing port: what the operator's parts tell of what they do, as spans; OpenTelemetry is one implementation of it
- * (`src/dashboard/server/`). While it is off it costs a call of a function.
+ * The tracing interface. `opentelemetry.ts` implements it.
  *
  * @module
  */
 import type { LogFields } from "./log.ts";
 
-/** Facts about a span. Never a secret, a token or a header. */
-export type SpanFacts = Readonly<Record<string, string | number | boolean | undefined>>;
+/** Span attributes. They must never contain a password, a token or a request header. */
+export type SpanAttributes = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** A span under way. */
+/** An active span. */
 export interface Span {
-  /** Adds facts. */
-  set(facts: SpanFacts): void;
+  /** Adds attributes to the span. */
+  set(attributes: SpanAttributes): void;
 }
 
-/** A span that its owner ends. */
+/** A span that the caller must end. */
 export interface OpenSpan extends Span {
-  /** Runs `work` inside of it. */
+  /** Runs `work` with this span as the current span. */
   within<T>(work: () => T): T;
   end(): void;
 }
 
-/** How a span is begun. */
+/** Options for {@linkcode Tracing.span}. */
 export interface SpanOptions {
-  /** Asked for only while tracing is on. */
-  readonly facts?: () => SpanFacts;
-  /** It is a request to another system. */
+  /** Returns the initial attributes. Called only when tracing is enabled. */
+  readonly attributes?: () => SpanAttributes;
+  /** Marks the span as a request to another system. */
   readonly client?: boolean;
-  /** Begin it only inside of another span. */
-  readonly inner?: boolean;
+  /** Creates the span only if there is a parent span. */
+  readonly requireParent?: boolean;
 }
 
-/** Makes spans. */
+/** Creates spans. */
 export interface Tracing {
-  /** Whether anybody hears of them. */
-  readonly on: boolean;
-  /** Runs `work` in a span inside of the current one; a rejection is told by it and passed on. */
+  /** Whether spans are recorded. */
+  readonly enabled: boolean;
+  /** Runs `work` in a child of the current span. An error is recorded on the span and rethrown. */
   span<T>(name: string, options: SpanOptions, work: (span: Span) => Promise<T>): Promise<T>;
-  /** A span of its own that the caller ends. */
-  open(name: string, facts: SpanFacts): OpenSpan;
-  /** `work`, which then runs inside of the span that is current now, whoever calls it. */
+  /** Starts a root span, which the caller must end. */
+  open(name: string, attributes: SpanAttributes): OpenSpan;
+  /** Binds `work` to the current span, so that it runs in that span when it is called later. */
   bind<T>(work: () => T): () => T;
-  /** What a log line says of the current span; nothing where there is none. */
+  /** Returns the trace and span IDs as log fields, or undefined outside a span. */
   ids(): LogFields | undefined;
 }
 
 const noSpan: OpenSpan = { set: () => {}, within: (work) => work(), end: () => {} };
 
-/** Tracing that tells nobody. */
+/** A {@linkcode Tracing} implementation that records nothing. */
 export const noTracing: Tracing = {
-  on: false,
+  enabled: false,
   span: (_name, _options, work) => work(noSpan),
   open: () => noSpan,
   bind: (work) => work,

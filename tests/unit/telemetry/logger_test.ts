@@ -35,7 +35,7 @@ const TRANSITION: LogFields = {
   namespace: "shop",
 };
 
-Deno.test("a transition's fields come in their fixed order, in JSON", () => {
+Deno.test("JSON lines have a fixed field order", () => {
   assertEquals(
     one("json", "transition", TRANSITION),
     '{"time":"2026-11-29T19:46:00.005Z","level":"info","msg":"transition","namespace":"shop","name":"orders",' +
@@ -43,7 +43,7 @@ Deno.test("a transition's fields come in their fixed order, in JSON", () => {
   );
 });
 
-Deno.test("a transition's fields come in their fixed order, in text", () => {
+Deno.test("text lines have a fixed field order", () => {
   assertEquals(
     one("text", "transition", TRANSITION),
     "2026-11-29T19:46:00.005Z INFO  transition namespace=shop name=orders uid=u-1 from=Creating to=Available " +
@@ -51,7 +51,7 @@ Deno.test("a transition's fields come in their fixed order, in text", () => {
   );
 });
 
-Deno.test("no value can end a line, start another or repaint the terminal", () => {
+Deno.test("escapes newlines and terminal control characters", () => {
   const evil = "a\nb\r\u001b[2J\u0085c\u2028d\u202ee\u0000\ufeff";
   for (const format of ["json", "text"] as const) {
     const line = one(format, evil, { reason: evil, [evil]: "x" });
@@ -67,7 +67,7 @@ Deno.test("text values that could be read as another field are quoted", () => {
   assertStringIncludes(one("text", "m", { reason: "" }), 'reason=""');
 });
 
-Deno.test("credentials in URLs are masked, in messages and values, wherever they stand", () => {
+Deno.test("masks URL credentials in messages and fields", () => {
   const cases = [
     "postgres://admin:s3cret@db:5432/x",
     "https://s3cret@cloud.example/v1",
@@ -83,13 +83,13 @@ Deno.test("credentials in URLs are masked, in messages and values, wherever they
   assertStringIncludes(one("text", plain), plain);
 });
 
-Deno.test("a credential at the edge of the cut is masked, not halved", () => {
+Deno.test("masks a credential that spans the truncation limit", () => {
   const secret = "s3cret".repeat(20);
   const text = "x".repeat(MAX_VALUE_CHARS - 40) + ` postgres://user:${secret}@host/db`;
   assert(!one("json", text).includes("s3cret"));
 });
 
-Deno.test("long values and many fields are cut and say so", () => {
+Deno.test("truncates long values and excess fields, and marks the truncation", () => {
   const many = Object.fromEntries(Array.from({ length: MAX_FIELDS + 5 }, (_, i) => [`f${i}`, i]));
   const line = JSON.parse(one("json", "m", { ...many, reason: "r".repeat(100_000) }));
   assertEquals(line.fieldsCut, 5);
@@ -97,18 +97,18 @@ Deno.test("long values and many fields are cut and say so", () => {
   assert(line.reason.length < MAX_VALUE_CHARS + 40);
 });
 
-Deno.test("fields cannot pose as the line's own time, level or message", () => {
+Deno.test("fields cannot override the time, level or message", () => {
   const line = JSON.parse(one("json", "real", { msg: "forged", level: "forged" }));
   assertEquals([line.msg, line.level, line["field.msg"]], ["real", "info", "forged"]);
 });
 
-Deno.test("levels below the chosen one are not written", () => {
+Deno.test("drops lines below the configured level", () => {
   const { logger, lines } = capture("json", "warn");
   for (const level of ["debug", "info", "warn", "error"] as const) logger.log(level, level);
   assertEquals(lines.map((line) => JSON.parse(line).level), ["warn", "error"]);
 });
 
-Deno.test("a writer that throws costs its line, not its caller, and is counted", () => {
+Deno.test("counts a failed write instead of throwing", () => {
   const logger = createLogger({
     format: "json",
     level: "info",

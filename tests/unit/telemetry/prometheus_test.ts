@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { MAX_LABEL_VALUES } from "../../../src/telemetry/instruments.ts";
 import { createMetrics } from "../../../src/telemetry/prometheus.ts";
-import type { AccountReading, Readings } from "../../../src/telemetry/readings.ts";
+import type { AccountSample, OperatorSample } from "../../../src/telemetry/samples.ts";
 
 const FLAGS = { provider: "http", databaseClass: "" };
 
-const account: AccountReading = {
+const account: AccountSample = {
   databaseClass: "",
   provider: "http",
   queue: { urgent: 2, poll: 5 },
@@ -14,22 +14,22 @@ const account: AccountReading = {
   throttledMs: 90_000,
   listedAt: 1_700_000_000_000,
   periodMs: 300_000,
-  massAbsent: 4,
+  blockedByBreaker: 4,
   orphans: 2,
 };
 
-const readings: Readings = {
+const readings: OperatorSample = {
   leading: true,
   synced: true,
-  kubernetesAt: 1_700_000_001_000,
+  lastKubeContactAt: 1_700_000_001_000,
   httpConnections: 9,
   streamClients: 6,
   actors: [
     { state: "Available", reason: "Available", asleep: true },
     { state: "Available", reason: "Available", asleep: false },
-    { state: "Drifted", reason: "DriftReported", asleep: false },
-    { state: "Creating", reason: "Creating", asleep: false, newForSeconds: 77 },
-    { state: "Pending", reason: "Throttled", asleep: false, newForSeconds: 12 },
+    { state: "Drifted", reason: "DriftReported", needsAttention: true, asleep: false },
+    { state: "Creating", reason: "Creating", asleep: false, unreadySeconds: 77 },
+    { state: "Pending", reason: "Throttled", asleep: false, unreadySeconds: 12 },
   ],
   accounts: [account, {
     ...account,
@@ -44,9 +44,9 @@ function includes(text: string, lines: readonly string[]): void {
   for (const line of lines) assertStringIncludes(text, `\n${line}\n`);
 }
 
-Deno.test("metrics carry the names that dashboards for controllers expect", async () => {
+Deno.test("exports recorded values under the expected metric names", async () => {
   const metrics = createMetrics({
-    loop: { lagMs: () => 250, onTick: (told) => told(400), stop: () => {} },
+    loop: { lagMs: () => 250, onTick: (listener) => listener(400), stop: () => {} },
     lostLogLines: () => 3,
     version: "1.2.3",
   });
@@ -96,13 +96,13 @@ Deno.test("metrics carry the names that dashboards for controllers expect", asyn
   const value = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]);
   assert(value("process_resident_memory_bytes") > 1_000_000, "memory is measured");
   assert(value("deno_heap_used_bytes") < value("deno_heap_limit_bytes"), "the heap has a limit");
-  assert(value("process_cpu_seconds_total") > 0, "processor time is measured");
+  assert(value("process_cpu_seconds_total") > 0, "CPU time is measured");
   assert(value("process_start_time_seconds") > 1_700_000_000, "a time");
 });
 
-Deno.test("what has a value at any time is read when the metrics are, and goes when it is no more", async () => {
+Deno.test("collects gauges on every scrape and removes obsolete series", async () => {
   const metrics = createMetrics();
-  let now: Readings = readings;
+  let now: OperatorSample = readings;
   metrics.attach(() => now);
   includes(await metrics.render(), [
     'leader_election_master_status{name="externaldatabase"} 1',
@@ -126,7 +126,7 @@ Deno.test("what has a value at any time is read when the metrics are, and goes w
     "externaldatabase_http_connections 9",
     "externaldatabase_stream_clients 6",
   ]);
-  now = { ...readings, leading: false, actors: [], accounts: [], kubernetesAt: undefined };
+  now = { ...readings, leading: false, actors: [], accounts: [], lastKubeContactAt: undefined };
   const text = await metrics.render();
   includes(text, [
     'leader_election_master_status{name="externaldatabase"} 0',
@@ -137,7 +137,7 @@ Deno.test("what has a value at any time is read when the metrics are, and goes w
   assert(!/^externaldatabase_kubernetes_contact/m.test(text), text);
 });
 
-Deno.test("no data can make series without end or break the numbers", async () => {
+Deno.test("limits label cardinality and tolerates non-finite values", async () => {
   const metrics = createMetrics();
   for (let i = 0; i < 1_000; i++) metrics.watchRestart(`cause-${i}`);
   metrics.cloudCall(FLAGS, "get", "ok", NaN);
@@ -150,14 +150,14 @@ Deno.test("no data can make series without end or break the numbers", async () =
   assertEquals(text.match(/^externaldatabase_orphans\{/gm)?.length, MAX_LABEL_VALUES + 1);
 });
 
-Deno.test("two sets of metrics live side by side in one process", async () => {
+Deno.test("two registries in one process are independent", async () => {
   const [one, two] = [createMetrics(), createMetrics()];
   one.attach(() => readings);
   assertStringIncludes(await one.render(), 'externaldatabase_orphans{database_class="(flags)"} 2\n');
   assert(!(await two.render()).includes("externaldatabase_orphans{"));
 });
 
-Deno.test("names follow Prometheus' conventions: help, base units, _total for counters alone", () => {
+Deno.test("metric names and help texts follow Prometheus conventions", () => {
   const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
   for (const { name, type, help, labels } of createMetrics({ loop, lostLogLines: () => 0 }).describe()) {
     assertMatch(name, /^[a-z][a-z0-9_]*$/);

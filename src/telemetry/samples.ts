@@ -1,0 +1,61 @@
+/**
+ * The operator state that is sampled on every scrape to set the gauges.
+ *
+ * @module
+ */
+
+/** The state of one resource's actor. */
+export interface ActorSample {
+  /** Top-level state of the statechart. */
+  readonly state: string;
+  /** Reason of the most significant condition. */
+  readonly reason: string;
+  /** Whether the resource needs manual intervention. */
+  readonly needsAttention?: boolean;
+  readonly asleep: boolean;
+  /**
+   * Age in seconds. Set only if the resource has never been Ready, is not paused and needs no intervention.
+   */
+  readonly unreadySeconds?: number | undefined;
+  /** When the database was last replaced by an empty one, in Unix milliseconds. */
+  readonly replacedAt?: number | undefined;
+}
+
+/** The state of one provider account. Timestamps are Unix milliseconds. */
+export interface AccountSample {
+  /** Class name, or `""` for the account configured by command-line flags. */
+  readonly databaseClass: string;
+  readonly provider: string;
+  /** Number of queued calls, by priority. */
+  readonly queue: Readonly<Record<string, number>>;
+  readonly running: number;
+  /** Whether calls are paused because the provider is throttling the account. */
+  readonly throttled: boolean;
+  /** Total time spent throttled, in milliseconds. */
+  readonly throttledMs: number;
+  /** Start time of the last complete database list, or of polling if no list has completed. */
+  readonly listedAt: number;
+  /** Poll interval in milliseconds. */
+  readonly periodMs: number;
+  /** Number of resources blocked by the circuit breaker. */
+  readonly blockedByBreaker: number;
+  /** Number of databases whose resource no longer exists. */
+  readonly orphans: number;
+}
+
+/** The state of the operator at scrape time. */
+export interface OperatorSample {
+  /** Whether this replica is the leader. */
+  readonly leading: boolean;
+  readonly actors: Iterable<ActorSample>;
+  /** The accounts being polled. Empty on a standby replica. */
+  readonly accounts: readonly AccountSample[];
+  /** Time of the last contact with the API server, if any, in Unix milliseconds. */
+  readonly lastKubeContactAt?: number | undefined;
+  /** Whether the resources have been listed and their watch is healthy. */
+  readonly synced: boolean;
+  /** Open connections to the HTTP server. @default 0 */
+  readonly httpConnections?: number | undefined;
+  /** Open streams of server-sent events. @default 0 */
+  readonly streamClients?: number | undefined;
+}
