@@ -1,24 +1,24 @@
 /**
- * Which resources wait for a person: what the page puts first and the alerts speak of.
+ * Identifies the resources that need user action, for the dashboard and alerts.
  *
  * @module
  */
 import { REASON_MEANINGS } from "./reasons.ts";
 import type { Reason } from "./vocabulary.ts";
 
-/** The part of a condition that is judged. */
-export interface Said {
+/** The status and reason of a condition. */
+export interface ConditionSummary {
   readonly status: "True" | "False" | "Unknown";
   readonly reason: string;
 }
 
-/** Whether a reason is one that waits for a person: it is tried again, but will hardly end by itself. */
-export function waitsForPerson(reason: string): boolean {
+/** Returns whether a condition with this reason is unlikely to clear without user action. */
+export function needsUserAction(reason: string): boolean {
   return Object.hasOwn(REASON_MEANINGS, reason) && REASON_MEANINGS[reason as Reason].turn === "person";
 }
 
-/** The condition that says most: `Ready`, or `Synced` where `Ready` is True and `Synced` is not. */
-export function sayingMost<R extends Said | undefined, S extends Said>(
+/** Returns the condition to display: `Synced` if it is the only one with a problem, otherwise `Ready`. */
+export function primaryCondition<R extends ConditionSummary | undefined, S extends ConditionSummary>(
   ready: R,
   synced: S | undefined,
 ): R | S {

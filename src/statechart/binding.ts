@@ -1,25 +1,25 @@
 /**
- * The connection Secret as an actor knows it: whether there is to be one, what it is to say, and what it lacks (K1–K4).
+ * Determines whether a resource needs a connection Secret, and whether that Secret is up to date.
  *
  * @module
  */
 import { ANNOTATION, TAG } from "../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
 import {
-  type ConnectionFacts,
-  factsOf,
-  factsText,
+  type ConnectionDetails,
+  connectionDetails,
   isComplete,
-  type SecretSeen,
+  type ObservedSecret,
+  serializeDetails,
 } from "./model/connection_secret.ts";
 import { isAdopted, isObserveOnly, presentDatabase, secretRef, specOf } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import type { View } from "./view.ts";
 
-/** The longest name of an object. */
+/** Maximum length of a Kubernetes object name. */
 const MAX_NAME = 253;
 
-/** The name that the connection Secret has or would have; `undefined` where the default is too long to be one. */
+/** Returns the name of the connection Secret, or `undefined` if the name is too long. */
 export function secretName(object: ExternalDatabase): string | undefined {
   const name = secretRef(object)?.name ?? `${object.metadata.name}-connection`;
   return name.length > MAX_NAME ? undefined : name;
@@ -33,7 +33,7 @@ export function passwordSupport(k: Knowledge, view: View): NonNullable<View["pro
 }
 
 /** Returns whether the resource needs a connection Secret. If that is unknown, existing Secrets are left unchanged. */
-export function isSecretAsked(k: Knowledge, view: View): boolean | undefined {
+export function needsSecret(k: Knowledge, view: View): boolean | undefined {
   const { object } = k;
   if (isObserveOnly(object)) return false;
   if (secretRef(object) !== undefined) return true;
@@ -44,31 +44,34 @@ export function isSecretAsked(k: Knowledge, view: View): boolean | undefined {
   if (view.provider === undefined) return undefined;
   const passwords = passwordSupport(k, view);
   if (passwords === undefined && binding !== undefined && !database?.managedPassword) return undefined;
-  if (passwords !== "unsaid") return passwords === "always";
+  if (passwords !== "unknown") return passwords === "always";
   const name = secretName(object);
   return view.secrets?.some((s) => s.kind === "ours" && s.name === name) || undefined;
 }
 
-/** What the Secret is to say now. The endpoint that was told last stands while none is told (C5). */
-export function wantedFacts(k: Knowledge, view: View): ConnectionFacts {
+/** Returns the desired connection details. Keeps the last known endpoint if the provider reports none. */
+export function desiredDetails(k: Knowledge, view: View): ConnectionDetails {
   const database = presentDatabase(k);
   const { status } = k.object;
   const engine = specOf(k.object).engine ?? "";
   const provider = view.provider?.name ?? "";
   // The last observation can be of a database that the resource only observed.
-  if (database?.tags[TAG.uid] !== k.object.metadata.uid) return factsOf(provider, engine);
-  const told = status?.providerId === database.id ? status.endpoint : undefined;
-  return factsOf(provider, engine, { access: database.access, endpoint: database.endpoint ?? told });
+  if (database?.tags[TAG.uid] !== k.object.metadata.uid) return connectionDetails(provider, engine);
+  const lastEndpoint = status?.providerId === database.id ? status.endpoint : undefined;
+  return connectionDetails(provider, engine, {
+    access: database.access,
+    endpoint: database.endpoint ?? lastEndpoint,
+  });
 }
 
-/** The Secret, where it is ours, under the name that is wanted, and its password is as it was written. */
-export function soundSecret(k: Knowledge): SecretSeen & { readonly kind: "ours" } | undefined {
+/** Returns the Secret if the resource owns it, it has the desired name and its password is intact. */
+export function intactSecret(k: Knowledge): ObservedSecret & { readonly kind: "ours" } | undefined {
   const { secret } = k;
   if (secret?.kind !== "ours" || (secret.pending ?? secret.revision) === undefined) return undefined;
   return secret.name === secretName(k.object) ? secret : undefined;
 }
 
-/** Whether a person asked for a new password that the Secret does not hold yet. */
+/** Returns whether the user requested a password rotation that the Secret does not reflect yet. */
 export function isRotationDue(object: ExternalDatabase, rotation: string | undefined): boolean {
   const asked = object.metadata.annotations?.[ANNOTATION.rotatePassword];
   return asked !== undefined && asked !== rotation;
@@ -76,19 +79,19 @@ export function isRotationDue(object: ExternalDatabase, rotation: string | undef
 
 /** Returns the revision of the password that the database should have. */
 export function desiredRevision(k: Knowledge): string | undefined {
-  const secret = soundSecret(k);
+  const secret = intactSecret(k);
   return secret?.pending ?? secret?.revision;
 }
 
 /** Returns whether the Secret needs no write. A pending password is published before another rotation starts. */
-export function isSecretInOrder(k: Knowledge, view: View): boolean {
-  const secret = soundSecret(k);
+export function isSecretInSync(k: Knowledge, view: View): boolean {
+  const secret = intactSecret(k);
   if (view.provider === undefined || secret === undefined) return false;
   const due = secret.pending === undefined
     ? isRotationDue(k.object, secret.rotation)
-    : secret.pending === setRevision(k);
+    : secret.pending === appliedRevision(k);
   return !due && secret.providerId === k.object.status?.providerId &&
-    secret.facts === factsText(wantedFacts(k, view));
+    secret.facts === serializeDetails(desiredDetails(k, view));
 }
 
 /** Returns how long a request from the previous operator process can still take effect, in milliseconds. */
@@ -96,16 +99,19 @@ export function restartWindowMs(k: Knowledge, view: View): number {
   return k.bornHere ? 0 : view.settleSince + (view.provider?.effectBoundMs ?? 0) - view.now;
 }
 
-/** Secrets of the CR that are not, or not any more, the one that is asked for. */
-export function straySecrets(k: Knowledge, view: View): readonly (SecretSeen & { readonly kind: "ours" })[] {
-  const wanted = isSecretAsked(k, view) ? secretName(k.object) : undefined;
+/** Returns the Secrets that the resource owns but no longer needs. */
+export function obsoleteSecrets(
+  k: Knowledge,
+  view: View,
+): readonly (ObservedSecret & { readonly kind: "ours" })[] {
+  const wanted = needsSecret(k, view) ? secretName(k.object) : undefined;
   return (view.secrets ?? []).flatMap((s) =>
     s.kind === "ours" && s.name !== wanted && !k.secretsRemoved?.includes(s.uid) ? [s] : []
   );
 }
 
 /** The revision of the password that the recorded database is known to have. */
-export function setRevision(k: Knowledge): string | undefined {
+export function appliedRevision(k: Knowledge): string | undefined {
   const { status } = k.object;
   const id = status?.providerId;
   if (id === undefined) return undefined;
@@ -114,39 +120,39 @@ export function setRevision(k: Knowledge): string | undefined {
   return status?.binding?.id === id && !k.passwordUnsure ? status.binding.revision : undefined;
 }
 
-/** Whether the provider has accepted the Secret's password and is still about it. */
+/** Returns whether the provider accepted the Secret's password and is still applying it. */
 export function isPasswordPending(k: Knowledge): boolean {
   const set = k.passwordSet;
   return set?.pendingSince !== undefined && set.id === k.object.status?.providerId &&
     set.revision === desiredRevision(k);
 }
 
-/** What the Secret lacks, for people; `undefined` when a client can log in by it, or was told so and nothing else is known. */
-export function lackOf(k: Knowledge, view: View, told: boolean): string | undefined {
-  // L4: a restart is no news, until both the Secret and the provider were heard of.
-  if (told && (k.secret === undefined || view.provider === undefined)) return undefined;
+/** Returns why clients cannot use the Secret yet, or `undefined` if there is no known problem. */
+export function secretProblem(k: Knowledge, view: View, wasReady: boolean): string | undefined {
+  // After a restart, a ready resource stays ready until the Secret and the provider have both been read.
+  if (wasReady && (k.secret === undefined || view.provider === undefined)) return undefined;
   const name = secretName(k.object) ?? "";
-  const secret = soundSecret(k);
-  if (secret === undefined) return `The connection Secret "${name}" is about to be written`;
-  const facts = wantedFacts(k, view);
+  const secret = intactSecret(k);
+  if (secret === undefined) return `Writing connection Secret "${name}".`;
+  const facts = desiredDetails(k, view);
   if (presentDatabase(k) !== undefined && !isComplete(facts)) {
-    return `The provider does not tell yet how to log in, which the connection Secret "${name}" is to say`;
+    return `Waiting for the provider to report the endpoint and username for connection Secret "${name}".`;
   }
-  const outdated = view.provider === undefined || secret.facts !== factsText(facts) ||
+  const outdated = view.provider === undefined || secret.facts !== serializeDetails(facts) ||
     (secret.pending === undefined && isRotationDue(k.object, secret.rotation));
   if (presentDatabase(k) !== undefined && outdated) {
-    return `The connection Secret "${name}" is about to be brought up to date`;
+    return `Updating connection Secret "${name}".`;
   }
   // Resending the published password, for example after a switchover, does not interrupt clients.
-  const assumed = told && !k.passwordUnsure && k.failures.setPassword === undefined
+  const assumed = wasReady && !k.passwordUnsure && k.failures.setPassword === undefined
     ? secret.revision
     : undefined;
-  return secret.pending === undefined && (setRevision(k) ?? assumed) === secret.revision
+  return secret.pending === undefined && (appliedRevision(k) ?? assumed) === secret.revision
     ? undefined
-    : `The password that the connection Secret "${name}" holds is about to be set at the provider`;
+    : `Applying the password in connection Secret "${name}" to the database.`;
 }
 
-/** `status.binding` by what is known; as it was where nothing is. */
+/** Returns the new `status.binding`. Keeps the previous values if the Secret has not been read. */
 export function bindingStatus(k: Knowledge): ExternalDatabaseStatus["binding"] {
   const { secret, object: { status } } = k;
   const before = status?.binding;
@@ -154,7 +160,7 @@ export function bindingStatus(k: Knowledge): ExternalDatabaseStatus["binding"] {
   const ours = secret?.kind === "ours" ? secret : undefined;
   const name = ours?.name ?? before?.name;
   if (name === undefined) return undefined;
-  const revision = setRevision(k);
+  const revision = appliedRevision(k);
   const rotation = ours !== undefined && ours.revision !== undefined && ours.revision === revision
     ? ours.rotation
     : before?.rotation;

@@ -1,6 +1,5 @@
 /**
- * What the class of a CR says to a decision: the account that the CR belongs in, whether anything may be begun there,
- * what may be asked for, and what holds where the CR's spec says nothing.
+ * Resolves a resource's class and applies the class's defaults and limits.
  *
  * @module
  */
@@ -8,23 +7,23 @@ import { ANNOTATION, PINNED_CLASS } from "../api/constants.ts";
 import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
 import { isSameEngine } from "../api/engines.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
+import { type ConditionValue, type Decision, isOperation } from "./decision.ts";
 import { quote } from "./model/drift.ts";
-import { classAsked, isObserveOnly, specOf } from "./facts.ts";
+import { isObserveOnly, requestedClass, specOf } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
-import { hasFinalizer, isNew, isUnbegun } from "./model/resource.ts";
+import { hasFinalizer, isBlockedBeforeStart, isNew } from "./model/resource.ts";
 import { no, unknown } from "./conditions.ts";
 import type { View } from "./view.ts";
 import { equal } from "../util/equal.ts";
 
-/** The class of one CR, as it is now. */
+/** The current settings of a resource's class. */
 export interface ClassView {
-  /** Its name; "" is the account of the flags of `start`. */
+  /** The class name, or "" for the account configured by flags. */
   readonly name: string;
-  /** Why nothing is begun, changed or deleted under it. */
+  /** Why the class cannot be used, if it is missing or invalid. */
   readonly missing?: string | undefined;
-  /** The classes could not be listed yet: nothing is decided by them, and nothing is said of it (S5). */
-  readonly unheard?: boolean | undefined;
+  /** Classes have not been listed yet. The actor waits without writing a status. */
+  readonly loading?: boolean | undefined;
   readonly allowed?: ClassBounds | undefined;
   readonly defaults?: ClassDefaults | undefined;
   readonly adoption?: readonly AdoptionGrant[] | undefined;
@@ -32,16 +31,15 @@ export interface ClassView {
   readonly changedAt?: number | undefined;
   /** The account configured by flags accepts no new databases, because that would bypass the default class. */
   readonly closed?: boolean | undefined;
-  /** When its credentials changed last, monotonic milliseconds. */
+  /** When the class's credentials last changed, in monotonic milliseconds. */
   readonly credentialsAt?: number | undefined;
 }
 
 /**
- * The class that a CR is, or is to be, of; "" is the account of the flags.
+ * Returns the name of a resource's class, or "" for the account configured by flags.
  *
- * What was begun stays where it was begun: before the finalizer nothing can have been, the finalizer is written with the
- * class's name in one write, and the status takes the name over. So neither an edit nor another default class moves a CR
- * whose create may be under way (S1, S2).
+ * The class cannot change once provisioning starts, because that could duplicate or leak a database. It is
+ * pinned in the write that adds the finalizer, and later copied to the status.
  */
 export function classNameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
   const { status, metadata } = object;
@@ -52,7 +50,7 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
     if (pinned !== undefined) return pinned;
     if (hasFinalizer(object)) return "";
   }
-  return classAsked(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
+  return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
 }
 
 /** Returns the resource with the policies that it inherits from its class and provider. */
@@ -70,46 +68,53 @@ export function withClass(
   return inherited === undefined ? rest : { ...rest, class: inherited };
 }
 
-/** What is known, with what the CR's class says. */
+/** Applies the inherited policies to the actor's copy of the resource. */
 export function inheriting(k: Knowledge, view: Partial<Pick<View, "class" | "provider">>): Knowledge {
   const object = withClass(k.object, view);
   return object === k.object ? k : { ...k, object };
 }
 
-/** Why nothing can be begun or changed for a CR: its class is not there, or is not the one that the spec names. */
-export function classVerdict(object: ExternalDatabase, view: View): ConditionValue | undefined {
-  const { name, missing, unheard } = view.class ?? { name: "" };
-  if (unheard) {
-    return unknown("ClassMissing", `The classes are not known yet: ${missing ?? "no answer so far"}`);
+/** Returns a blocking condition if the class is unavailable or differs from `spec.className`. */
+export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {
+  const { name, missing, loading } = view.class ?? { name: "" };
+  if (loading) {
+    return unknown("ClassMissing", `Waiting for the list of classes: ${missing ?? "no response yet"}`);
   }
-  if (missing !== undefined) return no("ClassMissing", `Nothing is begun or changed: ${missing}`);
-  const wanted = classAsked(object);
+  if (missing !== undefined) return no("ClassMissing", `Cannot reconcile: ${missing}`);
+  const wanted = requestedClass(object);
   if (wanted === undefined || wanted === name) return undefined;
-  const begun = name === "" ? "the account of the operator's own flags" : `class ${quote(name)}`;
+  const pinnedClass = name === "" ? "the account configured by the operator's flags" : `class ${quote(name)}`;
   return no(
     "Conflict",
-    `spec.className is ${quote(wanted)}, but what was begun for this resource was begun in ${begun}; ` +
-      "nothing is changed until they agree. Set spec.className back",
+    `Cannot change the class to ${
+      quote(wanted)
+    } because provisioning started in ${pinnedClass}. Revert spec.className.`,
   );
 }
 
-/** Whether the finalizer may be written, and with it the class: only once that is known, and, before anything is begun, is there. */
-export function mayBegin(object: ExternalDatabase, view: View): boolean {
-  if (view.class?.unheard && view.class.name === "") return false;
-  return !isUnbegun(object) || classVerdict(object, view) === undefined;
+/**
+ * Returns whether the finalizer can be added. That write pins the class, so the class must be resolved first.
+ */
+export function mayAddFinalizer(object: ExternalDatabase, view: View): boolean {
+  if (view.class?.loading && view.class.name === "") return false;
+  return !isBlockedBeforeStart(object) || classCondition(object, view) === undefined;
 }
 
-/** Why a deletion waits for the CR's class. */
+/** Returns the condition for a deletion that is blocked because the class is unavailable. */
 export function classlessDeletion(object: ExternalDatabase, view: View): ConditionValue | undefined {
-  const { missing, unheard } = view.class ?? {};
-  if (unheard) {
-    return unknown("ClassMissing", `Deletion waits for the classes: ${missing ?? "no answer so far"}`);
+  const { missing, loading } = view.class ?? {};
+  if (loading) {
+    return unknown(
+      "ClassMissing",
+      `Deletion is waiting for the list of classes: ${missing ?? "no response yet"}`,
+    );
   }
   if (missing === undefined) return undefined;
   return no(
     "ClassMissing",
-    `Deletion waits: ${missing}; create the class again, or, to let the resource go and leave its database, ` +
-      `annotate it with ${ANNOTATION.abandon}=${object.metadata.uid}`,
+    `Deletion is blocked: ${
+      missing.replace(/\.$/, "")
+    }. Restore the class, or annotate the resource with ${ANNOTATION.abandon}=${object.metadata.uid} to remove it and keep the database.`,
   );
 }
 
@@ -138,10 +143,9 @@ export function forbiddenDeletion(object: ExternalDatabase): string | undefined 
   return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. ${fix}.`;
 }
 
-/** What helps against what a class does not allow. */
-const MEND = "edit the spec, or have the class changed";
+const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";
 
-/** Why the class does not let a CR have what its spec asks for. */
+/** Returns why the class forbids the resource's spec, if it does. */
 export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">): string | undefined {
   const { name = "", allowed, closed } = view.class ?? {};
   if (closed) {
@@ -150,37 +154,39 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   if (allowed === undefined) return undefined;
   const { engine = "", version = "", sizeGb = 0 } = specOf(object);
   const { engines, versions, sizeGb: size } = allowed;
-  const of = `of class ${quote(name)}`;
+  const classLabel = `class ${quote(name)}`;
   if (engines !== undefined && !engines.some((e) => isSameEngine(e, engine))) {
-    return `spec.engine is ${quote(engine)}, but databases ${of} may only be ${engines.join(", ")}; ${MEND}`;
+    return `spec.engine is ${quote(engine)}, but ${classLabel} allows only ${
+      engines.join(", ")
+    }. ${LIMIT_ADVICE}`;
   }
-  if (versions !== undefined && !versions.some((v) => begins(version, v))) {
-    return `spec.version is ${quote(version)}, but databases ${of} may only be of ${
+  if (versions !== undefined && !versions.some((v) => hasVersionPrefix(version, v))) {
+    return `spec.version is ${quote(version)}, but ${classLabel} allows only ${
       versions.join(", ")
-    }; ${MEND}`;
+    }. ${LIMIT_ADVICE}`;
   }
   if (size?.min !== undefined && sizeGb < size.min) {
-    return `spec.sizeGb is ${sizeGb}, but databases ${of} have ${size.min} or more; ${MEND}`;
+    return `spec.sizeGb is ${sizeGb}, but ${classLabel} requires at least ${size.min}. ${LIMIT_ADVICE}`;
   }
   if (size?.max !== undefined && sizeGb > size.max) {
-    return `spec.sizeGb is ${sizeGb}, but databases ${of} have ${size.max} at most; ${MEND}`;
+    return `spec.sizeGb is ${sizeGb}, but ${classLabel} allows at most ${size.max}. ${LIMIT_ADVICE}`;
   }
   return forbiddenDeletion(withClass(object, view));
 }
 
-/** Whether a version is a prefix or begins with it, part by part: 16 stands for 16.2 and not for 160. */
-function begins(version: string, prefix: string): boolean {
+/** Matches whole version components: the prefix 16 matches 16 and 16.2, but not 160. */
+function hasVersionPrefix(version: string, prefix: string): boolean {
   return `${version}.`.toLowerCase().startsWith(`${prefix}.`.toLowerCase());
 }
 
-/** What is not allowed is not created, adopted or changed to; a database that is there already is only spoken of. */
-export function heedClass(k: Knowledge, view: View, next: Decision): Decision {
+/** Blocks a create, adoption or update that the class forbids. An existing database keeps running. */
+export function enforceClassLimits(k: Knowledge, view: View, next: Decision): Decision {
   const why = notAllowed(k.object, view);
   if (why === undefined) return next;
-  const verdict = no("NotAllowed", why);
+  const condition = no("NotAllowed", why);
   if (next.step === "create" || next.step === "adopt") {
-    return { state: "Pending", step: "idle", ready: verdict, synced: verdict };
+    return { state: "Pending", step: "idle", ready: condition, synced: condition };
   }
-  if (next.step === "modify" || next.step === "repoint") return { ...next, step: "idle", synced: verdict };
-  return !isEffect(next.step) && next.synced.status === "True" ? { ...next, synced: verdict } : next;
+  if (next.step === "modify" || next.step === "repoint") return { ...next, step: "idle", synced: condition };
+  return !isOperation(next.step) && next.synced.status === "True" ? { ...next, synced: condition } : next;
 }

@@ -1,5 +1,5 @@
 /**
- * What the conditions say: pure functions from knowledge to verdicts.
+ * Builds the values of the `Ready` and `Synced` conditions.
  *
  * @module
  */
@@ -8,39 +8,39 @@ import type { ConditionValue } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { mayBeShown, pollMs, presentDatabase } from "./facts.ts";
 import type { ExternalState, Failure, Knowledge } from "./knowledge.ts";
-import type { Effect, Reason } from "./vocabulary.ts";
+import type { Operation, Reason } from "./vocabulary.ts";
 import { LAST_STEP, longestDelayMs } from "./operation_error.ts";
 import type { View } from "./view.ts";
 
-/** `Ready` becomes Unknown after this many poll periods without a read (design.md). */
+/** `Ready` becomes Unknown after this many poll intervals without a successful read. */
 export const UNREAD_PERIODS = 3;
 
-/** A verdict of status `False`. */
+/** Returns a condition with status `False`. */
 export function no(reason: Reason, message: string): ConditionValue {
   return { status: "False", reason, message };
 }
 
-/** A verdict of status `Unknown`. */
+/** Returns a condition with status `Unknown`. */
 export function unknown(reason: Reason, message: string): ConditionValue {
   return { status: "Unknown", reason, message };
 }
 
-/** A verdict of status `Unknown` that ends in a provider's words. */
-export function unknownAsTold(reason: Reason, message: string, theirs: string): ConditionValue {
-  return { ...unknown(reason, `${message}: ${normalise(theirs)}`), theirs: true };
+/** Returns a condition with status `Unknown` whose message ends with a provider error. */
+export function unknownWithError(reason: Reason, message: string, error: string): ConditionValue {
+  return { ...unknown(reason, `${message}: ${normalize(error)}`), fromProvider: true };
 }
 
 /**
- * Whether a database can be used as it is; a change in progress or drift does not hinder. A state that is not known,
- * such as `Stopped`, is no word for it (S6).
+ * Returns whether a database accepts connections. An unrecognized state, such as `Stopped`, counts as not
+ * serving.
  */
 export function isServing(database: ExternalState): boolean {
   return database.endpoint !== undefined && !database.unknownState &&
     (database.state === "Available" || database.state === "Modifying");
 }
 
-/** The reason of a provider that says nothing of itself: one that refuses the credentials is told apart (F2). */
-export function silenceReason(view: Pick<View, "providerErrorClass">): Reason {
+/** Returns the condition reason for a failed request for account information. */
+export function unavailableReason(view: Pick<View, "providerErrorClass">): Reason {
   switch (view.providerErrorClass) {
     case "unauthorized":
       return "Unauthorized";
@@ -51,41 +51,41 @@ export function silenceReason(view: Pick<View, "providerErrorClass">): Reason {
   }
 }
 
-/** Both conditions after so long without a read. */
+/** The value of both conditions when the last successful read is too old. */
 export const UNREAD = unknown(
   "ProviderUnavailable",
-  "The provider has not answered for three poll periods; the endpoint is kept",
+  "The provider has not responded for three poll intervals. The status shows the last known endpoint.",
 );
 
-/** Whether so long nothing was read that what was last seen says nothing any more (C5). */
+/** Returns whether the last successful read is too old to trust. */
 export function isUnread(k: Knowledge, view: View, periodMs = pollMs(k, view)): boolean {
   return view.now - k.lastReadAt >= UNREAD_PERIODS * periodMs;
 }
 
-/** `Ready` of a recorded database that a read did not find. */
+/** Returns the `Ready` condition if the last read did not find the recorded database. */
 export function missing(k: Knowledge): ConditionValue | undefined {
   const id = k.object.status?.providerId;
   if (k.observation?.kind !== "absent" || k.observation.id !== id) return undefined;
-  return no("ExternalMissing", `The provider says that the database ${quote(id)} is gone`);
+  return no("ExternalMissing", `Database ${quote(id)} was not found at the provider.`);
 }
 
 /**
- * `Ready` where the database is not read by itself, whatever the CR's own poll interval: only the list tells of it, and
- * by a shorter period it would turn Unknown between any two lists (S5).
+ * Returns `Ready` for a database that only the account-wide poll refreshes. Ignores a shorter
+ * `spec.pollInterval`, which would make the condition Unknown between polls.
  */
 export function listedReadiness(k: Knowledge, view: View, otherwise: ConditionValue): ConditionValue {
-  if (k.object.status?.providerId === undefined) return otherwise; // no list tells of what no status names
-  return missing(k) ?? toldMissing(k) ??
+  if (k.object.status?.providerId === undefined) return otherwise; // The poll reports only recorded databases.
+  return missing(k) ?? previouslyMissing(k) ??
     readiness(k, view, otherwise, Math.max(pollMs(k, view), view.pollMs));
 }
 
-/** Until this process has read it, a database that was said to be missing stays so: a restart is no news (L4). */
-function toldMissing(k: Knowledge): ConditionValue | undefined {
+/** Keeps an `ExternalMissing` condition after a restart, until the database is read again. */
+function previouslyMissing(k: Knowledge): ConditionValue | undefined {
   const last = lastReady(k);
   return k.observation === undefined && last?.reason === "ExternalMissing" ? last : undefined;
 }
 
-/** `Ready`: usable now; `otherwise` is said when the database is not. */
+/** Returns `Ready` for a usable database, or `otherwise` if the database is not usable. */
 export function readiness(
   k: Knowledge,
   view: View,
@@ -94,11 +94,11 @@ export function readiness(
 ): ConditionValue {
   const database = presentDatabase(k);
   const last = lastReady(k);
-  // Until this process has read it, the last word stands: that it was usable, or that nobody could tell any more. Where a
-  // person took the id out of the status there is nothing that it could be about.
-  const told = k.observation === undefined && k.object.status?.providerId !== undefined &&
+  // After a restart, keep the previous condition until the first read, unless the ID was removed from the
+  // status.
+  const keepsPrevious = k.observation === undefined && k.object.status?.providerId !== undefined &&
     (last?.status === "True" || last?.message === UNREAD.message);
-  if (database === undefined ? told : isServing(database) && mayBeShown(k)) {
+  if (database === undefined ? keepsPrevious : isServing(database) && mayBeShown(k)) {
     if (isUnread(k, view, periodMs)) return UNREAD;
     return database === undefined ? last as ConditionValue : {
       status: "True",
@@ -109,33 +109,33 @@ export function readiness(
   return otherwise;
 }
 
-/** The `Ready` condition as the CR carries it. */
+/** Returns the `Ready` condition stored in the resource's status. */
 export function lastReady(k: Knowledge): ConditionValue | undefined {
   const c = k.object.status?.conditions?.find((c) => c.type === "Ready");
   return c && { status: c.status, reason: c.reason as Reason, message: c.message };
 }
 
-const EFFECT_WORDS = {
-  finalize: "Writing the finalizer",
-  lookup: "Looking for the database by its tags",
+const OPERATION_LABELS = {
+  finalize: "Adding the finalizer",
+  lookup: "Looking up the database by tag",
   adopt: "Adopting the database",
   repoint: "Repointing the resource",
   create: "Creating the database",
-  record: "Recording the database's id",
+  record: "Recording the database ID",
   observe: "Reading the database",
-  confirm: "Confirming that the database is gone",
-  modify: "Changing the database",
+  confirm: "Checking whether the database exists",
+  modify: "Updating the database",
   bind: "Writing the connection Secret",
   setPassword: "Setting the password",
-  discard: "Removing the failed database",
-  reincarnate: "Preparing a new database",
+  discard: "Deleting the failed database",
+  reincarnate: "Preparing to recreate the database",
   remove: "Deleting the database",
   retain: "Marking the database as retained",
   release: "Removing the finalizer",
   report: "Writing the status",
 } as const;
 
-/** The reason of a failed effect. */
+/** Returns the condition reason for a failed operation. */
 export function failureReason(failure: Failure): Reason {
   if (isRefusal(failure) && failure.code === "NotAllowed") return "NotAllowed";
   switch (failure.code) {
@@ -144,7 +144,7 @@ export function failureReason(failure: Failure): Reason {
       return failure.code;
     case "SnapshotExists":
       return "Conflict";
-    case "DatabaseFailed": // what is to be adopted
+    case "DatabaseFailed": // The database to adopt has failed.
       return "CreateFailed";
   }
   switch (failure.errorClass) {
@@ -157,7 +157,7 @@ export function failureReason(failure: Failure): Reason {
     case "bug":
       return "ActorFailed";
   }
-  const busy = failure.errorClass === "busy"; // no error state: its turn comes (Q4)
+  const busy = failure.errorClass === "busy"; // A busy database only delays the operation.
   const cluster = failure.errorClass === "kubernetes" || failure.errorClass === "conflict";
   switch (failure.effect) {
     case "create":
@@ -180,72 +180,73 @@ export function failureReason(failure: Failure): Reason {
   }
 }
 
-/** What helps, or follows, by the class of the failure; beside the wait, which the retry step tells. */
+/** Advice to append to a failure message, by error class. */
 const CLASS_HINTS: Readonly<Record<string, string>> = {
-  throttled: "; all calls of the account wait, and go on by themselves",
-  unauthorized: "; renew the operator's credentials, which are read again by themselves",
+  throttled: ". Requests to this account resume automatically",
+  unauthorized: ". Update the operator's credentials or permissions; no restart is needed",
 };
 
-/** Refusals of what the spec asks for: an edit is tried at once. */
-const BY_SPEC: ReadonlySet<Effect> = new Set<Effect>(["create", "modify"]);
+/** Operations that a provider can reject because of the spec. */
+const BY_SPEC: ReadonlySet<Operation> = new Set<Operation>(["create", "modify"]);
 
 function hintOf({ code = "", errorClass, effect }: Failure): string {
   return HINTS[code] ?? CLASS_HINTS[errorClass] ??
-    (errorClass === "rejected" && BY_SPEC.has(effect) ? "; an edit of the spec is tried at once" : "");
+    (errorClass === "rejected" && BY_SPEC.has(effect) ? ". Edit the spec to retry immediately" : "");
 }
 
-/** What helps, by the provider's code. */
+/** Advice to append to a failure message, by provider error code. */
 const HINTS: Readonly<Record<string, string>> = {
   DeletionProtected:
-    "; set spec.deletionProtection to false, lift the protection at the provider, or set deletionPolicy to Retain",
-  SnapshotFailed: "; the database is kept: it is tried again, or set deletionPolicy to Delete or Retain",
+    ". Set spec.deletionProtection to false, disable protection at the provider, or set spec.deletionPolicy to Retain",
+  SnapshotFailed:
+    ". The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain",
   SnapshotExists:
-    "; the database is kept: remove that snapshot at the provider, or set deletionPolicy to Delete or Retain",
+    ". The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain",
 };
 
-/** What a failed effect says, with its back-off step (L4). */
-export function failureVerdict(failure: Failure): ConditionValue {
+/** Returns the condition for a failed operation: the error, advice and the backoff step. */
+export function failureCondition(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
   if (isRefusal(failure) && failure.effect !== "bind") return no(reason, oneLine(failure.message));
-  const what = EFFECT_WORDS[failure.effect];
-  // Our own words hold UIDs that the reader needs (rule 18); a provider's hold what differs from try to try.
-  const told = failure.errorClass === "taken" ? oneLine(failure.message) : normalise(failure.message);
-  // The error names its own action; where that is the effect itself it is said once.
-  const why = told.startsWith(`${what}: `) ? told.slice(what.length + 2) : told;
-  // However long a provider's words are, what helps is not cut off.
-  const rest = `${hintOf(failure)} (${stepWords(failure)})`;
+  const what = OPERATION_LABELS[failure.effect];
+  // Ownership errors contain UIDs that the user needs, so they are not normalized.
+  const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
+  // Avoid naming the operation twice.
+  const why = detail.startsWith(`${what}: `) ? detail.slice(what.length + 2) : detail;
+  // Truncate the error so that the advice always fits.
+  const rest = `${hintOf(failure)} (${describeBackoff(failure)})`;
   const begin = `${what} failed: `;
   const message = `${begin}${beginningOf(why, MAX_LINE - begin.length - rest.length)}${rest}`;
   const read = failure.effect === "lookup" || failure.effect === "observe" || failure.effect === "confirm";
-  const verdict = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"
+  const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"
     ? unknown(reason, message)
     : no(reason, message);
-  return failure.errorClass === "taken" ? verdict : { ...verdict, theirs: true };
+  return failure.errorClass === "taken" ? condition : { ...condition, fromProvider: true };
 }
 
-/** `retry step 3, the next within 60 s`: the same text for the same step, so that no status is written for a time (L4). */
-function stepWords({ attempt, effect, errorClass, asked }: Failure): string {
+/** Describes the backoff. The text contains no timestamp, so it causes at most one status write per step. */
+function describeBackoff({ attempt, effect, errorClass, asked }: Failure): string {
   const step = attempt < LAST_STEP ? `retry step ${attempt}` : `retry step ${LAST_STEP} or later`;
   const ms = asked ? undefined : longestDelayMs(effect, errorClass, attempt);
   if (ms === undefined) return step;
-  return `${step}, the next within ${
+  return `${step}, next attempt within ${
     ms > 120_000 ? `${Math.ceil(ms / 60_000)} min` : `${Math.ceil(ms / 1_000)} s`
   }`;
 }
 
-/** The longest message, in UTF-16 units. */
+/** Maximum length of a condition message, in UTF-16 code units. */
 const MAX_LINE = 512;
 
-/** Takes out of a message what would break a line, and cuts it. */
+/** Removes control characters from a message and truncates it. */
 export function oneLine(message: string): string {
   return beginningOf(withoutUnsafe(message), MAX_LINE);
 }
 
 /**
- * Takes out of a provider's message what differs from try to try (request ids, times, durations), so that a status is
- * rewritten only when its meaning changes (L4), and what would break a line.
+ * Removes request IDs, times and durations from a provider error, so that a repeated error causes no status
+ * write.
  */
-export function normalise(message: string): string {
+export function normalize(message: string): string {
   const lasting = message
     .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/gi, "…")
     .replace(/\b\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)\b/g, "…")
@@ -255,7 +256,7 @@ export function normalise(message: string): string {
   return oneLine(lasting);
 }
 
-/** `db-1 ("orders")`: an external database for people. */
+/** Returns a database's quoted ID for use in messages. */
 export function nameOf(database: ExternalState): string {
   return quote(database.id);
 }

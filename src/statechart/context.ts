@@ -1,5 +1,5 @@
 /**
- * What the machine carries, and what it is given from outside.
+ * The context and input types of the state machine.
  *
  * @module
  */
@@ -9,9 +9,9 @@ import type { Decision } from "./decision.ts";
 import type { Kept, Knowledge } from "./knowledge.ts";
 import type { View } from "./view.ts";
 
-/** The world as an actor may ask of it; the operator gives it, a test stands in for it. */
+/** The machine's external dependencies. */
 export interface World {
-  /** What a decision about this resource may read now. */
+  /** Returns the current time and the state of the resource's account and class. */
   view(object: ExternalDatabase): View;
   readonly random: Random;
 }
@@ -21,9 +21,9 @@ export interface DatabaseContext {
   readonly knowledge: Knowledge;
   readonly decision: Decision;
   readonly world: World;
-  /** How many effects were chosen within a second: the guard against a loop that learns nothing. */
+  /** Number of operations started in the current second. Used to throttle a hot loop. */
   readonly spin: { readonly count: number; readonly since: number };
-  /** The rest that was decided on: its length, and when it ends (monotonic), in milliseconds. */
+  /** Duration and monotonic end time of the current wait, in milliseconds. */
   readonly rest?: { readonly ms: number; readonly until: number } | undefined;
   /** Type of the event that led to the last decision. */
   readonly decidedOn: string;
@@ -35,15 +35,15 @@ export interface DatabaseContext {
 export interface DatabaseInput {
   readonly object: ExternalDatabase;
   readonly world: World;
-  /** What a hibernated or crashed actor knew beyond the CR (rule 24). */
+  /** In-memory state carried over from a hibernated or crashed actor. */
   readonly kept?: Kept;
 }
 
-/** What an effect is given. */
-export interface EffectInput {
+/** The input of an operation. */
+export interface OperationInput {
   readonly knowledge: Knowledge;
   readonly decision: Decision;
   readonly world: World;
-  /** The knowledge as it is now, which may be newer than when the effect began (rule 14). */
+  /** Returns the actor's current data, including changes received since the operation started. */
   readonly latest: () => Knowledge;
 }

@@ -7,12 +7,19 @@
  * @module
  */
 import { boundReadiness, heedBinding } from "./decide_binding.ts";
-import { classVerdict, heedClass, inheriting, mayBegin, mayBeResolved, notAllowed } from "./class_view.ts";
+import {
+  classCondition,
+  enforceClassLimits,
+  inheriting,
+  mayAddFinalizer,
+  mayBeResolved,
+  notAllowed,
+} from "./class_view.ts";
 import { decideCreation } from "./decide_creation.ts";
 import { decideDeletion } from "./decide_deletion.ts";
 import { decideObserved } from "./decide_observed.ts";
 import { decideObserveOnly } from "./decide_observe_only.ts";
-import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
+import { type ConditionValue, type Decision, isOperation } from "./decision.ts";
 import {
   accountDiffers,
   incarnationOf,
@@ -31,14 +38,14 @@ import type { Knowledge } from "./knowledge.ts";
 import { hasFinalizer, isNew } from "./model/resource.ts";
 import { statusChange, statusDiffers, statusOf } from "./status.ts";
 import {
-  failureVerdict,
+  failureCondition,
   isRefusal,
   listedReadiness,
   no,
   readiness,
-  silenceReason,
+  unavailableReason,
   unknown,
-  unknownAsTold,
+  unknownWithError,
 } from "./conditions.ts";
 import type { View } from "./view.ts";
 import { quote } from "./model/drift.ts";
@@ -59,7 +66,7 @@ export function decide(known: Knowledge, view: View): Decision {
   }
   const next = withinLimits(k, plan(k, view));
   const planned = heedFailure(k, view, next);
-  if (isEffect(planned.step) || planned.step === "end" || planned.quiet) return planned;
+  if (isOperation(planned.step) || planned.step === "end" || planned.quiet) return planned;
   // Rule 6: nothing is written before the id; and the write that records it will say all there is to say.
   if (next.step === "record" || !mustReport(k, planned)) return planned;
   // A status write that failed is tried again in its time; meanwhile the rest goes on as it would.
@@ -73,8 +80,7 @@ function withinLimits(k: Knowledge, planned: Decision): Decision {
   if (planned.step !== "reincarnate" || incarnationOf(k.object) < MAX_INT32) return planned;
   const verdict = no(
     "ProvisioningFailed",
-    `No other database can be created for this resource, as status.incarnation is at its limit of ${MAX_INT32}; ` +
-      "delete the resource and apply it again",
+    `Cannot recreate the database because status.incarnation reached its limit of ${MAX_INT32}. Delete the resource and apply it again.`,
   );
   return { state: planned.state, step: "idle", ready: verdict, synced: verdict };
 }
@@ -88,7 +94,7 @@ export function plan(k: Knowledge, view: View): Decision {
   // Rule 1: a finalizer that was stripped is put back before anything else, whatever else is the matter.
   // One that only observes needs none, but keeps the one that it has.
   const observes = isObserveOnly(object);
-  if (!observes && !hasFinalizer(object) && !isNew(object) && mayBegin(object, view)) {
+  if (!observes && !hasFinalizer(object) && !isNew(object) && mayAddFinalizer(object, view)) {
     return finalize(k, view);
   }
   // Rule 6: an id is recorded before anything else, a pause too; a dying one starts over when that is over.
@@ -98,27 +104,31 @@ export function plan(k: Knowledge, view: View): Decision {
     return recordOrStartOver(k, view, created);
   }
   if (problem !== undefined) {
-    return holding(k, view, no("InvalidSpec", `${problem}; edit the resource to mend it`));
+    return holding(
+      k,
+      view,
+      no("InvalidSpec", `${problem.replace(/\.$/, "")}. Edit the resource to fix the spec.`),
+    );
   }
   if (specOf(object).paused) {
     const verdict = no(
       "Paused",
-      "Paused by spec.paused: nothing is changed at the provider until it is false",
+      "Reconciliation is paused. Set spec.paused to false to resume.",
     );
     return holding(k, view, verdict);
   }
-  const classless = classVerdict(object, view);
+  const classless = classCondition(object, view);
   if (classless !== undefined) {
     const ready = boundReadiness(k, view, readiness(k, view, classless), classless);
-    return { ...resting(k), step: "idle", ready, synced: classless, quiet: view.class?.unheard };
+    return { ...resting(k), step: "idle", ready, synced: classless, quiet: view.class?.loading };
   }
   if (!observes && isNew(object)) {
     const barred = notAllowed(object, view);
     return barred === undefined ? finalize(k, view) : holding(k, view, no("NotAllowed", barred));
   }
   if (view.provider === undefined) {
-    const why = view.providerError ?? "no answer so far";
-    const verdict = unknownAsTold(silenceReason(view), "The provider cannot be used yet", why);
+    const why = view.providerError ?? "no response yet";
+    const verdict = unknownWithError(unavailableReason(view), "Waiting for the provider", why);
     const quiet = view.providerError === undefined; // asked a moment ago: a restart alone is no news (S5)
     return {
       ...resting(k),
@@ -131,9 +141,11 @@ export function plan(k: Knowledge, view: View): Decision {
   if (accountDiffers(k, view)) {
     const verdict = no(
       "Conflict",
-      `The credentials belong to account ${quote(view.provider.account ?? "")}, the database to ${
+      `The credentials are for account ${
+        quote(view.provider.account ?? "")
+      }, but the database is in account ${
         quote(k.account ?? "")
-      }; nothing is changed until they agree`,
+      }. Restore the credentials for the database's account.`,
     );
     return {
       ...resting(k),
@@ -148,15 +160,15 @@ export function plan(k: Knowledge, view: View): Decision {
     return closed === undefined ? decideObserveOnly(k, view) : holding(k, view, no("NotAllowed", closed));
   }
   if (object.status?.providerId === undefined) {
-    return heedBinding(k, view, heedClass(k, view, decideCreation(k, view)));
+    return heedBinding(k, view, enforceClassLimits(k, view, decideCreation(k, view)));
   }
-  if (object.status.repointingTo !== undefined) return heedClass(k, view, repoint(k, view));
+  if (object.status.repointingTo !== undefined) return enforceClassLimits(k, view, repoint(k, view));
   const switchover = decideSwitchover(k, view);
-  if (repointTarget(object) !== undefined && (switchover === undefined || !isEffect(switchover.step))) {
+  if (repointTarget(object) !== undefined && (switchover === undefined || !isOperation(switchover.step))) {
     // While the target is refused, the Secret is maintained but the spec is not applied to the current database.
-    return heedBinding(k, view, heedFailure(k, view, heedClass(k, view, repoint(k, view))));
+    return heedBinding(k, view, heedFailure(k, view, enforceClassLimits(k, view, repoint(k, view))));
   }
-  return switchover ?? heedBinding(k, view, heedClass(k, view, decideObserved(k, view)));
+  return switchover ?? heedBinding(k, view, enforceClassLimits(k, view, decideObserved(k, view)));
 }
 
 function repoint(k: Knowledge, view: View): Decision {
@@ -174,16 +186,15 @@ function recordOrStartOver(
   view: View,
   database: NonNullable<ReturnType<typeof presentDatabase>>,
 ): Decision {
-  const verdict = no("Creating", `The database ${quote(database.id)} is being created`);
+  const verdict = no("Creating", `Creating database ${quote(database.id)}.`);
   const said = { state: "Creating" as const, ready: readiness(k, view, verdict), synced: verdict };
   if (database.state === "Deleting") return { ...said, step: "reincarnate" };
   if (ownership(k, database, view) === "otherCluster") {
     const conflict = no(
       "Conflict",
-      `The database ${
+      `Database ${
         quote(database.id)
-      } carries another cluster's identity and is not touched; if this is that ` +
-        "cluster, start the operator with its --cluster-id",
+      } is tagged with another cluster's ID. If it belongs to this cluster, start the operator with that ID as --cluster-id.`,
     );
     return { state: "Pending", step: "idle", ready: conflict, synced: conflict };
   }
@@ -191,12 +202,12 @@ function recordOrStartOver(
 }
 
 function finalize(k: Knowledge, view: View): Decision {
-  const verdict = unknown("Pending", "The resource was accepted and is about to be handled");
+  const verdict = unknown("Pending", "Reconciliation is starting.");
   return { state: "Pending", step: "finalize", ready: readiness(k, view, verdict), synced: verdict };
 }
 
 function end(k: Knowledge): Decision {
-  const verdict = unknown("Deleting", "The resource is gone");
+  const verdict = unknown("Deleting", "The resource was deleted.");
   return { state: "Finalized", step: "end", ready: verdict, synced: verdict, database: presentDatabase(k) };
 }
 
@@ -220,11 +231,11 @@ function resting(k: Knowledge): { readonly state: TopState } {
 }
 
 function heedFailure(k: Knowledge, view: View, planned: Decision): Decision {
-  if (!isEffect(planned.step)) return planned;
+  if (!isOperation(planned.step)) return planned;
   const failure = k.failures[planned.step];
   if (failure === undefined || view.now >= failure.until) return planned;
   if (mayBeResolved(failure, view)) return planned;
-  const verdict = failureVerdict(failure);
+  const verdict = failureCondition(failure);
   // While repointing is blocked, only the list refreshes the current database.
   const readinessOf = planned.step === "repoint" ? listedReadiness : readiness;
   return {

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Decision } from "./decision.ts";
-import { hasAccountSpoken } from "./facts.ts";
+import { isAccountVerifiedSince } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
 
@@ -19,7 +19,7 @@ export function lookAgain(
   said: Pick<Decision, "state" | "ready" | "synced">,
   look: "confirm" | "lookup" = "confirm",
 ): Decision {
-  return hasAccountSpoken(k, view, at)
+  return isAccountVerifiedSince(k, view, at)
     ? { ...said, step: look }
     : { ...said, step: "wait", waitMs: ACCOUNT_WAIT_MS };
 }

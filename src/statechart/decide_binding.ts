@@ -5,23 +5,23 @@
  * @module
  */
 import {
+  appliedRevision,
+  desiredDetails,
   desiredRevision,
   isPasswordPending,
-  isSecretAsked,
-  isSecretInOrder,
-  lackOf,
+  isSecretInSync,
+  needsSecret,
+  obsoleteSecrets,
   passwordSupport,
   restartWindowMs,
   secretName,
-  setRevision,
-  straySecrets,
-  wantedFacts,
+  secretProblem,
 } from "./binding.ts";
 import { isComplete } from "./model/connection_secret.ts";
-import { type ConditionValue, type Decision, isEffect } from "./decision.ts";
+import { type ConditionValue, type Decision, isOperation } from "./decision.ts";
 import { ownership, presentDatabase } from "./facts.ts";
 import type { Failure, Knowledge } from "./knowledge.ts";
-import { failureVerdict, lastReady, no } from "./conditions.ts";
+import { failureCondition, lastReady, no } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** How long the first list of Secrets is waited for before each is read alone, in milliseconds. */
@@ -38,7 +38,7 @@ export function boundReadiness(
   unheard?: ConditionValue,
 ): ConditionValue {
   // Until the provider has said whether there is to be one, one that is there is to be in order.
-  const said = isSecretAsked(k, view);
+  const said = needsSecret(k, view);
   const awaited = view.provider === undefined;
   const asked = said ?? (awaited && k.object.status?.binding !== undefined);
   if (ready.status !== "True") return ready;
@@ -48,32 +48,34 @@ export function boundReadiness(
   if (!awaited && presentDatabase(k) !== undefined && passwordSupport(k, view) === undefined) {
     return UNSUPPORTED;
   }
-  const lack = lackOf(k, view, lastReady(k)?.status === "True");
+  const lack = secretProblem(k, view, lastReady(k)?.status === "True");
   if (lack === undefined) return ready;
   const failure = k.failures.bind ?? k.failures.setPassword;
-  return failure === undefined ? no("SecretPending", lack) : { ...failureVerdict(failure), status: "False" };
+  return failure === undefined
+    ? no("SecretPending", lack)
+    : { ...failureCondition(failure), status: "False" };
 }
 
 const UNSUPPORTED = no(
   "SecretPending",
-  "The provider sets no passwords, so that there can be no connection Secret; remove spec.connectionSecretRef",
+  "Cannot create a connection Secret because the provider cannot set passwords. Remove spec.connectionSecretRef.",
 );
 
 function nameless(): ConditionValue {
   return no(
     "InvalidSpec",
-    "The default name of the connection Secret is longer than 253 characters; set spec.connectionSecretRef.name",
+    "The default connection Secret name is longer than 253 characters. Set spec.connectionSecretRef.name.",
   );
 }
 
 /** The next thing to do about the Secret where nothing else is to be done first, or what was planned. */
 export function heedBinding(k: Knowledge, view: View, planned: Decision): Decision {
-  const asked = isSecretAsked(k, view);
+  const asked = needsSecret(k, view);
   if (asked === undefined) return planned;
   if (!asked) {
     const told = k.object.status?.binding !== undefined && k.secret?.kind !== "unasked";
-    const done = !told && straySecrets(k, view).length === 0;
-    const rests = !isEffect(planned.step) && planned.step !== "end" && planned.state !== "Pending";
+    const done = !told && obsoleteSecrets(k, view).length === 0;
+    const rests = !isOperation(planned.step) && planned.step !== "end" && planned.state !== "Pending";
     return done || !rests ? planned : attempt(k, view, planned, "bind");
   }
   const ready = boundReadiness(k, view, planned.ready);
@@ -81,21 +83,21 @@ export function heedBinding(k: Knowledge, view: View, planned: Decision): Decisi
   if (passwordSupport(k, view) === undefined) return said;
   if (planned.step === "create") return beforeCreate(k, view, planned);
   const database = presentDatabase(k);
-  if (isEffect(planned.step) || planned.step === "end" || secretName(k.object) === undefined) return said;
+  if (isOperation(planned.step) || planned.step === "end" || secretName(k.object) === undefined) return said;
   const recorded = database !== undefined && database.id === k.object.status?.providerId;
   if (!recorded || ownership(k, database, view) !== "ours") return said;
   if (database.state === "Deleting" || database.state === "Failed") return said;
-  if (isSecretInOrder(k, view) && straySecrets(k, view).length > 0) return attempt(k, view, said, "bind");
-  if (!isSecretInOrder(k, view)) {
+  if (isSecretInSync(k, view) && obsoleteSecrets(k, view).length > 0) return attempt(k, view, said, "bind");
+  if (!isSecretInSync(k, view)) {
     const patience = view.settleSince + LIST_PATIENCE_MS - view.now;
     const listed = k.secret !== undefined || view.secretsListed || k.bornHere ||
       lastReady(k)?.status !== "True";
     // A restart is no reason to read thousands of Secrets one by one: the list of all is under way.
     return listed || patience <= 0 ? attempt(k, view, said, "bind") : sooner(said, patience);
   }
-  const applied = setRevision(k) === desiredRevision(k);
+  const applied = appliedRevision(k) === desiredRevision(k);
   if ((applied && !k.passwordSet?.provisional) || isPasswordPending(k)) return said;
-  if (!isComplete(wantedFacts(k, view))) return said; // Nobody could log in with the new password.
+  if (!isComplete(desiredDetails(k, view))) return said; // Nobody could log in with the new password.
   if (database.state !== "Available" || database.unknownState) return said;
   // The first password after a restart is sent at once, because the database may already have it.
   const wait = Math.max(passwordWaitMs(k, view), k.passwordSet?.provisional ? restartWindowMs(k, view) : 0);
@@ -107,14 +109,14 @@ function beforeCreate(k: Knowledge, view: View, planned: Decision): Decision {
   if (secretName(k.object) === undefined) {
     return { ...planned, step: "idle", ready: nameless(), synced: nameless() };
   }
-  return isSecretInOrder(k, view) ? planned : { ...planned, step: "bind" };
+  return isSecretInSync(k, view) ? planned : { ...planned, step: "bind" };
 }
 
 /** The step, or a rest until its failure's next try, which does not hold up what else there is to do. */
 function attempt(k: Knowledge, view: View, planned: Decision, step: "bind" | "setPassword"): Decision {
   const failure: Failure | undefined = k.failures[step];
   if (failure === undefined || view.now >= failure.until) return { ...planned, step };
-  const verdict = failureVerdict(failure);
+  const verdict = failureCondition(failure);
   return {
     ...sooner(planned, failure.until - view.now),
     synced: planned.synced.status === "True" ? verdict : planned.synced,

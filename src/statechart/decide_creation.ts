@@ -19,7 +19,7 @@ import {
 } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
-import { failureVerdict, no, silenceReason, unknown, unknownAsTold } from "./conditions.ts";
+import { failureCondition, no, unavailableReason, unknown, unknownWithError } from "./conditions.ts";
 import type { View } from "./view.ts";
 import { isOriginal, ownedAmong, taggedDatabases } from "./model/ownership.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -27,7 +27,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 /** Pending or Creating. */
 export function decideCreation(k: Knowledge, view: View): Decision {
   const { spec } = k.object;
-  const creating = unknown("Creating", "The database is about to be created");
+  const creating = unknown("Creating", "Creating the database.");
   const predecessors = predecessorsOf(k.object, view);
   const create: Decision = predecessors === undefined ? awaitFirstList(view) : {
     state: "Creating",
@@ -43,7 +43,7 @@ export function decideCreation(k: Knowledge, view: View): Decision {
   const owned = ownedAmong(k.object, taggedDatabases(k, view));
   if (owned !== undefined) {
     if (owned.state === "Deleting") return afterDying(k, view, owned);
-    const verdict = no("Creating", `The database ${quote(owned.id)} was found by its tags`);
+    const verdict = no("Creating", `Found database ${quote(owned.id)} by its tags.`);
     return recordFound(k, view, owned, { state: "Pending", ready: verdict, synced: verdict });
   }
   if (named !== undefined) return adoptOnceSettled(k, view, named);
@@ -66,8 +66,8 @@ export function decideCreation(k: Knowledge, view: View): Decision {
   if (view.now >= settled) return create; // its own pass looks up once more, after the window
   const failed = k.failures.create;
   const verdict = failed === undefined
-    ? unknown("Pending", "Looking for a database that an earlier create may still bring")
-    : failureVerdict(failed); // L4: why it is not there yet
+    ? unknown("Pending", "Checking whether an earlier request already created the database.")
+    : failureCondition(failed); // L4: why it is not there yet
   return lookUpUntil(k, view, settled, verdict);
 }
 
@@ -93,9 +93,11 @@ export function predecessorsOf(object: ExternalDatabase, view: View): readonly s
 
 function awaitFirstList({ listError }: View): Decision {
   const message = "Waiting for the first list of the account's databases";
-  const verdict = listError === undefined
-    ? unknown("Pending", message)
-    : unknownAsTold(silenceReason({ providerErrorClass: listError.errorClass }), message, listError.message);
+  const verdict = listError === undefined ? unknown("Pending", message) : unknownWithError(
+    unavailableReason({ providerErrorClass: listError.errorClass }),
+    message,
+    listError.message,
+  );
   return { state: "Pending", step: "idle", ready: verdict, synced: verdict, quiet: listError === undefined };
 }
 
@@ -127,16 +129,17 @@ function decideIfExists(
 function underAnother(under: string, account: string): Decision {
   const verdict = no(
     "Conflict",
-    `The credentials belong to account ${
+    `The credentials are for account ${
       quote(account)
-    }, but an earlier create may have brought a database in ` +
-      `${quote(under)}; nothing is created until they agree, or the resource is made anew`,
+    }, but an earlier request may have created the database in account ${
+      quote(under)
+    }. Restore the credentials for that account, or recreate the resource.`,
   );
   return { state: "Pending", step: "wait", waitMs: 30_000, ready: verdict, synced: verdict };
 }
 
 function adopt(id: string): Decision {
-  const verdict = unknown("Pending", `About to adopt the database ${quote(id)}`);
+  const verdict = unknown("Pending", `Adopting database ${quote(id)}.`);
   return { state: "Pending", step: "adopt", target: id, ready: verdict, synced: verdict };
 }
 
@@ -150,7 +153,7 @@ function adoptOnceSettled(k: Knowledge, view: View, id: string): Decision {
   if (settled === Number.NEGATIVE_INFINITY || looked) return adopt(id);
   const verdict = unknown(
     "Pending",
-    `About to adopt the database ${quote(id)}, once no earlier create can bring another`,
+    `Checking that no earlier request created a database before adopting ${quote(id)}.`,
   );
   return view.now >= settled
     ? { state: "Pending", step: "lookup", ready: verdict, synced: verdict }
@@ -167,7 +170,7 @@ function lookUpUntil(k: Knowledge, view: View, settled: number, verdict: Decisio
 
 /** An own database in `Deleting` is waited out, never taken (rule 7). */
 function afterDying(k: Knowledge, view: View, dying: ExternalState): Decision {
-  const verdict = no("Pending", `Waiting until the database ${quote(dying.id)} is deleted at the provider`);
+  const verdict = no("Pending", `Waiting for the provider to finish deleting database ${quote(dying.id)}.`);
   const ofThisIncarnation = Number(dying.tags[TAG.incarnation] ?? 1) >= incarnationOf(k.object);
   if (ofThisIncarnation) return { state: "Pending", step: "reincarnate", ready: verdict, synced: verdict };
   return lookUpEvery(k, view, Math.max(LOOKUP_FIRST_MS, transitionalPollMs(k, view)), verdict);
@@ -183,7 +186,9 @@ const EXISTS_AGAIN_MS = 600_000;
 function afterExists(k: Knowledge, view: View, code: string): Decision {
   const verdict = no(
     "CreateFailed",
-    `The provider answered ${quote(code)}, but no database carries this resource's UID yet; looking for it`,
+    `The create request returned ${
+      quote(code)
+    }, but no database is tagged with this resource's UID. Waiting for the database to appear.`,
   );
   const lookup = k.lookup;
   const unseen = lookup !== undefined && lookup.sentAt >= settledAt(k, view);

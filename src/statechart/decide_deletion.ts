@@ -8,20 +8,20 @@ import { classlessDeletion, forbiddenDeletion } from "./class_view.ts";
 import { boundReadiness } from "./decide_binding.ts";
 import type { ConditionValue, Decision, ReleaseCause } from "./decision.ts";
 import { strayOf, strayRereadMs } from "./decide_conflict.ts";
-import { every, removeOne, type Said } from "./decide_removal.ts";
+import { every, removeOne, type StatusReport } from "./decide_removal.ts";
 import { quote } from "./model/drift.ts";
 import {
   absenceConfirmed,
   absenceSettledAt,
   accountDiffers,
-  hasAccountSpoken,
   isAccountConfirmed,
+  isAccountVerifiedSince,
   isBeingRemoved,
+  isDeleteRequested,
   isManagementKnown,
   isObserveOnly,
   isOfAnotherAccount,
   isReadDue,
-  isRemovalAsked,
   isUnseen,
   lookUpAgainMs,
   ownership,
@@ -37,7 +37,7 @@ import {
 import type { Knowledge } from "./knowledge.ts";
 import { recordFound } from "./record_found.ts";
 import { hasFinalizer } from "./model/resource.ts";
-import { listedReadiness, no, silenceReason, unknownAsTold } from "./conditions.ts";
+import { listedReadiness, no, unavailableReason, unknownWithError } from "./conditions.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
 import { decideSwitchover } from "./decide_switchover.ts";
 import { candidates, taggedDatabases } from "./model/ownership.ts";
@@ -48,7 +48,7 @@ import { awaitGracePeriod } from "./decide_missing.ts";
 /** Deleting, until the owned database is gone or retained; then Finalized. */
 export function decideDeletion(k: Knowledge, view: View): Decision {
   const { object } = k;
-  const deleting = no("Deleting", "The database is being deleted");
+  const deleting = no("Deleting", "Deleting the database.");
   const said = { state: "Deleting" as const, ready: deleting, synced: deleting };
   if (!hasFinalizer(object)) {
     return { ...said, state: "Finalized", step: "end", database: presentDatabase(k) };
@@ -75,7 +75,7 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
   if (specOf(object).paused) {
     const paused = no(
       "Paused",
-      "Deletion waits, as spec.paused is true: set it to false to let the database go",
+      "Deletion is paused. Set spec.paused to false to resume.",
     );
     const step = isReadDue(k) ? "confirm" : "idle";
     const ready = boundReadiness(k, view, listedReadiness(k, view, paused), paused);
@@ -87,15 +87,15 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
   if (unmet !== undefined) return { ...said, step: "idle", ready: unmet, synced: unmet };
   const classless = classlessDeletion(object, view);
   if (classless !== undefined) {
-    return { ...said, step: "idle", ready: classless, synced: classless, quiet: view.class?.unheard };
+    return { ...said, step: "idle", ready: classless, synced: classless, quiet: view.class?.loading };
   }
   if (view.provider === undefined) {
-    const why = view.providerError ?? "no answer so far";
-    const verdict = unknownAsTold(silenceReason(view), "Deletion waits for the provider", why);
+    const why = view.providerError ?? "no response yet";
+    const verdict = unknownWithError(unavailableReason(view), "Deletion is waiting for the provider", why);
     const quiet = view.providerError === undefined; // asked a moment ago: a restart alone is no news (S5)
     return { ...said, step: "idle", ready: verdict, synced: verdict, quiet };
   }
-  if (accountDiffers(k, view)) return underAnother(k, view, said, "the database");
+  if (accountDiffers(k, view)) return underAnother(k, view, said, "the database is in");
   if (object.status?.providerId === undefined) {
     const unresolved = resolveOwnership(k, view, said);
     if (unresolved !== undefined) return unresolved;
@@ -122,7 +122,7 @@ export function decideDeletion(k: Knowledge, view: View): Decision {
 }
 
 /** Records the owned database, because only a recorded database is deleted or retained. Returns `undefined` if there is none. */
-function resolveOwnership(k: Knowledge, view: View, said: Said): Decision | undefined {
+function resolveOwnership(k: Knowledge, view: View, said: StatusReport): Decision | undefined {
   const found = candidates(k.object, taggedDatabases(k, view));
   const live = found.find((d) => d.state !== "Deleting");
   const lookedAt = k.lookup?.sentAt ?? view.now;
@@ -147,12 +147,12 @@ function resolveOwnership(k: Knowledge, view: View, said: Said): Decision | unde
 }
 
 /** Deletion waits for a person, or for the account: another's words say nothing of what is in it (A2). */
-function underAnother(k: Knowledge, view: View, said: Said, what: string): Decision {
+function underAnother(k: Knowledge, view: View, said: StatusReport, what: string): Decision {
   const verdict = no(
     "Conflict",
-    `Deletion waits: the credentials belong to account ${quote(view.provider?.account ?? "")}, ${what} to ${
-      quote(k.account ?? "")
-    }; put the credentials of that one back`,
+    `Deletion is blocked. The credentials are for account ${
+      quote(view.provider?.account ?? "")
+    }, but ${what} account ${quote(k.account ?? "")}. Restore the credentials for that account.`,
   );
   return { ...said, step: "wait", waitMs: 30_000, ready: verdict, synced: verdict };
 }
@@ -161,13 +161,15 @@ function underAnother(k: Knowledge, view: View, said: Said, what: string): Decis
  * No account is recorded that holds it, and a create of unknown outcome was sent, or its record was refused: what that
  * create brought is in the account that was last heard of then, whose word alone counts (rule 15, A2).
  */
-function heldByCreate(k: Knowledge, view: View, said: Said, lookedAt: number): Decision | undefined {
+function heldByCreate(k: Knowledge, view: View, said: StatusReport, lookedAt: number): Decision | undefined {
   const account = k.seenUnder ?? k.unknownUnder;
   if (k.account !== undefined || account === undefined || Object.keys(k.removals).length > 0) {
     return undefined;
   }
   const under = { ...k, account };
-  if (accountDiffers(under, view)) return underAnother(under, view, said, "a create of unknown outcome");
+  if (accountDiffers(under, view)) {
+    return underAnother(under, view, said, "an unconfirmed create request was sent to");
+  }
   return heldBack(under, view, said, undefined, lookedAt);
 }
 
@@ -183,22 +185,22 @@ function unknownPolicy({ object }: Knowledge): ConditionValue | undefined {
   if (!isManagementKnown(object)) {
     return no(
       "InvalidSpec",
-      `Deletion waits, as spec.managementPolicy ${
+      `Deletion is blocked because spec.managementPolicy ${
         quote(String(specOf(object).managementPolicy))
-      } is not known here: set it to Full or ObserveOnly`,
+      } is not supported. Set it to Full or ObserveOnly.`,
     );
   }
   if (deletion === "Delete" || deletion === "Retain" || deletion === "Snapshot") return undefined;
   return no(
     "InvalidSpec",
-    `Deletion waits, as spec.deletionPolicy ${
+    `Deletion is blocked because spec.deletionPolicy ${
       quote(String(deletion))
-    } is not known here: set it to Delete, Retain or Snapshot`,
+    } is not supported. Set it to Delete, Retain or Snapshot.`,
   );
 }
 
 /** Retain: an unknown create is resolved first, then what was found is tagged, then the finalizer goes (rule 16). */
-function retain(k: Knowledge, view: View, said: Said, release: Release): Decision {
+function retain(k: Knowledge, view: View, said: StatusReport, release: Release): Decision {
   const id = k.object.status?.providerId;
   // One that is not there could not be marked: that it is gone must be as sure as for a deletion.
   const absentAt = k.observation?.kind === "absent" ? k.observation.sentAt : undefined;
@@ -224,11 +226,11 @@ function retain(k: Knowledge, view: View, said: Said, release: Release): Decisio
     }
     return every(k.lookup?.sentAt, lookUpAgainMs(view, settled), settled, view, said, "lookup");
   }
-  const keeping = no("Deleting", "The database is kept, as deletionPolicy is Retain; marking it as retained");
+  const keeping = no("Deleting", "Keeping the database and tagging it as retained.");
   return { ...said, step: "retain", ready: keeping, synced: keeping };
 }
 
-function remove(k: Knowledge, view: View, said: Said, release: Release): Decision {
+function remove(k: Knowledge, view: View, said: StatusReport, release: Release): Decision {
   const id = k.object.status?.providerId;
   const recorded = presentDatabase(k);
   if (recorded !== undefined && recorded.id === id) {
@@ -237,10 +239,9 @@ function remove(k: Knowledge, view: View, said: Said, release: Release): Decisio
     if (ownership(k, recorded, view) !== "ours") {
       const verdict = no(
         "Conflict",
-        `The database ${
+        `Cannot delete database ${
           quote(recorded.id)
-        } does not carry this resource's tags, and is not touched; if it is this ` +
-          `resource's, write its tag ${TAG.uid} again; to let the resource go, annotate it with ${ANNOTATION.abandon}=${k.object.metadata.uid}`,
+        } because it does not have this resource's tags. Restore its ${TAG.uid} tag, or annotate the resource with ${ANNOTATION.abandon}=${k.object.metadata.uid} to remove it and keep the database.`,
       );
       // Its tags may be mended, or it is gone, and then the deletion goes on (L2).
       const stuck = { ...said, ready: verdict, synced: verdict };
@@ -248,7 +249,7 @@ function remove(k: Knowledge, view: View, said: Said, release: Release): Decisio
     }
     return removeOne(k, view, said, recorded, k.observation?.sentAt);
   }
-  const asked = id !== undefined && isRemovalAsked(k, id);
+  const asked = id !== undefined && isDeleteRequested(k, id);
   if (id !== undefined && k.observation === undefined) {
     // Never read here: what is to be removed is seen first. Asked for already: await its absence.
     return asked
@@ -290,23 +291,23 @@ function remove(k: Knowledge, view: View, said: Said, release: Release): Decisio
 function heldBack(
   k: Knowledge,
   view: View,
-  said: Said,
+  said: StatusReport,
   id: string | undefined,
   absentAt: number,
   lookedAt: number = absentAt,
 ): Decision | undefined {
   // Rule 12: no finalizer goes on an absence that nobody asked for while many are absent.
-  if (id !== undefined && !isRemovalAsked(k, id) && !absenceConfirmed(k.object)) {
+  if (id !== undefined && !isDeleteRequested(k, id) && !absenceConfirmed(k.object)) {
     if (view.massAbsence) {
       const verdict = no(
         "MassAbsence",
-        "Many databases of the account turned absent: check account, region and credentials. Deletion waits until they are back or db.my.domain/confirm-absence is set",
+        "Deletion is blocked because many databases in the account disappeared at once. Check the account, region and credentials. If the database no longer exists, set the db.my.domain/confirm-absence annotation.",
       );
       return { ...said, step: "idle", ready: verdict, synced: verdict };
     }
     if (view.roundAt < absentAt) return { ...said, step: "wait", waitMs: 5_000 };
   }
-  if (id !== undefined && !isRemovalAsked(k, id)) {
+  if (id !== undefined && !isDeleteRequested(k, id)) {
     const verdict = no(
       "Deleting",
       `Database ${
@@ -321,14 +322,14 @@ function heldBack(
   // So does the lookup that followed: credentials may have changed between the two.
   const unsure = [absentAt, lookedAt].find((at) => !isAccountConfirmed(k, view, at));
   if (unsure !== undefined) {
-    if (hasAccountSpoken(k, view, unsure)) {
+    if (isAccountVerifiedSince(k, view, unsure)) {
       return { ...said, step: id === undefined ? "lookup" : "confirm" }; // between two answers this time
     }
     const unheard = view.providerError ??
-      (view.provider?.account === undefined ? "it tells none" : undefined);
-    const verdict = unheard === undefined ? said.synced : unknownAsTold(
+      (view.provider?.account === undefined ? "the response has no account ID" : undefined);
+    const verdict = unheard === undefined ? said.synced : unknownWithError(
       "ProviderUnavailable",
-      "Deletion waits until the provider tells its account",
+      "Deletion is waiting for the provider to confirm the account",
       unheard,
     );
     return { ...said, step: "wait", waitMs: ACCOUNT_WAIT_MS, ready: verdict, synced: verdict };

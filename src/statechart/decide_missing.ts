@@ -9,22 +9,22 @@ import { quote, quoteAll } from "./model/drift.ts";
 import {
   absenceConfirmed,
   absenceSettledAt,
-  hasAccountSpoken,
   isAccountConfirmed,
+  isAccountVerifiedSince,
+  isDeleteRequested,
   isOfAnotherAccount,
   isRefreshDue,
-  isRemovalAsked,
   LOOKUP_FIRST_MS,
   policiesOf,
   specOf,
   transitionalPollMs,
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
-import { lossesInARow, recreationWaitMs } from "./model/recreation.ts";
+import { recentRecreateCount, recreationWaitMs } from "./model/recreation.ts";
 import { no } from "./conditions.ts";
 import { ACCOUNT_WAIT_MS, type View } from "./view.ts";
 import { blockingDatabases } from "./decide_creation.ts";
-import { every, type Said } from "./decide_removal.ts";
+import { every, type StatusReport } from "./decide_removal.ts";
 
 /** An absence whose lookup is older than this, in milliseconds, is read again before it decides anything (S6). */
 const ABSENCE_AGE_MS = 60_000;
@@ -32,18 +32,21 @@ const ABSENCE_AGE_MS = 60_000;
 /** Drifted, until the absence is certain; then a new incarnation. */
 export function decideMissing(k: Knowledge, view: View): Decision {
   const id = k.object.status?.providerId ?? "";
-  const gone = `The provider says that the database ${quote(id)} is gone`;
-  const missing = no("ExternalMissing", `${gone}; ${whatNext(k)}`);
+  const gone = `Database ${quote(id)} was not found at the provider`;
+  const missing = no("ExternalMissing", `${gone}. ${whatNext(k)}`);
   const said = { state: "Drifted" as const, ready: missing, synced: missing };
   const absentAt = k.observation?.sentAt ?? Number.NEGATIVE_INFINITY;
   const age = view.now - absentAt;
   // One that we removed ourselves (never available, failed) is not missing: the next incarnation may come.
   const elsewhere = isOfAnotherAccount(k, view, absentAt);
-  if (isRemovalAsked(k, id) && !elsewhere) {
-    const removed = no("ExternalMissing", `${gone}, as it had failed and was removed; another is created`);
+  if (isDeleteRequested(k, id) && !elsewhere) {
+    const removed = no(
+      "ExternalMissing",
+      `Failed database ${quote(id)} was deleted. Creating a replacement.`,
+    );
     const replacing = { state: "Creating" as const, ready: removed, synced: removed };
     if (isAccountConfirmed(k, view, absentAt)) return { ...replacing, step: "reincarnate" };
-    return hasAccountSpoken(k, view, absentAt)
+    return isAccountVerifiedSince(k, view, absentAt)
       ? { ...replacing, state: "Drifted", step: "confirm" }
       : { ...replacing, step: "wait", waitMs: ACCOUNT_WAIT_MS };
   }
@@ -77,10 +80,9 @@ export function decideMissing(k: Knowledge, view: View): Decision {
   if (view.massAbsent && !confirmed) {
     const verdict = no(
       "MassAbsence",
-      `The database ${
+      `Database ${
         quote(id)
-      } turned absent together with many others; check account, region and credentials. ` +
-        "Nothing is re-created until they are back or db.my.domain/confirm-absence is set",
+      } and many others disappeared at once, so it is not recreated. Check the account, region and credentials. If it no longer exists, set the db.my.domain/confirm-absence annotation.`,
     );
     return { ...said, step: "idle", ready: verdict, synced: verdict };
   }
@@ -98,8 +100,9 @@ export function decideMissing(k: Knowledge, view: View): Decision {
   if (wait > 0) {
     const again = no(
       "ExternalMissing",
-      `${gone}, as ${lossesInARow(k.object.status, view.wallNow)} before it in a row; another is created ` +
-        "after a wait that grows with their number, or at once on db.my.domain/reconcile",
+      `${gone}. Recreation is delayed after repeated losses (${
+        recentRecreateCount(k.object.status, view.wallNow)
+      } before this one). Set the db.my.domain/reconcile annotation to recreate it now.`,
     );
     return { ...said, ready: again, synced: again, step: "wait", waitMs: wait };
   }
@@ -111,19 +114,19 @@ export function decideMissing(k: Knowledge, view: View): Decision {
 /** What follows from the loss, or has to be done by a person. */
 function whatNext({ object }: Knowledge): string {
   if (policiesOf(object).missing === "Recreate") {
-    return "an empty replacement is created after the grace period, unless you set spec.onMissing to Report";
+    return "An empty replacement is created after the grace period, unless you set spec.onMissing to Report.";
   }
   const { providerId } = specOf(object);
   return providerId !== undefined
-    ? "restore it there: a database that spec.providerId names is never created anew"
-    : "restore it there, or set spec.onMissing to Recreate to have a new, empty one";
+    ? "Restore it from a backup. The operator never recreates a database named in spec.providerId."
+    : "Restore it from a backup, or set spec.onMissing to Recreate for a new, empty database.";
 }
 
 /**
  * Rereads a missing database at growing intervals. Returns `undefined` once a read sent after the grace period found
  * it missing. The period starts again after an operator restart, because the database may have returned in between.
  */
-export function awaitGracePeriod(k: Knowledge, view: View, said: Said): Decision | undefined {
+export function awaitGracePeriod(k: Knowledge, view: View, said: StatusReport): Decision | undefined {
   const readAt = k.observation?.sentAt ?? view.now;
   const since = Math.max(k.missingSince ?? readAt, view.accountSince);
   const end = since + view.missingGraceMs;

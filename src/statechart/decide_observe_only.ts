@@ -32,7 +32,7 @@ function firstLook(k: Knowledge, view: View): Decision {
   if (
     observation === undefined || seen !== id || age >= everyMs || isRefreshDue(k) || needsAuthorization(k)
   ) {
-    const verdict = unknown("Pending", `Looking at the database ${quote(id)}`);
+    const verdict = unknown("Pending", `Reading database ${quote(id)}.`);
     return { state: "Pending", step: "observe", ready: verdict, synced: verdict };
   }
   const wait = (verdict: Decision["synced"]): Decision => ({
@@ -43,12 +43,12 @@ function firstLook(k: Knowledge, view: View): Decision {
     synced: verdict,
   });
   if (observation.kind === "absent") {
-    const what = `spec.providerId names the database ${quote(id)}, which the provider does not have`;
+    const what = `Database ${quote(id)} was not found at the provider. Check spec.providerId.`;
     return wait(no("ExternalMissing", what));
   }
   const { database } = observation;
 
-  const verdict = no("Pending", `The database ${quote(id)} was found and is only observed`);
+  const verdict = no("Pending", `Found database ${quote(id)}. The operator observes it without changing it.`);
   return { state: "Pending", step: "record", database, ready: verdict, synced: verdict };
 }
 
@@ -73,10 +73,7 @@ function look(k: Knowledge, view: View): Decision {
   if (observation?.kind === "absent" && observation.id === id) {
     const verdict = no(
       "ExternalMissing",
-      `The provider says that the database ${
-        quote(id)
-      } is gone; it is only observed: restore it there, or delete ` +
-        "this resource",
+      `Observed database ${quote(id)} was not found at the provider. Restore it, or delete this resource.`,
     );
     return idle(k, view, "Drifted", { ready: verdict, synced: verdict });
   }
@@ -89,17 +86,17 @@ function judged(k: Knowledge, view: View, database: ExternalState): Decision {
   const id = quote(database.id);
   switch (database.state) {
     case "Provisioning": {
-      const verdict = no("Creating", `The database ${id} is being provisioned`);
+      const verdict = no("Creating", `Database ${id} is being provisioned.`);
       return poll(k, view, "Creating", { ready: verdict, synced: verdict });
     }
     case "Deleting": {
-      const verdict = no("ExternalMissing", `The database ${id} is being deleted at the provider`);
+      const verdict = no("ExternalMissing", `Database ${id} is being deleted at the provider.`);
       return poll(k, view, "Drifted", { ready: verdict, synced: verdict });
     }
     case "Failed": {
       const verdict = no(
         "DatabaseFailed",
-        `The provider says that the database ${id} has failed; repair it there`,
+        `Database ${id} has failed. Repair it at the provider.`,
       );
       return idle(k, view, "Drifted", { ready: verdict, synced: verdict });
     }
@@ -107,25 +104,26 @@ function judged(k: Knowledge, view: View, database: ExternalState): Decision {
   if (database.unknownState) {
     const verdict = unknown(
       "ObserveFailed",
-      `The provider says that the database ${id} is ${
+      `Database ${id} is in the unrecognized state ${
         quote(database.providerState)
-      }, a state that is not known here`,
+      }. Check it at the provider.`,
     );
     return poll(k, view, everAvailable(k) ? "Drifted" : "Creating", { ready: verdict, synced: verdict });
   }
   const { change, pending, irreparable } = driftOf(k.object.spec, database);
-  const otherwise = no("Creating", "The provider gives no endpoint yet");
+  const otherwise = no("Creating", "Waiting for the provider to report an endpoint.");
   const ready = readiness(k, view, otherwise);
   if (pending && isEmpty(change)) {
-    const synced = no("Updating", "The provider is changing the database");
+    const synced = no("Updating", "The provider is updating the database.");
     return poll(k, view, "Drifted", { ready, synced });
   }
   const differences = [describeChange(change, database), ...irreparable].filter((each) => each !== "");
   if (differences.length > 0) {
     const synced = no(
       "DriftReported",
-      `Not repaired, as managementPolicy is ObserveOnly: ${differences.join("; ")}; edit the spec, or set ` +
-        "spec.managementPolicy to Full",
+      `The database differs from the spec: ${
+        differences.join("; ")
+      }. Edit the spec, or change spec.managementPolicy from ObserveOnly to Full to apply it.`,
     );
     return idle(k, view, "Drifted", { ready, synced });
   }
@@ -134,6 +132,6 @@ function judged(k: Knowledge, view: View, database: ExternalState): Decision {
   if (synced.status !== "True") return idle(k, view, "Available", { ready, synced });
   return idle(k, view, "Available", {
     ready,
-    synced: { ...synced, message: `${synced.message}, and only observed` },
+    synced: { ...synced, message: `${synced.message} The management policy is ObserveOnly.` },
   });
 }

@@ -10,8 +10,8 @@ import { afterFutile } from "./decide_removal.ts";
 import { describeChange, type Drift, driftOf, isEmpty, quote } from "./model/drift.ts";
 import {
   everAvailable,
+  isDeleteRequested,
   isRefreshDue,
-  isRemovalAsked,
   isUnseen,
   ownership,
   policiesOf,
@@ -22,15 +22,15 @@ import {
 import type { ExternalState, Knowledge } from "./knowledge.ts";
 import { reconcileDue } from "./model/resource.ts";
 import { permitted } from "./model/update_attempts.ts";
-import { isRemovalSaid } from "./model/snapshot.ts";
+import { isDeleteIntentRecorded } from "./model/snapshot.ts";
 import {
-  failureVerdict,
+  failureCondition,
   isUnread,
   lastReady,
   no,
   readiness,
   unknown,
-  unknownAsTold,
+  unknownWithError,
   UNREAD,
   UNREAD_PERIODS,
 } from "./conditions.ts";
@@ -60,27 +60,26 @@ export function decideObserved(k: Knowledge, view: View): Decision {
   if (ownership(k, database, view) !== "ours") {
     const verdict = no(
       "Conflict",
-      `The database ${
+      `Database ${
         quote(database.id)
-      } carries another cluster's identity and is not touched; if this is that ` +
-        "cluster, start the operator with its --cluster-id",
+      } is tagged with another cluster's ID. If it belongs to this cluster, start the operator with that ID as --cluster-id.`,
     );
     return { state: "Drifted", step: "idle", ready: verdict, synced: verdict };
   }
   switch (database.state) {
     case "Provisioning": {
-      const begun = no("Creating", `The database ${quote(database.id)} is being provisioned`);
+      const begun = no("Creating", `Database ${quote(database.id)} is being provisioned.`);
       return poll(k, view, "Creating", { ready: begun, synced: begun });
     }
     case "Deleting": {
-      if (isRemovalAsked(k, database.id)) {
+      if (isDeleteRequested(k, database.id)) {
         const replaced = no(
           "ProvisioningFailed",
-          `The failed database ${quote(database.id)} is being removed`,
+          `Deleting failed database ${quote(database.id)}.`,
         );
         return poll(k, view, "Creating", { ready: replaced, synced: replaced });
       }
-      const leaving = `The database ${quote(database.id)} is being deleted at the provider`;
+      const leaving = `Database ${quote(database.id)} is being deleted at the provider.`;
       const gone = no("ExternalMissing", leaving);
       return poll(k, view, "Drifted", { ready: gone, synced: gone });
     }
@@ -122,23 +121,23 @@ export function unobserved(k: Knowledge, view: View): Decision {
       k,
       view,
       lastReady(k) ??
-        unknown("ProviderUnavailable", "The database has not been read since the operator started"),
+        unknown("ProviderUnavailable", "The database has not been read since the operator started."),
     ),
     synced: unreadable(k, view) ??
       { status: last.status, reason: last.reason as Reason, message: last.message },
   });
 }
 
-const IN_STEP = "The database is as the spec asks";
+const IN_STEP = "The database matches the spec.";
 const PROTECTED_HERE =
-  "its deletion protection is kept by the operator alone, as the provider does not support it";
+  "Only the operator enforces deletion protection, because the provider does not support it.";
 
 function failed(k: Knowledge, view: View, database: ExternalState): Decision {
   const id = quote(database.id);
   if (everAvailable(k)) {
     const verdict = no(
       "DatabaseFailed",
-      `The provider says that the database ${id} has failed; it holds data and is not replaced: repair it at the provider`,
+      `Database ${id} has failed. It may hold data, so the operator does not replace it. Repair it at the provider.`,
     );
     return idle(k, view, "Drifted", { ready: verdict, synced: verdict });
   }
@@ -146,15 +145,15 @@ function failed(k: Knowledge, view: View, database: ExternalState): Decision {
   const failures = status?.provisioningFailures ?? 0;
   const last = failures + 1 >= MAX_PROVISIONING_FAILURES;
   const next = last
-    ? "look for the cause at the provider, then edit the spec or annotate db.my.domain/reconcile for one more try"
-    : "it is removed and another is created";
+    ? "Find the cause at the provider, then edit the spec or set the db.my.domain/reconcile annotation to retry."
+    : "The operator is replacing it.";
   const verdict = no(
     "ProvisioningFailed",
-    `Provisioning of the database ${id} failed (${failures + 1} in a row); ${next}`,
+    `Provisioning of database ${id} failed (${failures + 1} in a row). ${next}`,
   );
   // A person who edits the spec or asks for it gets one more try.
   const stirred = reconcileDue(k.object) || status?.observedGeneration !== metadata.generation;
-  const begun = isRemovalSaid(k, k.object, database.id); // said so already, which also acknowledged the asking
+  const begun = isDeleteIntentRecorded(k, k.object, database.id); // said so already, which also acknowledged the asking
   if (last && !stirred && !begun) {
     return idle(k, view, "Creating", { ready: verdict, synced: verdict });
   }
@@ -172,9 +171,9 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
   if (database.unknownState) {
     const verdict = unknown(
       "ObserveFailed",
-      `The provider says that the database ${quote(database.id)} is ${
+      `Database ${quote(database.id)} is in the unrecognized state ${
         quote(database.providerState)
-      }, a state that is not known here; nothing is changed until it is another`,
+      }, so updates are suspended. Check it at the provider.`,
     );
     const said = { ready: verdict, synced: verdict };
     const state = everAvailable(k) ? "Drifted" : "Creating";
@@ -183,7 +182,7 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
     return everyMs >= view.pollMs ? idle(k, view, state, said) : poll(k, view, state, said, everyMs);
   }
   const drift = driftOf(k.object.spec, database);
-  const ready = readiness(k, view, no("Creating", "The provider gives no endpoint yet"));
+  const ready = readiness(k, view, no("Creating", "Waiting for the provider to report an endpoint."));
   const changes = describeChange(drift.change, database);
   // What is pending may wait for a window of the provider's: no reason to keep the rest from it (L1).
   if (database.state === "Modifying" || drift.pending && isEmpty(drift.change)) {
@@ -193,7 +192,7 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
     }
     return poll(k, view, "Drifted", {
       ready,
-      synced: no("Updating", "The provider is changing the database"),
+      synced: no("Updating", "The provider is updating the database."),
     });
   }
   if (isEmpty(drift.change)) return settled(k, view, drift, database);
@@ -202,8 +201,9 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
       ready,
       synced: no(
         "DriftReported",
-        `Not repaired, as driftPolicy is Report: ${[changes, ...drift.irreparable].join("; ")}; set ` +
-          "spec.driftPolicy to Repair, or edit the spec",
+        `The database differs from the spec: ${
+          [changes, ...drift.irreparable].join("; ")
+        }. Edit the spec, or set spec.driftPolicy to Repair to apply it.`,
       ),
     });
   }
@@ -213,16 +213,15 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
       ready,
       synced: no(
         "DriftNotRepairable",
-        `The provider accepted the change three times without effect: ${changes}; it is sent again after ` +
-          "4 hours, or at once on an edit of the spec or db.my.domain/reconcile",
+        `The provider accepted this update three times but did not apply it: ${changes}. The operator retries after 4 hours. To retry now, edit the spec or set the db.my.domain/reconcile annotation.`,
       ),
     }, repair.againMs);
   }
-  const synced = no("Updating", `Changing ${describeChange(repair.change, database)}`);
+  const synced = no("Updating", `Updating ${describeChange(repair.change, database)}.`);
   const bound = view.provider?.effectBoundMs ?? 0;
   if (k.modifyUnknownSince !== undefined && view.now < k.modifyUnknownSince + bound) {
     // One mutation in flight per database (rule 8); why the last one may have to be sent again is told meanwhile (F2).
-    const told = k.failures.modify === undefined ? synced : failureVerdict(k.failures.modify);
+    const told = k.failures.modify === undefined ? synced : failureCondition(k.failures.modify);
     const since = k.transitionalSince ?? k.modifyUnknownSince;
     return poll({ ...k, transitionalSince: since }, view, "Drifted", { ready, synced: told });
   }
@@ -230,7 +229,7 @@ function serving(k: Knowledge, view: View, database: ExternalState): Decision {
 }
 
 function settled(k: Knowledge, view: View, drift: Drift, database: ExternalState): Decision {
-  const otherwise = no("Creating", "The provider gives no endpoint yet");
+  const otherwise = no("Creating", "Waiting for the provider to report an endpoint.");
   const ready = readiness(k, view, otherwise);
   if (drift.irreparable.length > 0) {
     const reason = drift.engine ? "ImmutableFieldChanged" : "DriftNotRepairable";
@@ -238,7 +237,9 @@ function settled(k: Knowledge, view: View, drift: Drift, database: ExternalState
       ready,
       synced: no(
         reason,
-        `Cannot be repaired: ${drift.irreparable.join("; ")}; edit the spec to what is there`,
+        `The database differs from the spec: ${
+          drift.irreparable.join("; ")
+        }. Edit the spec to match the database.`,
       ),
     });
   }
@@ -259,7 +260,7 @@ export function inStep(k: Knowledge, view: View): Decision["synced"] {
   }
   const alone = k.object.spec.deletionProtection === true &&
     presentDatabase(k)?.deletionProtection === undefined;
-  return { status: "True", reason: "Available", message: alone ? `${IN_STEP}; ${PROTECTED_HERE}` : IN_STEP };
+  return { status: "True", reason: "Available", message: alone ? `${IN_STEP} ${PROTECTED_HERE}` : IN_STEP };
 }
 
 function unreadable(k: Knowledge, view: View): Decision["synced"] | undefined {
@@ -275,12 +276,12 @@ function unreadable(k: Knowledge, view: View): Decision["synced"] | undefined {
     : errorClass === "unauthorized"
     ? "Unauthorized"
     : "ObserveFailed";
-  return unknownAsTold(reason, "The provider cannot be read", message);
+  return unknownWithError(reason, "Cannot read from the provider", message);
 }
 
 /** Reads the recorded database now. */
 export function observe(k: Knowledge, view: View, state: TopState): Decision {
-  const verdict = unknown("Pending", "Reading the database");
+  const verdict = unknown("Pending", "Reading the database.");
   return { state, step: "observe", ready: readiness(k, view, verdict), synced: verdict };
 }
 

@@ -7,14 +7,14 @@
 import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
 import type { Decision } from "./decision.ts";
 import { quote } from "./model/drift.ts";
-import { isRemovalAsked, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
+import { isDeleteRequested, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { isRemovalSaid, isSnapshotSaid, snapshotOf } from "./model/snapshot.ts";
+import { isDeleteIntentRecorded, isSnapshotRecorded, snapshotOf } from "./model/snapshot.ts";
 import { no } from "./conditions.ts";
 import type { View } from "./view.ts";
 
 /** What a deletion says whatever it does next. */
-export type Said = Pick<Decision, "state" | "ready" | "synced">;
+export type StatusReport = Pick<Decision, "state" | "ready" | "synced">;
 
 /** First and longest wait before a delete that did not help is sent again. */
 const FUTILE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
@@ -29,14 +29,14 @@ const MAX_UNSAID = 3;
 
 /** What is waited for while a database is in a transitional state. */
 const AWAITED = {
-  Deleting: "is being deleted at the provider; waiting for its end",
-  Modifying: "is modifying at the provider and cannot be deleted yet; waiting",
-  Provisioning: "is provisioning at the provider and cannot be deleted yet; waiting",
+  Deleting: "is already being deleted at the provider. Waiting for that to finish.",
+  Modifying: "cannot be deleted during an update. Waiting for the update to finish.",
+  Provisioning: "cannot be deleted during provisioning. Waiting for provisioning to finish.",
 } as const;
 
 function awaited({ unknownState, providerState }: ExternalState, state: keyof typeof AWAITED): string {
   return unknownState
-    ? `is ${quote(providerState)} at the provider, a state in which nothing is known to be deleted; waiting`
+    ? `is in the unrecognized state ${quote(providerState)}. Waiting up to five minutes before deleting it.`
     : AWAITED[state];
 }
 
@@ -52,7 +52,7 @@ function isStuck(k: Knowledge, view: View, { unknownState }: ExternalState): boo
 export function removeOne(
   k: Knowledge,
   view: View,
-  said: Said,
+  said: StatusReport,
   database: ExternalState,
   seenAt: number | undefined,
 ): Decision {
@@ -61,9 +61,9 @@ export function removeOne(
     state === "Deleting" || state === "Provisioning" || state === "Modifying" && !isStuck(k, view, database)
   ) {
     // What we asked for goes its ordinary way and is no news (L4).
-    const verdict = database.state === "Deleting" && isRemovalAsked(k, database.id)
+    const verdict = database.state === "Deleting" && isDeleteRequested(k, database.id)
       ? said.synced
-      : no("Deleting", `The database ${quote(database.id)} ${awaited(database, state)}`);
+      : no("Deleting", `Database ${quote(database.id)} ${awaited(database, state)}`);
     return every(seenAt, transitionalPollMs(k, view), undefined, view, {
       ...said,
       ready: verdict,
@@ -78,10 +78,10 @@ export function removeOne(
   if (futile !== undefined) return futile;
   // Said before it is sent, so that a restart takes the absence that follows for one that we asked for (rule 12).
   // A status that cannot be written holds no deletion up for long (L2).
-  const unsaid = !isRemovalSaid(k, k.object, database.id) &&
+  const unsaid = !isDeleteIntentRecorded(k, k.object, database.id) &&
     (k.attempts.report ?? 0) < MAX_UNSAID;
   // Rule 17: a snapshot that nobody can find again is none, so that its name must be written, however long that takes.
-  const unnamed = snapshot !== undefined && !isSnapshotSaid(k, k.object, snapshot);
+  const unnamed = snapshot !== undefined && !isSnapshotRecorded(k, k.object, snapshot);
   if (unsaid || unnamed) {
     return { ...said, step: "report", removing: database.id, finalSnapshot: snapshot };
   }
@@ -92,25 +92,23 @@ export function removeOne(
 function heldBySpec(
   k: Knowledge,
   view: View,
-  said: Said,
+  said: StatusReport,
   database: ExternalState,
   snapshot: string | undefined,
 ): Decision | undefined {
   const verdict = specOf(k.object).deletionProtection === true
     ? no(
       "DeletionProtected",
-      `The database ${
+      `Cannot delete database ${
         quote(database.id)
-      } is not deleted, as spec.deletionProtection is true: set it to false, or ` +
-        "set deletionPolicy to Retain",
+      } because spec.deletionProtection is true. Set it to false, or set spec.deletionPolicy to Retain.`,
     )
     : snapshot !== undefined && view.provider?.snapshots !== true
     ? no(
       "SnapshotUnsupported",
-      `The database ${
+      `Cannot delete database ${
         quote(database.id)
-      } is not deleted, as deletionPolicy is Snapshot and the provider takes no final ` +
-        "snapshots: set it to Delete or Retain",
+      } because the provider does not support final snapshots. Set spec.deletionPolicy to Delete or Retain.`,
     )
     : undefined;
   return verdict && { ...said, step: "idle", ready: verdict, synced: verdict };
@@ -123,7 +121,7 @@ function heldBySpec(
 export function afterFutile(
   k: Knowledge,
   view: View,
-  said: Said,
+  said: StatusReport,
   database: ExternalState,
   seenAt: number | undefined,
   look: "confirm" | "observe",
@@ -135,10 +133,9 @@ export function afterFutile(
   if (view.now >= askedAt + waitMs) return undefined;
   const verdict = tries < FUTILE_TOLD ? said.synced : no(
     "DeleteFailed",
-    `The provider accepts the deletion of the database ${
+    `The provider accepted several requests to delete database ${
       quote(database.id)
-    } again and again without effect; ` +
-      "look at it at the provider",
+    }, but it still exists. Check it at the provider.`,
   );
   const everyMs = Math.min(waitMs / 2, POLL_CAP_MS);
   return every(seenAt, everyMs, undefined, view, { ...said, ready: verdict, synced: verdict }, look);
@@ -150,7 +147,7 @@ export function every(
   everyMs: number,
   settled: number | undefined,
   view: View,
-  said: Said,
+  said: StatusReport,
   step: "lookup" | "confirm" | "observe",
 ): Decision {
   if (last === undefined) return { ...said, step };

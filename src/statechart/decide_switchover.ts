@@ -7,7 +7,7 @@ import { ANNOTATION } from "../api/constants.ts";
 import { every } from "./decide_removal.ts";
 import type { Decision } from "./decision.ts";
 import { quote } from "./model/drift.ts";
-import { isRemovalAsked, ownership, POLL_CAP_MS, presentDatabase } from "./facts.ts";
+import { isDeleteRequested, ownership, POLL_CAP_MS, presentDatabase } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { isSuccessor, taggedDatabases } from "./model/ownership.ts";
 import { no } from "./conditions.ts";
@@ -18,7 +18,7 @@ export function decideSwitchover(k: Knowledge, view: View): Decision | undefined
   const { object, observation, lookup } = k;
   const { providerId: id, identifier, previousIdentifier } = object.status ?? {};
   if (id === undefined || identifier === undefined || observation === undefined) return undefined;
-  if (isRemovalAsked(k, id) && observation.kind === "absent") return undefined;
+  if (isDeleteRequested(k, id) && observation.kind === "absent") return undefined;
   const database = presentDatabase(k);
   const owned = database && ownership(k, database, view);
   if (owned === "foreign" || owned === "otherCluster") return undefined;

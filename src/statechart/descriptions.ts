@@ -1,70 +1,67 @@
 /**
- * What everything in the statechart means, in words: the one place that the machine's own descriptions, the page's chart
- * and docs/statechart.md are made from.
+ * Descriptions of the statechart's elements, shown in the dashboard and docs/statechart.md.
  *
- * The tables are typed by the machine itself, so that a state, effect, event, guard, action or delay without its meaning
- * does not compile.
+ * The tables take their keys from the machine's types, so a missing description is a compile error.
  *
  * @module
  */
 import type { StateMachine } from "xstate";
 import type { DatabaseEvent } from "./events.ts";
 import type { DatabaseMachine } from "./machine.ts";
-import type { Effect, TopState } from "./vocabulary.ts";
+import type { Operation, TopState } from "./vocabulary.ts";
 
-/** The top-level states: where a database is in its life. */
+/** Descriptions of the top-level states. */
 export const STATE_MEANINGS: Readonly<Record<TopState, string>> = {
-  Pending: "Accepted; the database is looked for, adopted, or about to be made",
-  Creating: "The create was sent or found; its id is recorded and its end awaited",
-  Available: "The database is as the spec asks; nothing to do until something changes",
-  Drifted: "The database differs from the spec, is changing, is missing, or is not this one's",
-  Deleting: "The resource is being deleted; its deletion policy is carried out",
-  Finalized: "The finalizer is gone, or the resource is; the actor ends",
+  Pending: "The operator is looking up, adopting or preparing to create the database",
+  Creating: "The database is being provisioned",
+  Available: "The database matches the spec",
+  Drifted: "The database differs from the spec, is being updated, is missing or has another owner",
+  Deleting: "The resource is being deleted, and the operator is applying its deletion policy",
+  Finalized: "The finalizer or the resource was removed, and the actor stops",
 };
 
-/** The states inside each top-level state that run no effect. */
+/** The nested states that run no operation. */
 export type PassiveState = "deciding" | "idle" | "waiting" | "backingOff";
 
-/** What {@linkcode PassiveState}s mean. */
+/** Descriptions of the states that run no operation. */
 export const PASSIVE_MEANINGS: Readonly<Record<PassiveState, string>> = {
-  deciding: "Chooses the one next step from what is known; left at once",
-  idle: "Rests until an event, or until the next look at the database is due",
-  waiting: "Rests until a time: a window that must pass, a state that must change, a turn that must come",
-  backingOff: "Rests until an effect that failed may try again",
+  deciding: "Chooses the next step and exits immediately",
+  idle: "Waits for an event or the next poll",
+  waiting: "Waits for a timer, such as the end of the consistency window",
+  backingOff: "Waits before retrying a failed operation",
 };
 
-/** The effects; each has a state of its name that runs it. */
-export const EFFECT_MEANINGS: Readonly<Record<Effect, string>> = {
-  finalize: "Writes the finalizer: the record that there may be a database from now on",
-  lookup: "Looks in the cloud for a database that carries the resource's UID",
+/** Descriptions of the operations. Each runs in a state of the same name. */
+export const OPERATION_MEANINGS: Readonly<Record<Operation, string>> = {
+  finalize: "Adds the finalizer before a database is created",
+  lookup: "Searches the provider for a database tagged with the resource's UID",
   repoint: "Retains the current database and adopts the one that `spec.providerId` names.",
-  adopt: "Writes the resource's tags on the database that spec.providerId names, if nobody else owns it",
-  create: "Sends the create, with a token that makes a second one harmless",
-  record: "Writes the database's id into the status, before anything else is done with it",
+  adopt: "Tags an existing database as owned by the resource",
+  create: "Sends the create request with an idempotency token",
+  record: "Records the database ID in the status",
   observe: "Reads the database",
-  confirm: "Reads the database again and looks for its UID, to be sure that it is gone",
-  modify: "Reads the database once more and sends the change that brings it in step",
-  bind: "Writes, mends, moves or removes the connection Secret",
-  setPassword: "Sets the Secret's password at the database",
+  confirm: "Checks by ID and by tag whether the database still exists",
+  modify: "Rereads the database and updates it to match the spec",
+  bind: "Creates, updates, renames or deletes the connection Secret",
+  setPassword: "Applies the Secret's password to the database",
   discard: "Deletes a database that failed before it was ever available",
-  reincarnate: "Gives the lost database's id up in the status, so that another may be made",
-  remove: "Deletes the database, after reading the resource and the database once more",
-  retain: "Tags the database as retained, so that it stays and can be adopted",
-  release: "Removes the finalizer, which lets the resource go",
-  report: "Writes the status, because it has something new to say",
+  reincarnate: "Clears the database ID from the status so that a replacement can be created",
+  remove: "Rereads the resource and the database, then deletes the database",
+  retain: "Tags the database as retained so that it can be adopted later",
+  release: "Removes the finalizer so that Kubernetes can delete the resource",
+  report: "Writes the changed status",
 };
 
-/** The events that the supervisor and the observer send. */
+/** Descriptions of the events that the supervisor and the poller send. */
 export const EVENT_MEANINGS: Readonly<Record<DatabaseEvent["type"], string>> = {
-  "object.changed": "The watch, or a list, brought a newer copy of the resource",
-  "object.gone": "The resource is gone from the cluster, or its name belongs to another UID",
-  "external.listed": "The bulk list shows the database, as it is",
-  "external.found": "The bulk list shows databases of a resource that has none recorded",
-  "external.unlisted": "A whole bulk list does not show the database: a reason to read it, no proof",
-  "external.unreadable": "The bulk list failed twice in a row or more",
-  "binding.changed": "The connection Secret was changed, or is gone",
-  "world.changed":
-    "What is known of the account changed: its promises, a mass absence, a whole list, a class",
+  "object.changed": "The resource changed",
+  "object.gone": "The resource was deleted, or replaced by one with the same name",
+  "external.listed": "A poll returned the database's current state",
+  "external.found": "A poll found tagged databases for a resource with no recorded ID",
+  "external.unlisted": "A poll did not return the database, so it must be read by ID",
+  "external.unreadable": "At least two consecutive polls failed",
+  "binding.changed": "The connection Secret was changed or deleted",
+  "world.changed": "A poll finished, or the account, its circuit breaker or the class changed",
 };
 
 type Machine<T> = T extends // deno-lint-ignore no-explicit-any
@@ -79,42 +76,42 @@ export type ActionName = Named<Machine<DatabaseMachine>["action"]>;
 /** The names of the machine's delays. */
 export type DelayName = Machine<DatabaseMachine>["delay"];
 
-/** The guards: what must hold for a transition to be taken. */
+/** Descriptions of the guards. */
 export const GUARD_MEANINGS: Readonly<Record<GuardName, string>> = {
-  belongsTo: "What was decided belongs to this other top-level state",
-  chose: "What was decided is this step",
-  bringsDeletion: "The resource is being deleted, which was not known: a read is left for it",
-  bringsEdit: "The spec was edited after it was acted on: a read is begun anew, in a more urgent lane",
+  belongsTo: "The next step belongs to this top-level state",
+  chose: "This step was chosen",
+  bringsDeletion: "The resource was just marked for deletion, so the current read is canceled",
+  bringsEdit: "The spec changed, so the current read restarts at a higher priority",
 };
 
-/** The actions, which change what the actor knows and nothing else. */
+/** Descriptions of the actions, which change only the actor's context. */
 export const ACTION_MEANINGS: Readonly<Record<ActionName, string>> = {
-  decide: "Chooses the next step and what the conditions say meanwhile (`decide.ts`, a pure function)",
-  learn: "Takes in what the event says",
-  succeed: "Takes in what the effect brought; its back-off is over",
-  fail: "Takes in what the failed effect learned; counts the failure and sets its next try",
+  decide: "Chooses the next step and the conditions to report",
+  learn: "Stores the event's data",
+  succeed: "Stores the operation's result and resets its backoff",
+  fail: "Stores the operation's error and schedules a retry",
 };
 
-/** The delays: how long a state lasts where nothing else ends it. */
+/** Descriptions of the delays. */
 export const DELAY_MEANINGS: Readonly<Record<DelayName, string>> = {
-  rest: "As long as the decision says, and up to a tenth longer, so that many do not fire together",
+  rest: "The wait that the last decision chose, plus up to 10% jitter",
 };
 
-/** The tags that states carry. */
+/** Descriptions of the state tags. */
 export const TAG_MEANINGS: Readonly<Record<string, string>> = {
-  rest: "Nothing runs; any event leads to a new decision",
-  working: "An effect runs; events are taken in and wait for its end",
-  mutating: "The effect may change something at the cloud: never left before its answer or its time-out",
+  rest: "No operation is running, and any event triggers a new decision",
+  working: "An operation is running, and events are handled after it finishes",
+  mutating: "The operation can change the database, so it always runs until it finishes or times out",
 };
 
-/** What a state means, by its dotted path such as `Drifted.modify`; empty for a path that the machine does not have. */
+/** Returns the description of a state path such as `Drifted.modify`, or "" if the state is unknown. */
 export function stateMeaning(path: string): string {
   const [top = "", inner] = path.split(".");
-  const all: Readonly<Record<string, string>> = { ...PASSIVE_MEANINGS, ...EFFECT_MEANINGS };
+  const all: Readonly<Record<string, string>> = { ...PASSIVE_MEANINGS, ...OPERATION_MEANINGS };
   return (inner === undefined ? own(STATE_MEANINGS, top) : own(all, inner)) ?? "";
 }
 
-/** What a guard means as a chart writes it, `chose(modify)`; empty for one that the machine does not have. */
+/** Returns the description of a guard label such as `chose(modify)`, or "" if the guard is unknown. */
 export function guardMeaning(guard: string): string {
   const [, name = "", param] = /^([^()]+)(?:\((.*)\))?$/.exec(guard) ?? [];
   const meaning = own(GUARD_MEANINGS, name) ?? "";
@@ -123,7 +120,7 @@ export function guardMeaning(guard: string): string {
   return of === undefined ? meaning : `${meaning}. ${param}: ${lowerFirst(of)}`;
 }
 
-/** What makes a transition happen, by its kind and name as a chart has them (`event` `object.changed`, `done` `modify`). */
+/** Returns the description of a transition's trigger. */
 export function triggerMeaning(trigger: { readonly kind: string; readonly name: string }): string {
   const { kind, name } = trigger;
   switch (kind) {
@@ -132,21 +129,20 @@ export function triggerMeaning(trigger: { readonly kind: string; readonly name: 
     case "after":
       return own(DELAY_MEANINGS, name) ?? "";
     case "always":
-      return "At once, as soon as the state is entered";
+      return "Immediately after the state is entered";
     case "done":
-      return `The effect ${name} has ended well`;
+      return `The ${name} operation succeeded`;
     case "error":
-      return `The effect ${name} has failed`;
+      return `The ${name} operation failed`;
     default:
       return "";
   }
 }
 
-/** An effect, or one of the rests that a decision names by another word than their states have. */
 function stepMeaning(step: string): string | undefined {
   if (step === "wait") return PASSIVE_MEANINGS.waiting;
   if (step === "backOff") return PASSIVE_MEANINGS.backingOff;
-  return own(EFFECT_MEANINGS, step);
+  return own(OPERATION_MEANINGS, step);
 }
 
 function own(table: Readonly<Record<string, string>>, key: string): string | undefined {

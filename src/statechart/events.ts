@@ -1,40 +1,42 @@
 /**
- * The events of the statechart: what the supervisor and the observer tell an actor.
+ * The events that the supervisor and the poller send to an actor.
  *
  * @module
  */
-import type { SecretSeen } from "./model/connection_secret.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { ExternalState } from "./knowledge.ts";
 
-/** An event of the machine. Times are monotonic milliseconds at which a request was sent. */
+/** An event of the machine. `sentAt` is when the provider request was sent, in monotonic milliseconds. */
 export type DatabaseEvent =
-  /** The watch or a list brought a newer copy of the CR; with `rewound` an older one: see `Learned`. */
+  /**
+   * The resource changed. After a cluster restore, the event also carries the resourceVersion that was lost.
+   */
   | { readonly type: "object.changed"; readonly object: ExternalDatabase; readonly rewound?: string }
-  /** The CR is gone from the cluster, or its name belongs to another UID. */
+  /** The resource was deleted, or replaced by one with the same name. */
   | { readonly type: "object.gone" }
-  /** The bulk list showed the database; `copies` are ids of others with the same UID. */
+  /** A poll returned the database. `copies` lists the other databases with the same UID tag. */
   | {
     readonly type: "external.listed";
     readonly database: ExternalState;
     readonly sentAt: number;
     readonly copies: readonly string[];
   }
-  /** The bulk list showed databases of a CR that has none recorded: a lookup's word that came by itself. */
+  /** A poll found tagged databases for a resource with no recorded ID. */
   | { readonly type: "external.found"; readonly found: readonly ExternalState[]; readonly sentAt: number }
-  /** A complete bulk list did not show the database. */
+  /** A complete poll did not return the database. */
   | { readonly type: "external.unlisted"; readonly sentAt: number }
-  /** The bulk list failed. */
+  /** The poll failed. */
   | { readonly type: "external.unreadable"; readonly errorClass: string; readonly message: string }
   /**
-   * The watch brought a newer copy of a connection Secret of the CR, or, with `rewound`, what stands for one; or the one
-   * of the UID `gone` is gone.
+   * A connection Secret changed, was restored from a backup or was deleted. `gone` is the deleted Secret's
+   * UID.
    */
   | {
     readonly type: "binding.changed";
-    readonly secret?: SecretSeen;
+    readonly secret?: ObservedSecret;
     readonly rewound?: boolean;
     readonly gone?: string;
   }
-  /** Something of the account changed: provider information, mass absence, a complete round. */
+  /** A poll finished, or the account or its circuit breaker changed. */
   | { readonly type: "world.changed" };

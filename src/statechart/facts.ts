@@ -1,5 +1,5 @@
 /**
- * Questions that several decisions ask of an actor's knowledge.
+ * Shared queries about a resource, its policies and its database.
  *
  * @module
  */
@@ -9,27 +9,27 @@ import { validateSpec } from "../api/validate.ts";
 import { type ExternalDatabase, type ExternalDatabaseSpec, POLL_INTERVAL_MS } from "../api/schema.ts";
 import { quote } from "./model/drift.ts";
 import type { ExternalState, Knowledge } from "./knowledge.ts";
-import { ACCOUNT_BRACKET_MS, settleMs, type View } from "./view.ts";
+import { ACCOUNT_BRACKET_MS, consistencyWindowMs, type View } from "./view.ts";
 
-/** The policies in force: what the spec says, else by how the database came to be (rule 19). */
+/** The effective policies. Defaults depend on whether the database was created or adopted. */
 export interface Policies {
   readonly deletion: "Delete" | "Retain" | "Snapshot";
   readonly drift: "Repair" | "Report";
   readonly missing: "Recreate" | "Report";
 }
 
-/** The spec as stored: nothing of it is sure to be there, for an object may have been stored without one. */
+/** Returns the stored spec. Any field can be missing, because an older CRD schema may have accepted it. */
 export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> {
   return (object.spec as ExternalDatabaseSpec | undefined | null) ?? {};
 }
 
-/** The class that a CR names; what an older schema let in beside text names none. */
-export function classAsked(object: ExternalDatabase): string | undefined {
+/** Returns `spec.className` if it is a non-empty string. */
+export function requestedClass(object: ExternalDatabase): string | undefined {
   const { className } = specOf(object);
   return typeof className === "string" && className !== "" ? className : undefined;
 }
 
-/** The connection Secret that a CR asks for; what an older schema let in beside an object asks for none. */
+/** Returns `spec.connectionSecretRef` if it is an object. */
 export function secretRef(object: ExternalDatabase): { readonly name?: string | undefined } | undefined {
   const ref: unknown = specOf(object).connectionSecretRef;
   if (typeof ref !== "object" || ref === null) return undefined;
@@ -39,7 +39,7 @@ export function secretRef(object: ExternalDatabase): { readonly name?: string | 
 
 const problems = new WeakMap<object, { readonly message: string | undefined }>();
 
-/** What is wrong with a stored spec, or `undefined`; remembered per spec. */
+/** Returns the spec's validation error, if any. The result is cached. */
 export function specProblem(object: ExternalDatabase): string | undefined {
   const key = typeof object.spec === "object" && object.spec !== null ? object.spec : object;
   let known = problems.get(key);
@@ -51,12 +51,12 @@ export function specProblem(object: ExternalDatabase): string | undefined {
   return known.message;
 }
 
-/** Whether the CR only observes: nothing is ever sent for it that changes anything at the provider. */
+/** Returns whether the management policy forbids all changes at the provider. */
 export function isObserveOnly(object: ExternalDatabase): boolean {
   return specOf(object).managementPolicy === "ObserveOnly";
 }
 
-/** Whether the management that a CR asks for is known here: another build's schema may let in more, which must be met. */
+/** Returns whether this operator version supports the resource's management policy. */
 export function isManagementKnown(object: ExternalDatabase): boolean {
   const management: string | undefined = specOf(object).managementPolicy;
   return management === undefined || management === "Full" || management === "ObserveOnly";
@@ -87,19 +87,21 @@ export function isRenamed(
 }
 
 /**
- * Whether its owner let a database go. A mark that names another is of an owner before: it was written late, over the
- * tags of whoever adopted the database since, and gives nothing away (S3, rule 5).
+ * Returns whether the database's current owner retained it. A retained tag with another UID is a delayed
+ * write from a previous owner and is ignored.
  */
 export function isRetained({ tags }: Pick<ExternalState, "tags">): boolean {
   return tags[TAG.retained] !== undefined && tags[TAG.retained] === tags[TAG.uid];
 }
 
-/** Policies of a CR for one database. One that is named in the spec is never re-created under another name. */
+/**
+ * Returns the effective policies for a database. A database named in `spec.providerId` is never recreated.
+ */
 export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   const { status } = object;
   const spec = specOf(object);
   const adopted = isAdopted(object, id);
-  const inherited = adopted ? undefined : object.class?.defaults; // what was adopted is never given up by default
+  const inherited = adopted ? undefined : object.class?.defaults; // Class defaults must not delete adopted data.
   return {
     deletion: status?.repointingTo !== undefined
       ? "Retain"
@@ -112,9 +114,9 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
 }
 
 /**
- * Whether a database, the recorded one unless `id` is given, was or is to be adopted rather than created (rule 19). One
- * that is not recorded yet is adopted when the spec names it: an id that is set while a create is in flight must not
- * turn what was created into something adopted, which would outlive the CR (S2).
+ * Returns whether the database `id` is adopted rather than created. An unrecorded database counts only if the
+ * spec names it. Otherwise, setting `spec.providerId` during a create would cause the new database to be
+ * retained.
  */
 export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
   const { status } = object;
@@ -124,8 +126,8 @@ export function isAdopted(object: ExternalDatabase, id = object.status?.provider
 }
 
 /**
- * The same of a database that was seen. One that is not recorded yet says itself that it was adopted, though the spec
- * ceased to name it while its tags were written, or before a status that was wiped: it was there before the CR (rule 19).
+ * Like {@linkcode isAdopted}, but also checks an unrecorded database's adoption tag, which survives a spec
+ * edit or a cleared status.
  */
 export function wasAdopted(
   object: ExternalDatabase,
@@ -156,20 +158,20 @@ export function ifExistsOf(object: ExternalDatabase): NonNullable<ExternalDataba
   return specOf(object).ifExists ?? object.class?.defaults?.ifExists ?? "Report";
 }
 
-/** The largest number that a counter of the status can hold. */
+/** Maximum value of a counter in the status. */
 export const MAX_INT32 = 2 ** 31 - 1;
 
-/** The incarnation in force, from 1 (rule 7). */
+/** Returns the incarnation, which starts at 1 and increases each time the database is recreated. */
 export function incarnationOf(object: ExternalDatabase): number {
   return object.status?.incarnation ?? 1;
 }
 
-/** The client token of the next create: UID and incarnation (rule 4). */
+/** Returns the idempotency token for the next create request. */
 export function clientToken(object: ExternalDatabase): string {
   return `${object.metadata.uid}-${incarnationOf(object)}`;
 }
 
-/** The database that was last seen present under the recorded id, or just answered by a create. */
+/** Returns the last observed database, unless the status records a different ID. */
 export function presentDatabase(k: Knowledge): ExternalState | undefined {
   if (k.observation?.kind !== "present") return undefined;
   const { database } = k.observation;
@@ -178,8 +180,8 @@ export function presentDatabase(k: Knowledge): ExternalState | undefined {
 }
 
 /**
- * A database that is this CR's and not recorded yet: one that carries its UID, or that a create answered and nobody's
- * tags claim. What was only looked at is none, though the CR manages now (S3).
+ * Returns an owned database whose ID is not in the status yet. It either has the resource's UID tag or is the
+ * untagged result of a create. Observing a database does not make the resource its owner.
  */
 export function unrecordedDatabase({ object, observation }: Knowledge): ExternalState | undefined {
   if (object.status?.providerId !== undefined || observation?.kind !== "present") return undefined;
@@ -189,7 +191,9 @@ export function unrecordedDatabase({ object, observation }: Knowledge): External
   return owner === undefined && !onlyObserved && !isObserveOnly(object) ? database : undefined;
 }
 
-/** Whether what was last seen is not the recorded database: a status that was edited names one that nobody read yet. */
+/**
+ * Returns whether the last read was of a different ID than the recorded one, as happens after a status edit.
+ */
 export function isUnseen(k: Knowledge): boolean {
   const { observation, object } = k;
   const id = object.status?.providerId;
@@ -211,24 +215,27 @@ export function ownership(
   return isRenamed(object, database) ? "renamed" : "ours";
 }
 
-/** Whether a database names another owner: it is nothing of ours, whatever brought it here (S3). */
+/** Returns whether the database is tagged with another resource's UID. */
 export function belongsToOther(k: Knowledge, database: ExternalState): boolean {
   const owner = database.tags[TAG.uid];
   return owner !== undefined && owner !== k.object.metadata.uid;
 }
 
-/** Whether a person asked for an observation that was not made yet (F3). */
+/** Returns whether a read requested by the reconcile annotation is still outstanding. */
 export function isRefreshDue(k: Knowledge): boolean {
   return k.refreshSince !== undefined && (k.observation?.sentAt ?? Number.NEGATIVE_INFINITY) < k.refreshSince;
 }
 
-/** Whether its absence is one that we asked for, in this process or, as the status says, in an earlier one (rule 12). */
-export function isRemovalAsked(k: Knowledge, id: string): boolean {
+/** Returns whether this or an earlier operator process requested the database's deletion. */
+export function isDeleteRequested(k: Knowledge, id: string): boolean {
   return k.removals[id] !== undefined ||
     (k.removingAtStart === id && k.object.status?.deletingProviderId === id);
 }
 
-/** Whether a list missed the recorded database, or a person asked for a read, and none was made since (rules 10 and 11). */
+/**
+ * Returns whether the database must be read by ID, because a poll missed it or the user requested a
+ * reconcile.
+ */
 export function isReadDue(k: Knowledge): boolean {
   if (k.object.status?.providerId === undefined) return false;
   if (isRefreshDue(k)) return true;
@@ -237,24 +244,25 @@ export function isReadDue(k: Knowledge): boolean {
     unlistedAt > (observation?.sentAt ?? Number.NEGATIVE_INFINITY);
 }
 
-/** Whether we asked for a database's deletion so lately that a list may still show it as it was. */
+/** Returns whether the database was deleted so recently that a list may still include it. */
 export function isBeingRemoved(k: Knowledge, id: string, view: View): boolean {
   const at = k.removals[id];
-  return at !== undefined && view.now - at <= settleMs(view);
+  return at !== undefined && view.now - at <= consistencyWindowMs(view);
 }
 
-/** For how long a finalizer's write proves that its CR is wanted as it was, in milliseconds: a watch may be silent. */
+/** How long a successful finalizer write substitutes for a live read of the resource, in milliseconds. */
 export const PROOF_MS = 10_000;
 
-/** Whether the finalizer was written on a new CR just now: a create in the same pass need read nothing (rule 3). */
+/**
+ * Returns whether the finalizer was just added to a new resource, which proves that no earlier create exists.
+ */
 export function isProvenNew(k: Knowledge, now: number): boolean {
   return k.provenNew && now - (k.provenAt ?? now) <= PROOF_MS;
 }
 
 /**
- * Whether the database was ever usable: then it is never replaced because it says `Failed` (rule 7). What was adopted was
- * there before the CR (rule 19). An endpoint may be hidden or late: that it was seen to be available counts too, and that
- * it was said to hold data.
+ * Returns whether the database may hold data, in which case it is never replaced after a failure. That
+ * applies if it was adopted, had an endpoint, was available or was already reported as `DatabaseFailed`.
  */
 export function everAvailable(k: Knowledge): boolean {
   const { object } = k;
@@ -268,8 +276,8 @@ export function everAvailable(k: Knowledge): boolean {
 }
 
 /**
- * The monotonic time from which an empty lookup decides something (rules 5 and 15): at once when every create of
- * this CR is known to have been refused or answered, else the settle window after the last that is not known.
+ * Returns the monotonic time from which an empty lookup can be trusted: one consistency window after the last
+ * create with an unknown outcome.
  */
 export function settledAt(k: Knowledge, view: View): number {
   const last = Math.max(
@@ -277,122 +285,130 @@ export function settledAt(k: Knowledge, view: View): number {
     k.lifeSeen?.at ?? Number.NEGATIVE_INFINITY,
   );
   const since = k.bornHere ? last : Math.max(last, view.settleSince);
-  return since + settleMs(view);
+  return since + consistencyWindowMs(view);
 }
 
 /**
- * The same for the absence of the database `id` (R7, S1, S2): what the cloud answered to a create or a change of ours is
- * held against a read that knows nothing of it yet, through the settle window. One whose removal was asked for may go at
- * once; but where no id is recorded any more, only lists tell that it went, and they may not show it yet (S4).
+ * Returns the monotonic time from which "not found" can be trusted for the database `id`. Reads can lag
+ * behind a mutation by one consistency window. The window is skipped after the operator's own delete of the
+ * recorded database.
  */
 export function absenceSettledAt(k: Knowledge, view: View, id: string | undefined): number {
   const settled = settledAt(k, view);
   if (id === undefined) {
-    return Math.max(settled, (k.unseenRemovedAt ?? Number.NEGATIVE_INFINITY) + settleMs(view));
+    return Math.max(settled, (k.unseenRemovedAt ?? Number.NEGATIVE_INFINITY) + consistencyWindowMs(view));
   }
-  // Unless something was made or changed after that: a status that was edited names what went before it, or what never
-  // was, and neither shows whether what it named until then is still there (S1, S2).
+  // A mutation after the delete means that the status may have been edited to an old ID, so the full window
+  // applies.
   const removed = Math.max(Number.NEGATIVE_INFINITY, ...Object.values(k.removals));
-  if (isRemovalAsked(k, id) && k.mutatedAt <= removed) {
+  if (isDeleteRequested(k, id) && k.mutatedAt <= removed) {
     // A recorded ID means that the previous process's create finished, so a restart alone is no reason to wait.
-    return k.deleteAccepted === id ? (k.unknownSince ?? Number.NEGATIVE_INFINITY) + settleMs(view) : settled;
+    return k.deleteAccepted === id
+      ? (k.unknownSince ?? Number.NEGATIVE_INFINITY) + consistencyWindowMs(view)
+      : settled;
   }
-  return Math.max(settled, Math.max(k.mutatedAt, removed) + settleMs(view));
+  return Math.max(settled, Math.max(k.mutatedAt, removed) + consistencyWindowMs(view));
 }
 
 /** Returns how long a tag write of an unfinished repointing can still take effect. Cleanup must wait that long. */
 export function repointingSettlesInMs(k: Knowledge, view: View): number {
   if (k.object.status?.repointingTo === undefined) return 0;
-  const lastWrite = (k.modifyUnknownSince ?? Number.NEGATIVE_INFINITY) + settleMs(view);
+  const lastWrite = (k.modifyUnknownSince ?? Number.NEGATIVE_INFINITY) + consistencyWindowMs(view);
   return Math.max(settledAt(k, view), lastWrite, view.now) - view.now;
 }
 
-/** The CR's poll interval in milliseconds, 10 s to 24 h (rule 11, H2), or the operator's. */
+/**
+ * Returns `spec.pollInterval` clamped to between 10 s and 24 h, or the operator's default, in milliseconds.
+ */
 export function pollMs(k: Knowledge, view: View): number {
   const text: unknown = specOf(k.object).pollInterval;
-  // A malformed one that was stored under an older schema is reported elsewhere; it must not stop the actor here.
+  // Spec validation reports a malformed value. It must not crash the actor here.
   if (typeof text !== "string" || !isDuration(text)) return view.pollMs;
   return Math.min(Math.max(parseDuration(text), POLL_INTERVAL_MS.min), POLL_INTERVAL_MS.max);
 }
 
 /** First wait between reads of a transitional state, in milliseconds. */
 const POLL_FIRST_MS = 500;
-/** Longest wait between reads of a transitional state, in milliseconds (the original design's interval). */
+/** Maximum interval between reads of a database in a transitional state, in milliseconds. */
 export const POLL_CAP_MS = 30_000;
 
-/** Wait after `sentAt` until the next read of a transitional state: a quarter of its age so far, 0.5 s to 30 s. */
+/**
+ * Returns the read interval for a transitional state: a quarter of the time spent in it, between 0.5 s and 30
+ * s.
+ */
 export function transitionalPollMs(k: Knowledge, view: View): number {
   const age = view.now - (k.transitionalSince ?? view.now);
   return Math.min(POLL_CAP_MS, Math.max(POLL_FIRST_MS, age / 4));
 }
 
-/** First wait between lookups through a settle window, in milliseconds. */
+/** Initial interval between lookups during a consistency window, in milliseconds. */
 export const LOOKUP_FIRST_MS = 2_000;
 
 /**
- * Wait between lookups through the window that ends at `settled`: a tenth of its age so far, 2 s to 30 s (S5). In a crowd
- * the observer's list looks for all; each then asks alone only once its window is over.
+ * Returns the lookup interval during a consistency window: a tenth of the elapsed time, between 2 s and 30 s.
+ * If many resources are waiting, the account-wide poll replaces their lookups.
  */
 export function lookUpAgainMs(view: View, settled: number): number {
   if (view.crowded) return Number.POSITIVE_INFINITY;
-  const age = view.now - (settled - settleMs(view));
+  const age = view.now - (settled - consistencyWindowMs(view));
   return Number.isFinite(age) ? Math.min(POLL_CAP_MS, Math.max(LOOKUP_FIRST_MS, age / 10)) : LOOKUP_FIRST_MS;
 }
 
-/** Answers to a create that speak of our token: what it made shows within the settle window, or is gone for good. */
+/** Error codes meaning that the provider has already seen the idempotency token. */
 const ABOUT_TOKEN: ReadonlySet<string> = new Set(["TokenUsed", "IdempotencyMismatch"]);
 
-/** Whether the code with which a create was answered "exists" speaks of our token, and not of a namesake. */
+/** Returns whether an "exists" error refers to the idempotency token rather than to a name collision. */
 export function isAboutToken(code: string): boolean {
   return ABOUT_TOKEN.has(code);
 }
 
-/** Whether a person confirmed that an absence is real (rule 12). */
+/** Returns whether the confirm-absence annotation has a value that has not been handled yet. */
 export function absenceConfirmed(object: ExternalDatabase): boolean {
   const value = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
   return value !== undefined && value !== object.status?.lastHandledConfirmation;
 }
 
-/** Whether an absence was seen before the account that answers now did so first: it may be another one's word (S4, A2). */
+/**
+ * Returns whether a "not found" response predates the last account change, so it may be from another account.
+ */
 export function isOfAnotherAccount(k: Knowledge, view: View, absentAt: number): boolean {
   return k.account !== undefined && absentAt < view.accountSince;
 }
 
 /**
- * Whether an absence was seen between two answers of the account that holds the database, the first shortly before it:
- * else it may be the word of another account, whose credentials were there for a moment (S4, A2).
+ * Returns whether the account was verified both shortly before and after a "not found" response. Otherwise
+ * the response could have come from another account while the credentials were briefly wrong.
  */
 export function isAccountConfirmed(k: Knowledge, view: View, absentAt: number): boolean {
   const stored = k.account;
   return stored === undefined ||
-    (hasAccountSpoken(k, view, absentAt) && hasAccountJustSpoken(view, absentAt));
+    (isAccountVerifiedSince(k, view, absentAt) && wasAccountVerifiedBefore(view, absentAt));
 }
 
-/** Whether the account of now had said its name shortly before `at`. */
-function hasAccountJustSpoken(view: View, at: number): boolean {
-  return view.accountWords.some((word) => word <= at && word >= at - ACCOUNT_BRACKET_MS);
+function wasAccountVerifiedBefore(view: View, at: number): boolean {
+  return view.accountCheckTimes.some((checkedAt) => checkedAt <= at && checkedAt >= at - ACCOUNT_BRACKET_MS);
 }
 
-/** Whether the account that holds the database has said its name since `absentAt`. */
-export function hasAccountSpoken(k: Knowledge, view: View, absentAt: number): boolean {
+/** Returns whether the database's account was verified at or after `absentAt`. */
+export function isAccountVerifiedSince(k: Knowledge, view: View, absentAt: number): boolean {
   return view.provider?.account === k.account && view.accountAt >= absentAt;
 }
 
 /**
- * Whether a create of unknown outcome was surely sent to another account than the one that answers: what it brought is
- * there (rule 5, A2). Sure is only an account that said its name again after that create, or in which it was seen.
+ * Returns whether an unrecorded create certainly went to a different account than the current one. That
+ * requires that the database was seen in that account, or that the account was verified after the create.
  */
 export function isCreatedElsewhere(k: Knowledge, view: View): boolean {
-  const { accountLeft: left, provider } = view;
+  const { previousAccount: left, provider } = view;
   if (k.seenUnder !== undefined) {
-    return provider?.account !== undefined && provider.account !== k.seenUnder; // it was seen there, and not recorded
+    return provider?.account !== undefined && provider.account !== k.seenUnder;
   }
   return k.unknownUnder !== undefined && k.unknownSince !== undefined &&
     provider?.account !== k.unknownUnder &&
     left?.account === k.unknownUnder && left.sentAt >= k.unknownSince;
 }
 
-/** Whether the account that answers is not the one that holds the database (A2, rule 12). */
+/** Returns whether the credentials are for a different account than the one that holds the database. */
 export function accountDiffers(k: Knowledge, view: View): boolean {
   const stored = k.account;
   const seen = view.provider?.account;

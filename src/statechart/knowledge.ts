@@ -7,10 +7,10 @@
  *
  * @module
  */
-import type { SecretSeen } from "./model/connection_secret.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ExternalDatabase, Repair } from "../api/schema.ts";
 import { isNew, reconcileDue } from "./model/resource.ts";
-import type { Effect, TopState } from "./vocabulary.ts";
+import type { Operation, TopState } from "./vocabulary.ts";
 
 /** One external database as a provider shows it. Structurally the provider port's `Database`. */
 export interface ExternalState {
@@ -63,7 +63,7 @@ export interface Lookup {
 
 /** A failed effect and when to try again. */
 export interface Failure {
-  readonly effect: Effect;
+  readonly effect: Operation;
   readonly state: TopState;
   readonly errorClass: string;
   readonly code?: string | undefined;
@@ -177,11 +177,11 @@ export interface Knowledge {
    * The last failure of each effect that has not succeeded since. One per effect: were there only the newest, a failed
    * status write would let a refused create go out again before its time, and so on in turns (S5).
    */
-  readonly failures: Readonly<Partial<Record<Effect, Failure>>>;
+  readonly failures: Readonly<Partial<Record<Operation, Failure>>>;
   /** Counts what resets back-off (rule 23): a failure of an effect that began before it holds nobody back. */
   readonly stimuli: number;
   /** Failures in a row by effect. */
-  readonly attempts: Readonly<Partial<Record<Effect, number>>>;
+  readonly attempts: Readonly<Partial<Record<Operation, number>>>;
   /** Repairs without effect, by field (R6); starts from `status.updateAttempts`. */
   readonly repair: readonly Repair[];
   /** Changes that were accepted since the last stimulus: it lets so many through, whatever was counted before (S5). */
@@ -196,7 +196,7 @@ export interface Knowledge {
   /** An observation sent before this does not answer the person who asked for one (F3), monotonic milliseconds. */
   readonly refreshSince?: number | undefined;
   /** The connection Secret as last seen or written; its password never (K1). */
-  readonly secret?: SecretSeen | undefined;
+  readonly secret?: ObservedSecret | undefined;
   /** When a watch told of the Secret that is known, monotonic milliseconds. */
   readonly secretHeardAt?: number | undefined;
   /** The Secret that went last, as the watch told. */

@@ -10,8 +10,8 @@ import { isAboutToken } from "./facts.ts";
 import { type Draft, learnSecret } from "./learn_secret.ts";
 import { type ExternalState, initialKnowledge, type Knowledge, type Observation } from "./knowledge.ts";
 import type { OperationResult } from "./operation_result.ts";
-import { hasFinalizer, isNew, isStimulus, isUnbegun, reconcileDue } from "./model/resource.ts";
-import type { Effect, TopState } from "./vocabulary.ts";
+import { hasFinalizer, isBlockedBeforeStart, isNew, reconcileDue, resetsBackoff } from "./model/resource.ts";
+import type { Operation, TopState } from "./vocabulary.ts";
 
 /** Annotations whose change resets back-off (rules 12, 16, 18, 23). */
 const STIMULATING = Object.values(ANNOTATION);
@@ -20,11 +20,11 @@ const STIMULATING = Object.values(ANNOTATION);
 export function learn(k: Knowledge, facts: OperationResult, now: number): Knowledge {
   const back = facts.rewound === undefined ? undefined : restored(k, facts.object, facts.rewound);
   const next: Draft = back === undefined ? { ...k } : afterRewind(k, back, now);
-  if (facts.object !== undefined) learnObject(next, facts.object, now, facts.heard);
+  if (facts.object !== undefined) learnObject(next, facts.object, now, facts.fromWatch);
   if (back !== undefined) next.goneRead = false;
   if (facts.gone) {
     next.gone = true;
-    if (!facts.goneHeard) next.goneRead = true;
+    if (!facts.goneFromWatch) next.goneRead = true;
   }
   if (facts.foundAlive) {
     next.bornHere = next.untouched = false;
@@ -124,7 +124,7 @@ function learnObject(next: Draft, object: ExternalDatabase, now: number, heard =
   if (!heard && object !== before) next.confirmed = true;
   if (isOlder(object, before)) return;
   next.object = before.class === undefined ? object : { ...object, class: before.class };
-  if (isStimulus(before, object, STIMULATING)) {
+  if (resetsBackoff(before, object, STIMULATING)) {
     next.failure = undefined;
     next.failures = {};
     next.stimuli++;
@@ -233,7 +233,7 @@ function latestOf(since: number | undefined, at: number): number | undefined {
 
 /** Whether something may have been done for a CR: it has our finalizer, or its status does not say why nothing was. */
 function isBegun(object: ExternalDatabase): boolean {
-  return !isNew(object) && !isUnbegun(object);
+  return !isNew(object) && !isBlockedBeforeStart(object);
 }
 
 function isTransitional(state: ExternalState["state"]): boolean {
@@ -285,7 +285,7 @@ function forgetRemoval(next: Draft, id: string): void {
 export function fail(
   k: Knowledge,
   failure: {
-    readonly effect: Effect;
+    readonly effect: Operation;
     readonly state: TopState;
     readonly errorClass: string;
     readonly code?: string | undefined;
@@ -307,7 +307,7 @@ export function fail(
 }
 
 /** Notes that an effect succeeded: its failures are over, and so is a failure that it had. */
-export function succeed(k: Knowledge, effect: Effect): Knowledge {
+export function succeed(k: Knowledge, effect: Operation): Knowledge {
   if (!(effect in k.attempts) && !(effect in k.failures) && k.failure?.effect !== effect) return k;
   const attempts = { ...k.attempts };
   delete attempts[effect];

@@ -4,7 +4,7 @@
  * @module
  */
 import { isOlderVersion } from "../api/resource_version.ts";
-import type { SecretSeen } from "./model/connection_secret.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 import { secretName } from "./binding.ts";
 import type { Knowledge } from "./knowledge.ts";
 import type { OperationResult } from "./operation_result.ts";
@@ -14,7 +14,7 @@ export type Draft = { -readonly [K in keyof Knowledge]: Knowledge[K] };
 
 /** Takes in what `facts` say of the Secret and of its password; `now` is the monotonic time in milliseconds. */
 export function learnSecret(next: Draft, facts: OperationResult, now: number): void {
-  const { secret, secretHeard, secretGone, secretsRemoved = [], passwordSet } = facts;
+  const { secret, watchedSecret: secretHeard, secretGone, secretsRemoved = [], passwordSet } = facts;
   if (secretsRemoved.length > 0) {
     next.secretsRemoved = [...new Set([...next.secretsRemoved ?? [], ...secretsRemoved])];
   }
@@ -45,7 +45,7 @@ function forgetTaken(next: Draft): void {
 }
 
 /** An answer may come after the watch has told what became of the Secret since. */
-function learnAnswer(next: Draft, secret: SecretSeen, sentAt: number | undefined): void {
+function learnAnswer(next: Draft, secret: ObservedSecret, sentAt: number | undefined): void {
   const { secret: known, secretHeardAt, secretGone } = next;
   if (sentAt !== undefined && secret.kind === "ours") {
     if (secretGone !== undefined && secretGone.uid === secret.uid && secretGone.at >= sentAt) {
@@ -62,7 +62,7 @@ function learnAnswer(next: Draft, secret: SecretSeen, sentAt: number | undefined
 /** Whether the watch's word of a Secret is newer than what is known. */
 function isNews(
   { secret: known, object }: Draft,
-  { secret, rewound = false }: NonNullable<OperationResult["secretHeard"]>,
+  { secret, rewound = false }: NonNullable<OperationResult["watchedSecret"]>,
 ): boolean {
   if (secret.kind !== "ours" || known?.kind === "unasked") return false;
   if (known?.kind !== "ours") return secret.name === secretName(object);

@@ -1,12 +1,11 @@
 /**
- * The statechart of one `ExternalDatabase`: drawn, explored, tested and run from this one definition.
+ * The statechart of one `ExternalDatabase`.
  *
- * Every top-level state has the same inner shape: `deciding` chooses one step (`decide.ts`), the step's state runs
- * one effect, and `idle`, `waiting` and `backingOff` are the rests. An event changes what is known and, in a rest,
- * leads back to `deciding`. Promised here:
- * - a deletion wins from every state, but a mutating effect is never left before its answer (rule 14);
- * - each effect has an `AbortSignal` that fires when its state is left;
- * - nothing of Kubernetes or of a cloud is known: effects are named actors given from outside.
+ * In each top-level state, `deciding` chooses the next step. That step either runs an operation or waits in
+ * `idle`, `waiting` or `backingOff`. A deletion cancels a read, but never a mutating operation.
+ *
+ * The machine does no I/O. The caller provides the operations, and each receives an `AbortSignal` that fires
+ * when its state exits.
  *
  * @module
  */
@@ -17,25 +16,25 @@ import { messageOf } from "../util/text.ts";
 import { secretName } from "./binding.ts";
 import { inheriting } from "./class_view.ts";
 import { decide } from "./decide.ts";
-import { type Decision, isEffect } from "./decision.ts";
-import type { DatabaseContext, DatabaseInput, EffectInput } from "./context.ts";
+import { type Decision, isOperation } from "./decision.ts";
+import type { DatabaseContext, DatabaseInput, OperationInput } from "./context.ts";
 import type { DatabaseEvent } from "./events.ts";
 import { initialKnowledge, type Knowledge } from "./knowledge.ts";
 import type { OperationResult } from "./operation_result.ts";
 import { fail, learn, succeed } from "./learn.ts";
-import { EFFECT_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./descriptions.ts";
+import { OPERATION_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./descriptions.ts";
 import { OperationError, retryDelayMs } from "./operation_error.ts";
-import { type Effect, EFFECTS, MUTATING, type TopState } from "./vocabulary.ts";
+import { MUTATING, type Operation, OPERATIONS, type TopState } from "./vocabulary.ts";
 
-/** Effects within a second before the machine makes itself wait: a whole life from new to Available takes fewer. */
+/** Maximum operations per second before the machine pauses. Provisioning a database needs fewer. */
 const SPIN_LIMIT = 20;
 const SPIN_WINDOW_MS = 1_000;
 
-type EffectLogic = ReturnType<typeof notProvided>;
+type OperationLogic = ReturnType<typeof notProvided>;
 
-function notProvided(effect: Effect) {
-  return fromPromise<OperationResult, EffectInput>(() =>
-    Promise.reject(new Error(`The effect "${effect}" was not provided`))
+function notProvided(effect: Operation) {
+  return fromPromise<OperationResult, OperationInput>(() =>
+    Promise.reject(new Error(`The operation "${effect}" was not provided`))
   );
 }
 
@@ -45,33 +44,26 @@ const setUp = setup({
     input: {} as DatabaseInput,
     events: {} as DatabaseEvent,
   },
-  actors: Object.fromEntries(EFFECTS.map((e) => [e, notProvided(e)])) as Record<Effect, EffectLogic>,
+  actors: Object.fromEntries(OPERATIONS.map((e) => [e, notProvided(e)])) as Record<Operation, OperationLogic>,
   actions: {
-    /** Chooses the next step. */
     decide: assign(({ context, event }) => ({ ...chooseStep(context), decidedOn: event.type })),
-    /** Takes in what an event says. */
     learn: assign(({ context, event }) => ({ knowledge: learnEvent(context, event) })),
-    /** Takes in what an effect brought. */
-    succeed: assign(({ context, event }, { effect }: { effect: Effect }) => ({
+    succeed: assign(({ context, event }, { effect }: { effect: Operation }) => ({
       knowledge: learnDone(context, effect, (event as unknown as DoneActorEvent<OperationResult>).output),
     })),
-    /** Takes in what a failed effect brought, and when it may try again. */
-    fail: assign(({ context, event }, { effect }: { effect: Effect }) => ({
+    fail: assign(({ context, event }, { effect }: { effect: Operation }) => ({
       knowledge: learnError(context, effect, (event as unknown as ErrorActorEvent).error),
     })),
   },
   guards: {
-    /** The decision belongs to this top-level state. */
     belongsTo: ({ context }, { state }: { state: TopState }) => context.decision.state === state,
-    /** The decision is this step. */
     chose: ({ context }, { step }: { step: Decision["step"] }) => context.decision.step === step,
-    /** The event brings a deletion that was not known: it wins over a read (rule 14). */
     bringsDeletion: ({ context, event }) =>
       event.type === "object.changed" && event.object.metadata.deletionTimestamp !== undefined &&
       context.knowledge.object.metadata.deletionTimestamp === undefined,
     /**
-     * The event brings an edit to a CR whose spec was observed: its reads are sent in a more urgent lane from now on
-     * (L3), which one that waits in the lane of before would miss. An edit after that one finds it there.
+     * The first edit of a reconciled spec restarts the read, so that it does not stay queued at a low
+     * priority.
      */
     bringsEdit: ({ context, event }) => {
       const { metadata, status } = context.knowledge.object;
@@ -80,7 +72,6 @@ const setUp = setup({
     },
   },
   delays: {
-    /** The decision's wait, as it was lengthened. */
     rest: ({ context }) => context.rest?.ms ?? MAX_TIMER_MS,
   },
 });
@@ -97,7 +88,7 @@ function chooseStep(context: DatabaseContext): Partial<DatabaseContext> {
     begunAt,
     rest: restOf(chosen, view.now, world.random),
   });
-  if (!isEffect(decision.step)) return rest(decision);
+  if (!isOperation(decision.step)) return rest(decision);
   const { spin } = context;
   const effect = { knowledge, decision, begunAt, rest: undefined };
   if (view.now - spin.since > SPIN_WINDOW_MS) return { ...effect, spin: { count: 1, since: view.now } };
@@ -105,7 +96,7 @@ function chooseStep(context: DatabaseContext): Partial<DatabaseContext> {
   return rest({ ...decision, step: "wait", waitMs: SPIN_WINDOW_MS });
 }
 
-/** A rest, lengthened by up to a tenth so that many do not fire together; told exactly on the page (L4). */
+/** Adds up to 10% jitter to a wait so that the timers of many actors do not fire together. */
 function restOf({ waitMs }: Decision, now: number, random: Random): DatabaseContext["rest"] {
   if (waitMs === undefined) return undefined;
   const ms = Math.ceil(waitMs * (1 + random.next() / 10));
@@ -120,7 +111,7 @@ function learnEvent(context: DatabaseContext, event: DatabaseEvent): Knowledge {
   const { knowledge } = context;
   const at = now(context);
   const facts = factsOf(event, at);
-  // A stale list had taken it for gone, and the watch brings it again: whoever is told of it must handle it (L1).
+  // A stale list can omit a live resource. Resume reconciling when the watch delivers it again.
   const alive = knowledge.gone && knowledge.goneRead !== true &&
     facts.object?.metadata.uid === knowledge.object.metadata.uid;
   return learn(knowledge, alive ? { ...facts, foundAlive: true } : facts, at);
@@ -129,9 +120,9 @@ function learnEvent(context: DatabaseContext, event: DatabaseEvent): Knowledge {
 function factsOf(event: DatabaseEvent, at: number): OperationResult {
   switch (event.type) {
     case "object.changed":
-      return { object: event.object, rewound: event.rewound, heard: true };
+      return { object: event.object, rewound: event.rewound, fromWatch: true };
     case "object.gone":
-      return { gone: true, goneHeard: true };
+      return { gone: true, goneFromWatch: true };
     case "external.listed":
       return {
         observation: { kind: "present", database: event.database, sentAt: event.sentAt },
@@ -146,7 +137,7 @@ function factsOf(event: DatabaseEvent, at: number): OperationResult {
       return { unreadable: { errorClass: event.errorClass, message: event.message } };
     case "binding.changed":
       return {
-        secretHeard: event.secret && { secret: event.secret, rewound: event.rewound },
+        watchedSecret: event.secret && { secret: event.secret, rewound: event.rewound },
         secretGone: event.gone,
       };
     case "world.changed":
@@ -154,25 +145,25 @@ function factsOf(event: DatabaseEvent, at: number): OperationResult {
   }
 }
 
-function learnDone(context: DatabaseContext, effect: Effect, facts: OperationResult): Knowledge {
+function learnDone(context: DatabaseContext, effect: Operation, facts: OperationResult): Knowledge {
   return succeed(learn(context.knowledge, facts, now(context)), effect);
 }
 
-function learnError(context: DatabaseContext, effect: Effect, error: unknown): Knowledge {
+function learnError(context: DatabaseContext, effect: Operation, error: unknown): Knowledge {
   const step = error instanceof OperationError
     ? error
     : new OperationError("bug", messageOf(error), { cause: error });
-  const known = learn(context.knowledge, step.learned, now(context));
+  const known = learn(context.knowledge, step.result, now(context));
   const attempt = (known.attempts[effect] ?? 0) + 1;
   // Rule 23: what a person changed while the effect ran is tried at once, whatever the old state of things met.
-  const stirred = context.knowledge.stimuli !== context.begunAt;
+  const backoffReset = context.knowledge.stimuli !== context.begunAt;
   return fail(known, {
     effect,
     state: context.decision.state,
     errorClass: step.errorClass,
     code: step.code,
     message: step.message,
-    delayMs: stirred
+    delayMs: backoffReset
       ? 0
       : retryDelayMs(effect, step.errorClass, attempt, step.retryAfterMs, context.world.random),
     ...(step.retryAfterMs === undefined ? {} : { asked: true as const }),
@@ -182,7 +173,7 @@ function learnError(context: DatabaseContext, effect: Effect, error: unknown): K
 const toDeciding = { target: "deciding", actions: "learn" } as const;
 const learnOnly = { actions: "learn" } as const;
 
-/** Every event is taken in; in a rest it also leads to a new decision. */
+/** In a waiting state, every event triggers a new decision. */
 const onRest = {
   "object.changed": toDeciding,
   "object.gone": toDeciding,
@@ -194,7 +185,7 @@ const onRest = {
   "world.changed": { target: "deciding" },
 } as const;
 
-/** While an effect runs events are taken in and wait for its end. */
+/** While an operation runs, events only update the context. */
 const onWork = {
   "object.changed": learnOnly,
   "object.gone": learnOnly,
@@ -205,7 +196,7 @@ const onWork = {
   "binding.changed": learnOnly,
 } as const;
 
-/** A read may be left for a deletion or an edit. */
+/** A deletion or a spec edit cancels a read. */
 const onRead = {
   ...onWork,
   "object.changed": [
@@ -216,15 +207,15 @@ const onRead = {
   "object.gone": toDeciding,
 } as const;
 
-const READS: ReadonlySet<Effect> = new Set<Effect>(["lookup", "observe", "confirm"]);
+const READS: ReadonlySet<Operation> = new Set<Operation>(["lookup", "observe", "confirm"]);
 
-function working<E extends Effect>(effect: E) {
+function working<E extends Operation>(effect: E) {
   return setUp.createStateConfig({
-    description: EFFECT_MEANINGS[effect],
+    description: OPERATION_MEANINGS[effect],
     tags: MUTATING.has(effect) ? ["working", "mutating"] : ["working"],
     invoke: {
       src: effect,
-      input: ({ context, self }): EffectInput => ({
+      input: ({ context, self }): OperationInput => ({
         knowledge: context.knowledge,
         decision: context.decision,
         world: context.world,
@@ -237,7 +228,7 @@ function working<E extends Effect>(effect: E) {
   });
 }
 
-/** The effects that each top-level state may run. A decision outside this table is a defect; a test compares them. */
+/** The operations that each top-level state can run. */
 export const STEPS = {
   Pending: ["finalize", "lookup", "adopt", "observe", "record", "reincarnate", "report"],
   Creating: ["bind", "create", "record", "observe", "setPassword", "discard", "reincarnate", "report"],
@@ -256,9 +247,9 @@ export const STEPS = {
     "report",
   ],
   Deleting: ["record", "lookup", "remove", "confirm", "retain", "release", "report"],
-} as const satisfies Record<Exclude<TopState, "Finalized">, readonly Effect[]>;
+} as const satisfies Record<Exclude<TopState, "Finalized">, readonly Operation[]>;
 
-/** The top-level states that each may lead to. Only a cluster restored from a backup leads out of Deleting again. */
+/** Transitions between top-level states. Only a cluster restore can undo a deletion. */
 const NEXT = {
   Pending: ["Creating", "Available", "Drifted", "Deleting", "Finalized"],
   Creating: ["Pending", "Available", "Drifted", "Deleting", "Finalized"],
@@ -276,8 +267,12 @@ function resting(state: PassiveState) {
   });
 }
 
-/** One top-level state: the others it may go to, and the effects it may run. */
-function topState<const E extends Effect>(state: TopState, next: readonly TopState[], effects: readonly E[]) {
+/** Builds a top-level state from its target states and operations. */
+function topState<const E extends Operation>(
+  state: TopState,
+  next: readonly TopState[],
+  operations: readonly E[],
+) {
   return setUp.createStateConfig({
     description: STATE_MEANINGS[state],
     initial: "deciding",
@@ -290,7 +285,7 @@ function topState<const E extends Effect>(state: TopState, next: readonly TopSta
             guard: { type: "belongsTo" as const, params: { state: to } },
             target: `#database.${to}`,
           })),
-          ...effects.map((effect) => ({
+          ...operations.map((effect) => ({
             guard: { type: "chose" as const, params: { step: effect } },
             target: effect,
           })),
@@ -302,7 +297,7 @@ function topState<const E extends Effect>(state: TopState, next: readonly TopSta
       idle: resting("idle"),
       waiting: resting("waiting"),
       backingOff: resting("backingOff"),
-      ...(Object.fromEntries(effects.map((effect) => [effect, working(effect)])) as Record<
+      ...(Object.fromEntries(operations.map((effect) => [effect, working(effect)])) as Record<
         E,
         ReturnType<typeof working<E>>
       >),
@@ -311,7 +306,7 @@ function topState<const E extends Effect>(state: TopState, next: readonly TopSta
   });
 }
 
-/** The machine. Its effects fail until they are provided. */
+/** The state machine. Supply its operations with `provide()` before running it. */
 export const databaseMachine = setUp.createMachine({
   id: "database",
   context: ({ input }) => {
@@ -321,11 +316,11 @@ export const databaseMachine = setUp.createMachine({
       ...initialKnowledge(input.object, view.now, input.kept),
       secret: view.secrets?.find((s) => s.kind === "ours" && s.name === name),
     };
-    const verdict = { status: "Unknown", reason: "Pending", message: "" } as const;
+    const condition = { status: "Unknown", reason: "Pending", message: "" } as const;
     return {
       knowledge,
       world: input.world,
-      decision: { state: "Pending", step: "idle", ready: verdict, synced: verdict },
+      decision: { state: "Pending", step: "idle", ready: condition, synced: condition },
       spin: { count: 0, since: Number.NEGATIVE_INFINITY },
       decidedOn: "",
       begunAt: 0,
@@ -343,5 +338,5 @@ export const databaseMachine = setUp.createMachine({
   options: { maxIterations: 200 },
 });
 
-/** The machine's type, for what runs and draws it. */
+/** The type of {@linkcode databaseMachine}. */
 export type DatabaseMachine = typeof databaseMachine;

@@ -1,21 +1,21 @@
 /**
- * How an effect fails, and how long it then waits (design.md 6).
+ * Operation errors and their retry delays.
  *
  * @module
  */
 import { backoffMs, type BackoffPolicy, growingMs } from "../util/backoff.ts";
 import type { Random } from "../util/random.ts";
 import type { OperationResult } from "./operation_result.ts";
-import type { Effect } from "./vocabulary.ts";
+import type { Operation } from "./vocabulary.ts";
 
 /**
- * What a failed effect means: a provider error's class, or
- * - `taken`: the database belongs to someone else
- * - `conflict`: a Kubernetes write met a newer object, which was read again
- * - `kubernetes`: a Kubernetes request failed
- * - `bug`: anything that is not an error of a known kind
+ * The category of an operation error.
+ *
+ * Adds four classes to the provider's: `taken` (the database or Secret has another owner), `conflict` (a
+ * Kubernetes write conflict), `kubernetes` (any other failed Kubernetes request) and `bug` (an unexpected
+ * exception).
  */
-export type StepErrorClass =
+export type OperationErrorClass =
   | "absent"
   | "throttled"
   | "busy"
@@ -29,44 +29,44 @@ export type StepErrorClass =
   | "kubernetes"
   | "bug";
 
-/** The error that effects reject with. What they learned before they failed is not lost. */
+/** The error that an operation throws. It carries any partial result obtained before the failure. */
 export class OperationError extends Error {
   override readonly name = "OperationError";
   readonly code: string | undefined;
   readonly retryAfterMs: number | undefined;
-  readonly learned: OperationResult;
+  readonly result: OperationResult;
   constructor(
-    readonly errorClass: StepErrorClass,
+    readonly errorClass: OperationErrorClass,
     message: string,
     options: {
       readonly code?: string | undefined;
       readonly retryAfterMs?: number | undefined;
-      readonly learned?: OperationResult | undefined;
+      readonly result?: OperationResult | undefined;
       readonly cause?: unknown;
     } = {},
   ) {
     super(message, { cause: options.cause });
     this.code = options.code;
     this.retryAfterMs = options.retryAfterMs;
-    this.learned = options.learned ?? {};
+    this.result = options.result ?? {};
   }
 
-  /** The same failure, with other facts that were learned on the way. */
-  knowing(learned: OperationResult): OperationError {
-    return this.#with({ learned });
+  /** Returns a copy of this error with a different partial result. */
+  withResult(result: OperationResult): OperationError {
+    return this.#with({ result });
   }
 
-  /** The same failure, with the code of what went before it. */
-  of(code: string): OperationError {
+  /** Returns a copy of this error with a different code. */
+  withCode(code: string): OperationError {
     return this.#with({ code });
   }
 
-  #with(change: { readonly learned?: OperationResult; readonly code?: string }): OperationError {
-    const { code, retryAfterMs, learned } = this;
+  #with(change: { readonly result?: OperationResult; readonly code?: string }): OperationError {
+    const { code, retryAfterMs, result } = this;
     return new OperationError(this.errorClass, this.message, {
       code,
       retryAfterMs,
-      learned,
+      result,
       ...change,
       cause: this,
     });
@@ -74,56 +74,61 @@ export class OperationError extends Error {
 }
 
 const SECOND = 1_000;
-/** Failed reads and deletes: the original design's 30 s. */
+/** Backoff for reads and deletes. */
 const READ: BackoffPolicy = { baseMs: SECOND, capMs: 30 * SECOND };
-/** Failed creates and updates: the original design's 60 s. */
+/** Backoff for creates and updates. */
 const WRITE: BackoffPolicy = { baseMs: SECOND, capMs: 60 * SECOND };
-/** A change that others' operations hold up, though the state does not say so: they take minutes, some hours. */
+/** Backoff for an update blocked by other work on the database, which can take hours. */
 const BUSY: BackoffPolicy = { baseMs: SECOND, capMs: 240 * SECOND };
-/** Needs a change by a person; still tried, slowly. */
+/** Backoff for errors that usually need user action. */
 const REJECTED: BackoffPolicy = { baseMs: 15 * SECOND, capMs: 600 * SECOND };
-/** A newer object was read; the next write may well succeed. */
+/** Backoff for write conflicts, where the next attempt usually succeeds. */
 const CONFLICT: BackoffPolicy = { baseMs: 50, capMs: 30 * SECOND };
-/** The longest that a `Retry-After` is heeded (L3). */
+/** Maximum `Retry-After` delay that the operator honors. */
 export const RETRY_AFTER_CAP_MS = 300 * SECOND;
-/** So often in a row a `Retry-After` is believed; then the wait grows beyond what is asked (S5: "in a second" without end is a loop). */
-const BELIEVED = 4;
+/**
+ * Consecutive failures after which backoff applies as well, so that a short `Retry-After` cannot cause a hot
+ * loop.
+ */
+const RETRY_AFTER_ATTEMPTS = 4;
 
-/** The wait after failure number `attempt` (from 1) of an effect, in milliseconds. */
+/** Returns the delay before the next retry, in milliseconds. `attempt` starts at 1. */
 export function retryDelayMs(
-  effect: Effect,
-  errorClass: StepErrorClass,
+  operation: Operation,
+  errorClass: OperationErrorClass,
   attempt: number,
   retryAfterMs: number | undefined,
   random: Random,
 ): number {
   if (retryAfterMs !== undefined) {
     const asked = Math.min(Math.max(retryAfterMs, 0), RETRY_AFTER_CAP_MS);
-    const heeded = asked + random.next() * Math.max(250, asked / 10);
-    return attempt <= BELIEVED
-      ? heeded
-      : Math.max(heeded, backoffMs(policy(effect, errorClass), attempt - BELIEVED, random));
+    const jittered = asked + random.next() * Math.max(250, asked / 10);
+    return attempt <= RETRY_AFTER_ATTEMPTS
+      ? jittered
+      : Math.max(jittered, backoffMs(policy(operation, errorClass), attempt - RETRY_AFTER_ATTEMPTS, random));
   }
-  return backoffMs(policy(effect, errorClass), attempt - 1, random);
+  return backoffMs(policy(operation, errorClass), attempt - 1, random);
 }
 
-/** Failures in a row from which on every wait of an effect has grown to its longest; told as one (L4). */
+/** The attempt from which the status reports the maximum backoff and stops changing. */
 export const LAST_STEP = 9;
 
 /**
- * The longest wait after failure number `attempt` of an effect, in milliseconds; that of the longest for
- * {@linkcode LAST_STEP} and later, so that it tells nothing new each time. `undefined`: another says how long.
+ * Returns the upper bound of the retry delay in milliseconds, or `undefined` if the server can set the delay.
  */
-export function longestDelayMs(effect: Effect, errorClass: string, attempt: number): number | undefined {
-  // An account that is throttled waits as its provider asks; an API server may ask for a wait too.
+export function longestDelayMs(
+  operation: Operation,
+  errorClass: string,
+  attempt: number,
+): number | undefined {
   if (errorClass === "throttled" || errorClass === "kubernetes" || errorClass === "conflict") {
     return undefined;
   }
-  const { baseMs, capMs } = policy(effect, errorClass as StepErrorClass);
+  const { baseMs, capMs } = policy(operation, errorClass as OperationErrorClass);
   return attempt >= LAST_STEP ? capMs : growingMs({ baseMs, capMs }, attempt - 1);
 }
 
-function policy(effect: Effect, errorClass: StepErrorClass): BackoffPolicy {
+function policy(operation: Operation, errorClass: OperationErrorClass): BackoffPolicy {
   switch (errorClass) {
     case "rejected":
     case "taken":
@@ -133,10 +138,10 @@ function policy(effect: Effect, errorClass: StepErrorClass): BackoffPolicy {
     case "bug":
       return WRITE;
     case "busy":
-      if (effect === "modify") return BUSY;
+      if (operation === "modify") return BUSY;
   }
-  return effect === "create" || effect === "modify" || effect === "adopt" ||
-      effect === "setPassword"
+  return operation === "create" || operation === "modify" || operation === "adopt" ||
+      operation === "setPassword"
     ? WRITE
     : READ;
 }

@@ -1,53 +1,58 @@
 /**
- * What an effect or an event brings to what an actor knows; `learn` takes it in.
+ * The data that an operation or event contributes to the actor's context.
  *
  * @module
  */
 import type { ExternalDatabase, Repair } from "../api/schema.ts";
-import type { SecretSeen } from "./model/connection_secret.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { Lookup, Observation, PasswordSet } from "./knowledge.ts";
 
-/** Facts that an effect or an event brings; absent fields stay as they are. */
+/** An update to the actor's context. Omitted fields change nothing. Times are monotonic milliseconds. */
 export interface OperationResult {
   readonly object?: ExternalDatabase | undefined;
-  /** `object` is the truth though older: the cluster went back in time, and the copy of this resourceVersion is no more. */
+  /**
+   * The resourceVersion lost in a cluster restore. If set, `object` is current even though its version is
+   * older.
+   */
   readonly rewound?: string | undefined;
   readonly gone?: true | undefined;
-  /** Only the watch or a list says that it is gone. */
-  readonly goneHeard?: true | undefined;
-  /** The account that the database was seen in, where nothing could be recorded of it. */
+  /** The resource's removal was reported by a watch or list, not by a live read. */
+  readonly goneFromWatch?: true | undefined;
+  /** The account that holds the database, if it could not be recorded in the status. */
   readonly account?: string | undefined;
-  /** The account that the database was seen in as its record was refused. */
+  /** The account that held the database when the write of its ID was rejected. */
   readonly seenUnder?: string | undefined;
-  /** A CR that was taken for gone was read after all: what this process believed of its life is not sure. */
+  /** A resource that was considered deleted still exists. */
   readonly foundAlive?: true | undefined;
   readonly finalizerWrittenOnNew?: true | undefined;
-  /** Another process wrote the finalizer before we could: it may be creating (rule 5). */
+  /** Another process added the finalizer first and may be creating the database. */
   readonly finalizerOfAnother?: true | undefined;
-  /** Our own finalizer write landed, and `object` is its answer. */
+  /** This process added the finalizer, and `object` is the response. */
   readonly finalizerWritten?: true | undefined;
   readonly observation?: Observation | undefined;
   readonly lookup?: Lookup | undefined;
-  /** A create was sent: how it ended, and when (monotonic milliseconds). */
+  /** The outcome and end time of a create request. */
   readonly create?: {
     readonly outcome: "answered" | "refused" | "unknown" | "exists";
     readonly at: number;
     readonly code?: string | undefined;
-    /** The account that was last heard of then. */
+    /** The last verified account at the time of the request. */
     readonly under?: string | undefined;
   } | undefined;
-  /** An adoption's tags were, or may have been, written on a database whose id is not recorded yet (rule 18). */
+  /** An adoption may have tagged a database whose ID is not recorded yet. */
   readonly tagged?: { readonly id: string; readonly at: number } | undefined;
-  /** A modify was sent: how it ended. */
+  /** The outcome and end time of an update request. */
   readonly modify?: { readonly outcome: "answered" | "unknown"; readonly at: number } | undefined;
   readonly repair?: readonly Repair[] | undefined;
-  readonly secret?: SecretSeen | undefined;
-  /** When the first request behind `secret` was sent: what a watch told since of the same Secret is newer. */
+  readonly secret?: ObservedSecret | undefined;
+  /** When the first request for `secret` was sent. Later watch events can supersede the response. */
   readonly secretAt?: number | undefined;
-  /** The watch's word of a Secret: older ones are dropped, unless the cluster went back in time. */
-  readonly secretHeard?: { readonly secret: SecretSeen; readonly rewound?: boolean | undefined } | undefined;
+  /** A Secret delivered by the watch. Older versions are ignored, except after a cluster restore. */
+  readonly watchedSecret?:
+    | { readonly secret: ObservedSecret; readonly rewound?: boolean | undefined }
+    | undefined;
   readonly secretsRemoved?: readonly string[] | undefined;
-  /** UID of a Secret that is gone. */
+  /** UID of a deleted Secret. */
   readonly secretGone?: string | undefined;
   readonly passwordSet?: PasswordSet | undefined;
   /** A delete of this id was sent and may take effect. */
@@ -58,12 +63,12 @@ export interface OperationResult {
   readonly retained?: true | undefined;
   readonly released?: true | undefined;
   readonly releaseAsked?: true | undefined;
-  /** The write of a first id was sent, and not answered, or refused and not read since. */
+  /** A status write of the database ID was sent and may have succeeded. */
   readonly recordAsked?: true | undefined;
-  /** Our own record of an id landed, and `object` is its answer. */
+  /** This process recorded the database ID, and `object` is the response. */
   readonly recorded?: true | undefined;
-  /** The CR was told by a list or a watch, which may lag. */
-  readonly heard?: true | undefined;
+  /** `object` came from a watch or list and may be stale. */
+  readonly fromWatch?: true | undefined;
   readonly copies?: readonly string[] | undefined;
   readonly reported?: { readonly text: string; readonly resourceVersion: string } | undefined;
   readonly unlistedAt?: number | undefined;

@@ -1,88 +1,81 @@
 /**
- * What each reason of a condition means and what follows from it, in words: the one place that docs/reasons.md and the
- * page are made from.
- *
- * Typed by {@linkcode REASONS}, so that a reason without an entry does not compile.
+ * Explains each condition reason. The dashboard and docs/reasons.md use this text.
  *
  * @module
  */
 import type { Reason } from "./vocabulary.ts";
 
-/** Whose turn it is while a condition says so. */
-export type Turn =
-  /** Nobody's: all is well, or as it was asked for. */
+/** Who must act to clear a condition. */
+export type ActionOwner =
+  /** No action is needed. */
   | "nobody"
-  /** The operator's or the provider's: it goes on by itself. */
+  /** The condition clears automatically. */
   | "operator"
-  /** A person's: it is tried again, but will hardly end by itself. */
+  /** The condition is unlikely to clear without user action. */
   | "person";
 
-/** One reason, for the owner of the database. Markdown, without links. */
+/** User documentation for a reason, in Markdown without links. */
 export interface ReasonMeaning {
-  readonly turn: Turn;
-  /** What is the matter. */
+  readonly turn: ActionOwner;
+  /** What the reason means. */
   readonly means: string;
-  /** What the operator does by itself. */
+  /** What the operator does automatically. */
   readonly operator: string;
-  /** What a person does. */
+  /** What the user should do. */
   readonly person: string;
-  /** Commands that do it, for a resource named `orders`; each line is one. */
+  /** Example commands for a resource named `orders`. */
   readonly commands?: readonly string[];
 }
 
 const PATCH = "kubectl patch edb orders --type=merge -p";
 const RECONCILE = 'kubectl annotate edb orders --overwrite db.my.domain/reconcile="$(date +%s)"';
-const LET_GO =
+const ABANDON =
   'kubectl annotate edb orders db.my.domain/abandon="$(kubectl get edb orders -o jsonpath={.metadata.uid})"';
 
-/** What {@linkcode Reason}s mean. */
+/** The documentation for every {@linkcode Reason}. */
 export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Available: {
     turn: "nobody",
-    means:
-      "On `Ready`: the database accepts connections at its endpoint. On `Synced`: it is as the spec asks.",
-    operator: "Looks at it once a poll period, and writes nothing while nothing changes.",
+    means: "On `Ready`, the database accepts connections. On `Synced`, the database matches the spec.",
+    operator: "Polls the database, and writes nothing unless it changes.",
     person: "Nothing.",
   },
   Pending: {
     turn: "operator",
     means:
-      "Accepted and not begun yet: the database is looked for, or an earlier create, a dying database or a first read " +
-      "is waited for. Also: the provider does something else first, or a write to Kubernetes failed.",
-    operator: "Goes on as soon as what the message names is over.",
-    person: "Wait. Where it lasts, the message says for what.",
+      "The operator is waiting for a lookup, a first read or an earlier request to finish. This reason also appears when the provider is busy or a Kubernetes write failed.",
+    operator: "Continues automatically.",
+    person: "Wait. If the condition persists, check its message.",
   },
   Creating: {
     turn: "operator",
-    means: "The create was sent, or a database of this resource was found; the provider is making it.",
-    operator: "Records its id, reads it at growing intervals, and says `Available` once it serves.",
+    means: "The provider is provisioning the database.",
+    operator: "Records the database ID and polls until the database is available.",
     person: "Wait.",
   },
   Updating: {
     turn: "operator",
-    means: "A change is planned, sent or under way, or waits for the database to be free for one.",
-    operator: "Sends one change at a time and reads until it shows. `Ready` stays as it was.",
+    means: "An update is queued or in progress.",
+    operator: "Sends one update at a time and polls until it is applied. `Ready` does not change.",
     person: "Wait.",
   },
   Deleting: {
     turn: "operator",
     means:
-      "The deletion goes on: it was sent, or its end, a state that allows it or the time after which no late create " +
-      "can take effect is waited for. With `status.state` `Finalized` it is done: the message says what became of the " +
-      "database, and the resource is held by the finalizers of others.",
+      "Deletion is in progress. If `status.state` is `Finalized`, the operator has finished and other finalizers are holding the resource.",
     operator: "Removes the finalizer once the recorded database is gone or retained.",
     person: "Wait.",
   },
   Paused: {
     turn: "nobody",
-    means: "`spec.paused` is true: nothing is changed at the provider, a deletion waits too.",
-    operator: "Goes on reading, so that `Ready` tells the truth.",
-    person: "Set `paused` to false to go on.",
+    means: "`spec.paused` is true, so the operator does not create, update or delete the database.",
+    operator: "Keeps polling so that `Ready` stays accurate.",
+    person: "Set `spec.paused` to false to resume.",
     commands: [`${PATCH} '{"spec":{"paused":false}}'`],
   },
   ExternalMissing: {
     turn: "person",
-    means: "The provider says that the database is gone, or is deleting it though nobody asked for it here.",
+    means: "The database was not found, or is being deleted outside the operator.",
     operator:
       "With `onMissing: Recreate`, creates a new, empty database after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
     person:
@@ -92,90 +85,87 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   MassAbsence: {
     turn: "person",
     means:
-      "Many databases of the account turned absent together. That is what wrong credentials or a wrong region look like.",
-    operator: "Creates nothing anew and lets no finalizer go until they are back.",
+      "Many databases in the account disappeared at once. The usual cause is wrong credentials or a wrong region.",
+    operator: "Does not recreate the missing databases or remove their resources' finalizers.",
     person:
-      "Check account, region and credentials of the operator. If the databases are truly gone, say so on each resource.",
+      "Check the operator's account, region and credentials. If the databases no longer exist, confirm that on each resource.",
     commands: ['kubectl annotate edb orders --overwrite db.my.domain/confirm-absence="$(date +%s)"'],
   },
   Throttled: {
     turn: "operator",
-    means: "The provider limits the calls of the account: all of them wait as long as it says.",
-    operator: "Waits, then goes on with the most urgent calls first. `Ready` stays as it was.",
+    means: "The provider is rate limiting the account.",
+    operator:
+      "Waits as long as the provider requests, then sends the most urgent requests first. `Ready` does not change.",
     person:
-      "Nothing, unless it lasts: raise the account's limit, or lower `--rate` and lengthen `--poll-interval`.",
+      "If the condition persists, raise the account's rate limit, lower `--rate` or increase `--poll-interval`.",
   },
   ProviderUnavailable: {
     turn: "operator",
     means:
-      "The provider does not answer: nothing was read for three poll periods, a read failed, or it does not say which " +
-      "account it is, for which a deletion waits. The database itself may well be in order; its endpoint is kept.",
-    operator: "Tries again, at most every 30 seconds.",
-    person: "Where it lasts: look at the provider and at the network between it and the operator.",
+      "The operator cannot read the database or verify the account. The database may still be healthy, and the status keeps its endpoint.",
+    operator: "Retries with a backoff of up to 30 seconds.",
+    person: "If the condition persists, check the provider's health and the operator's network access to it.",
   },
   Unauthorized: {
     turn: "person",
-    means: "The provider refuses the operator's credentials.",
-    operator: "Reads them again by itself and uses new ones at once.",
-    person: "Whoever runs the operator renews the credentials or their rights. No restart is needed.",
+    means: "The provider rejected the operator's credentials.",
+    operator: "Reloads the credentials and retries as soon as they change.",
+    person: "Ask an administrator to update the credentials or their permissions. No restart is needed.",
   },
   ObserveFailed: {
     turn: "person",
     means:
-      "The bulk list failed twice in a row or more, what it says of this database is not valid, or the database is in " +
-      "a state that is not known here, such as `Stopped`.",
-    operator: "Changes nothing on such a word, and reads again.",
-    person: "Look at the database at the provider, and bring it back to an ordinary state.",
+      "At least two consecutive polls failed, the provider returned invalid data, or the database is in an unrecognized state such as `Stopped`.",
+    operator: "Keeps polling and does not update the database.",
+    person: "Check the database at the provider, and start it if it is stopped.",
   },
   CreateFailed: {
     turn: "person",
     means:
-      "The provider refuses to create or adopt the database, or its answer was lost. Also: it knows an earlier create " +
-      "whose database does not show.",
+      "A create or adoption was rejected or got no response, or the provider reports an existing database that the operator cannot find.",
     operator:
-      "What was refused is tried again after 15 s to 10 min; after a lost answer it looks for the database first, so " +
-      "that there is never a second one.",
-    person: "Mend the spec as the message says. An edit is tried at once.",
+      "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, looks up the database first to avoid a duplicate.",
+    person: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
     commands: ["kubectl edit edb orders", RECONCILE],
   },
   ProvisioningFailed: {
     turn: "person",
     means: "A database failed before it was ever available.",
-    operator: "Removes it and creates another, three in a row; then it stops.",
-    person: "Look at the provider for the cause. Then edit the spec, or ask for one more try.",
+    operator: "Deletes and recreates the database. Stops after three consecutive failures.",
+    person: "Find the cause at the provider. Then edit the spec or request a reconcile to retry.",
     commands: [RECONCILE],
   },
   DatabaseFailed: {
     turn: "person",
-    means: "The provider says that a database has failed that was available before. It holds data.",
-    operator: "Never replaces it; goes on looking at it.",
-    person: "Repair or restore it at the provider; the resource follows by itself.",
+    means: "A database that may hold data has failed.",
+    operator: "Keeps polling and never replaces the database.",
+    person: "Repair or restore the database at the provider. The status updates automatically.",
   },
   UpdateFailed: {
     turn: "person",
-    means: "The provider refused a change, or its answer was lost.",
+    means: "An update was rejected or got no response.",
     operator:
-      "What was refused is tried again after 15 s to 10 min; after a lost answer it looks first. The database serves on.",
-    person: "Mend the spec as the message says. An edit is tried at once.",
+      "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, reads the database first.",
+    person: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
     commands: ["kubectl edit edb orders"],
   },
   DeleteFailed: {
     turn: "person",
     means:
-      "The provider refused the delete or the tag of a retained database, or accepts the delete without effect.",
-    operator: "Tries again; a delete without effect in steps of 5 s to 10 min.",
+      "The provider rejected a request to delete or retain the database, or accepted a delete without performing it.",
+    operator: "Retries with a backoff of up to 10 minutes.",
     person:
-      "Mend the cause that the message names. The last way out lets the resource go and leaves the database.",
-    commands: [LET_GO],
+      "Fix the problem in the message. As a last resort, set the abandon annotation to remove the resource and keep the database.",
+    commands: [ABANDON],
   },
   DeletionProtected: {
     turn: "person",
-    means: "The resource is being deleted, but the spec, or the provider, protects the database.",
+    means:
+      "The resource is being deleted, but deletion protection is enabled in the spec or at the provider.",
     operator:
-      "Sends no delete while the spec protects it; asks again in growing steps where the provider does.",
+      "Sends no delete while the spec enables protection. Retries with backoff if only the provider does.",
     person:
-      "Lift the protection in the spec (or at the provider), or keep the database. Both work while the resource is " +
-      "terminating.",
+      "Disable the protection or retain the database. You can edit the spec while the resource is terminating.",
     commands: [
       `${PATCH} '{"spec":{"deletionProtection":false}}'`,
       `${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`,
@@ -183,47 +173,45 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   SnapshotFailed: {
     turn: "person",
-    means: "The final snapshot that `deletionPolicy: Snapshot` asks for failed. The database is kept.",
-    operator: "Tries again, slowly; nothing is deleted without the snapshot.",
-    person: "Mend the cause at the provider, or choose another policy.",
+    means: "The final snapshot failed, so the database was not deleted.",
+    operator: "Retries with backoff, and never deletes the database without the snapshot.",
+    person: "Fix the cause at the provider, or choose another deletion policy.",
     commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
   },
   SnapshotUnsupported: {
     turn: "person",
-    means: "`deletionPolicy` is `Snapshot`, and this provider takes none.",
-    operator: "Holds the deletion.",
+    means: "`deletionPolicy` is `Snapshot`, but the provider does not support snapshots.",
+    operator: "Blocks the deletion.",
     person: "Choose `Delete` or `Retain`.",
     commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
   },
   ImmutableFieldChanged: {
     turn: "person",
-    means: "The provider shows another engine than the spec. No change mends that in place.",
-    operator: "Leaves the database as it is.",
-    person: "Set `spec.engine` back, or make another resource for the other engine.",
+    means: "The database's engine differs from the spec, and an engine cannot be changed.",
+    operator: "Does not change the engine, version or size.",
+    person: "Revert `spec.engine`, or create a separate resource for the other engine.",
   },
   DriftNotRepairable: {
     turn: "person",
     means:
-      "The provider accepted a change three times without effect, or the database's version is beyond the wanted one " +
-      "and is never lowered.",
-    operator: "Stops sending it; tries again after 4 hours.",
-    person: "Edit the spec to what the database has, or have the change tried now.",
+      "The provider accepted an update three times without applying it, or the spec requires a downgrade.",
+    operator: "Retries the update after 4 hours. Never downgrades a database.",
+    person: "Edit the spec to match the database, or request a reconcile to retry now.",
     commands: [RECONCILE],
   },
   DriftReported: {
     turn: "person",
-    means: "The database differs, and `driftPolicy` is `Report`, or `managementPolicy` is `ObserveOnly`.",
-    operator: "Says what differs and changes nothing.",
-    person: "Have it repaired, or edit the spec to what the database has.",
+    means:
+      "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`.",
+    operator: "Reports the differences and changes nothing.",
+    person: "Let the operator repair the drift, or edit the spec to match the database.",
     commands: [`${PATCH} '{"spec":{"driftPolicy":"Repair"}}'`],
   },
   Conflict: {
     turn: "person",
     means:
-      "What is at hand is not this resource's: the database carries another resource's UID or another cluster's " +
-      "identity, the credentials belong to another account than the one that holds the database, a snapshot of that " +
-      "name is another's, or spec and status name different databases or classes.",
-    operator: "Touches nothing, and looks again from time to time.",
+      "The database or snapshot belongs to another resource or cluster, the credentials are for the wrong account, or the spec and status name different databases or classes.",
+    operator: "Changes nothing and rechecks periodically.",
     person:
       "Follow the message. To adopt or observe a database that your namespace did not create, ask an administrator for a grant on the class.",
   },
@@ -246,63 +234,62 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   InvalidSpec: {
     turn: "person",
-    means: "The stored spec does not fit the schema: it was stored under an older one.",
+    means: "The spec is invalid, usually because it was stored under an older CRD schema.",
     operator:
-      "Begins and changes nothing, and goes on reading. A deletion goes on, unless it is its policy that is not known.",
-    person: "Edit the resource as the message says.",
+      "Keeps polling, but does not create or update the database. Deletion still works if the policies are valid.",
+    person: "Fix the field named in the message.",
     commands: ["kubectl edit edb orders"],
   },
   ClassMissing: {
     turn: "person",
-    means:
-      "The class that the resource is of is not there or cannot be used, or the classes could not be listed yet.",
-    operator: "Begins, changes and deletes nothing until it is there.",
-    person: "Create or mend the class. The last way out lets a deleted resource go and leaves the database.",
-    commands: ["kubectl get externaldatabaseclasses", LET_GO],
+    means: "The resource's class is missing or invalid, or the operator has not listed the classes yet.",
+    operator: "Does not create, update or delete the database until the class is available.",
+    person:
+      "Create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",
+    commands: ["kubectl get externaldatabaseclasses", ABANDON],
   },
   NotAllowed: {
     turn: "person",
     means: "The class does not allow what the spec asks for.",
-    operator: "Creates nothing; leaves a database that is there as it is.",
-    person: "Edit the resource as the message says; or whoever owns the class widens it.",
+    operator: "Does not create or update the database. An existing database keeps running.",
+    person: "Edit the spec, or ask an administrator to change the class.",
     commands: ["kubectl edit edb orders"],
   },
   SecretPending: {
     turn: "operator",
-    means:
-      "The connection Secret is not in order yet, or its password is not set at the database yet; the message says " +
-      "which, and what failed.",
-    operator: "Writes the Secret first, then sets its password, and tries again what failed.",
-    person: "Wait. Where Kubernetes refuses the Secret, grant the operator the rights of `deploy/`.",
+    means: "The connection Secret is not up to date, or its password has not been applied to the database.",
+    operator: "Writes the Secret, then applies the password. Retries either step if it fails.",
+    person:
+      "Wait. If Kubernetes forbids the write, grant the operator permission to manage Secrets in the namespace.",
   },
   SecretConflict: {
     turn: "person",
     means:
-      "There is a Secret of that name which is another owner's, or nobody's. Nothing is written on it. Or it is the " +
-      "resource's own, but `immutable: true`, and a rotation or another endpoint has changed what it is to hold.",
-    operator: "Looks again, at most every 10 minutes.",
-    person: "Give another name in `spec.connectionSecretRef.name`, or remove that Secret: it is made anew.",
+      "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable.",
+    operator: "Leaves the Secret unchanged and retries with a backoff of up to 10 minutes.",
+    person:
+      "Choose another name in `spec.connectionSecretRef.name`, or delete the Secret so that the operator can create it.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
   ActorFailed: {
     turn: "person",
-    means: "The operator itself failed on this resource: a defect.",
-    operator: "Starts its actor again after 1 s to 60 s; other resources are not touched.",
-    person: "Report it, with the operator's log lines that name the resource.",
+    means: "The operator hit a bug while reconciling this resource.",
+    operator:
+      "Restarts the resource's actor with a backoff of 1 to 60 seconds. Other resources are not affected.",
+    person: "File a bug report with the operator's log lines for this resource.",
   },
   WithinQuota: {
     turn: "nobody",
-    means:
-      "On `WithinQuota`: the database holds no more than `sizeGb`, which is a quota that nothing enforces.",
-    operator: "Measures it with every look at the database.",
+    means: "The database uses no more storage than `spec.sizeGb`.",
+    operator: "Measures storage use on every poll.",
     person: "Nothing.",
   },
   QuotaExceeded: {
     turn: "person",
     means:
-      "On `WithinQuota`: the database holds more than `sizeGb`, which is a quota that nothing enforces. It serves as before.",
-    operator: "Tells it by this condition and one Event, and refuses, stops and repairs nothing.",
-    person: "Raise `sizeGb`, or remove data.",
+      "The database uses more storage than `spec.sizeGb`. The quota is not enforced, so the database keeps working.",
+    operator: "Sets this condition and emits one Event.",
+    person: "Increase `spec.sizeGb` or remove data.",
     commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
 };

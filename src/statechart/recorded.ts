@@ -1,5 +1,5 @@
 /**
- * The status that records a database's id (rule 6): everything that is known is said in that one write.
+ * Builds the status that records a database ID. It includes all other fields to save a second write.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import type { View } from "./view.ts";
 import { isSuccessor, repointTarget } from "./model/ownership.ts";
 import type { ExternalDatabaseStatus } from "../api/schema.ts";
 
-/** The status once `database` is recorded as this CR's, and the decision it speaks for. */
+/** Returns the status and the next decision once `database` is recorded. */
 export function recordedStatus(
   k: Knowledge,
   database: ExternalState,

@@ -1,5 +1,5 @@
 /**
- * What a CR says once its deletion is carried out and a finalizer of others holds it: pure.
+ * Builds the final status of a resource that other finalizers still hold.
  *
  * @module
  */
@@ -10,8 +10,8 @@ import { statusOf, type TimelessStatus } from "./status.ts";
 import { no } from "./conditions.ts";
 
 /**
- * The last status of a released CR: nobody waits for a database that is gone or kept (L4). `undefined` where no other's
- * finalizer holds it, for then it is gone. `note` says what became of the database.
+ * Returns the final status, or `undefined` if no other finalizer remains. `note` describes what happened to
+ * the database.
  */
 export function releasedStatus(
   k: Knowledge,
@@ -22,7 +22,7 @@ export function releasedStatus(
   if (others.length === 0 || hasFinalizer(object)) return undefined;
   const done = no(
     "Deleting",
-    `${note}; the resource waits for the finalizers of others: ${others.join(", ")}`,
+    `${note} Waiting for other finalizers: ${others.join(", ")}`,
   );
   return statusOf({ ...k, object }, { state: "Finalized", step: "end", ready: done, synced: done });
 }

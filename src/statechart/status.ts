@@ -1,5 +1,5 @@
 /**
- * The status that a decision gives the CR: pure, and without times, which the effect that writes it adds.
+ * Builds and compares resource statuses. Timestamps are added when a status is written.
  *
  * @module
  */
@@ -21,15 +21,15 @@ import {
 } from "./facts.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { hasFinalizer } from "./model/resource.ts";
-import { pendingRepairs } from "./model/update_attempts.ts";
-import { quotaVerdict } from "./model/quota.ts";
+import { pendingAttempts } from "./model/update_attempts.ts";
+import { quotaCondition } from "./model/quota.ts";
 import { oneLine } from "./conditions.ts";
 import { CONDITION_TYPES, type ConditionType } from "./vocabulary.ts";
-import { saysTheSame } from "./wording.ts";
+import { isSameMessage } from "./wording.ts";
 
-/** A condition without its time. */
+/** A condition without `lastTransitionTime`. */
 export type TimelessCondition = Omit<Condition, "lastTransitionTime">;
-/** A status without the times of its conditions. */
+/** A status whose conditions have no `lastTransitionTime`. */
 export type TimelessStatus = Omit<ExternalDatabaseStatus, "conditions"> & {
   readonly conditions: readonly TimelessCondition[];
 };
@@ -38,7 +38,7 @@ type Draft = { -readonly [K in keyof TimelessStatus]: TimelessStatus[K] };
 
 const OWN_CONDITIONS: readonly string[] = CONDITION_TYPES;
 
-/** What the status is to be under a decision. What is not known stays as it was (C5: the endpoint is kept). */
+/** Returns the desired status for a decision. Fields without new data keep their values. */
 export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
   const { object } = k;
   const before = object.status ?? {};
@@ -55,7 +55,7 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
     conditions,
   };
   if (database !== undefined && before.providerId === database.id) {
-    // Nobody is sent to a database that is neither the CR's (S3) nor one that it may look at.
+    // Publish details only of a database that the resource owns or is authorized to observe.
     const own = database.tags[TAG.uid] === object.metadata.uid;
     const shown = mayBeShown(k);
     if (own) {
@@ -69,20 +69,21 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
       const { engine, version, sizeGb, usedGb } = database;
       status.observed = { engine, version, sizeGb, ...(usedGb !== undefined ? { usedGb } : {}) };
     }
-    const quota = shown ? quotaVerdict(database) : undefined;
+    const quota = shown ? quotaCondition(database) : undefined;
     if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
       drop(status, "provisioningFailures");
       drop(status, "deletingProviderId");
       drop(status, "finalSnapshot");
     }
-    // One that is deleted without a snapshot must not seem to have one; once under way, it may have.
+    // Clear the snapshot name after a policy change, unless a deletion that may take the snapshot has
+    // started.
     if (policiesOf(object).deletion !== "Snapshot" && database.state !== "Deleting") {
       drop(status, "finalSnapshot");
     }
-    // A spec that is not valid wants nothing that could be compared.
+    // Drift cannot be computed from an invalid spec.
     const repair = specProblem(object) === undefined
-      ? pendingRepairs(k.repair, driftOf(object.spec, database).change)
+      ? pendingAttempts(k.repair, driftOf(object.spec, database).change)
       : k.repair;
     if (repair.length > 0) status.updateAttempts = [...repair];
     else drop(status, "updateAttempts");
@@ -104,67 +105,68 @@ export function statusOf(k: Knowledge, decision: Decision): TimelessStatus {
   const binding = bindingStatus(k);
   if (binding !== undefined) status.binding = binding;
   else drop(status, "binding");
-  const className = before.className ?? begunUnder(object);
+  const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
   if (decision.removing !== undefined) status.deletingProviderId = decision.removing;
-  // A mass absence that holds a deletion back was met before anything was sent: the next process must hold it too.
+  // No delete was sent. Clear the intent so that the circuit breaker also blocks this deletion after a
+  // restart.
   else if (decision.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
-  if (asked !== undefined && isAnswered(k)) status.lastHandledReconcile = asked;
+  if (asked !== undefined && isReconcileHandled(k)) status.lastHandledReconcile = asked;
   const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
-  // It is over once the database is there, whatever else is the matter: the next absence is another (rule 12).
-  if (confirmed !== undefined && (decision.synced.status === "True" || isThere(k, decision))) {
+  // Consume the confirmation once the database exists, so that it does not apply to a later absence.
+  if (confirmed !== undefined && (decision.synced.status === "True" || isPresent(k, decision))) {
     status.lastHandledConfirmation = confirmed;
   }
   return status;
 }
 
-/** Takes a field out. It stays, as undefined: an object that loses fields is slow from then on, and one is made at each decision. */
+/** Clears a field. Avoids `delete`, which makes V8 objects slower on this hot path. */
 function drop(status: Draft, field: Exclude<keyof Draft, "state" | "conditions">): void {
   if (status[field] !== undefined) status[field] = undefined;
 }
 
-/** The class under which something was, or may have been, begun for a CR, whatever its pin says by now. */
-function begunUnder(object: ExternalDatabase): string | undefined {
+/** Returns the class name if provisioning may have started. */
+function pinnedClassName(object: ExternalDatabase): string | undefined {
   const begun = hasFinalizer(object) || object.status?.providerId !== undefined;
   return begun ? object.class?.name : undefined;
 }
 
-/** Whether the recorded database was seen, and no list that can be read has missed it since. */
-function isThere(k: Knowledge, { synced }: Decision): boolean {
+/** Returns whether the recorded database was observed and no later poll missed it. */
+function isPresent(k: Knowledge, { synced }: Decision): boolean {
   const database = presentDatabase(k);
   return database !== undefined && database.id === k.object.status?.providerId &&
     synced.status !== "Unknown" && !isReadDue(k);
 }
 
-/** Whether what was asked for was done (F3): an observation; without a database, the next try to get one. */
-function isAnswered(k: Knowledge): boolean {
+/** Returns whether a reconcile request was handled, by a read or by an attempt to create the database. */
+function isReconcileHandled(k: Knowledge): boolean {
   if (!isRefreshDue(k)) return true;
-  // A stimulus forgets failures, so one that is known came after it.
+  // A reconcile request clears failures, so any stored failure happened after it.
   return k.object.status?.providerId === undefined && k.failure !== undefined;
 }
 
 function condition(
   type: ConditionType,
-  { status, reason, message, theirs }: ConditionValue,
+  { status, reason, message, fromProvider: theirs }: ConditionValue,
   object: ExternalDatabase,
 ): TimelessCondition {
-  const told = oneLine(message);
-  // What a provider says again, but for an id, is no news: the first stays as it was shown (L4).
-  const said = theirs &&
+  const text = oneLine(message);
+  // Keep the previous message if the provider error differs only in IDs or times, to avoid a status write.
+  const previous = theirs &&
     object.status?.conditions?.find((c) =>
-      c.type === type && c.status === status && c.reason === reason && saysTheSame(c.message, told)
+      c.type === type && c.status === status && c.reason === reason && isSameMessage(c.message, text)
     );
   const observedGeneration = object.metadata.generation;
-  return { type, status, reason, message: said ? said.message : told, observedGeneration };
+  return { type, status, reason, message: previous ? previous.message : text, observedGeneration };
 }
 
-/** Whether a status says something else than the CR's, times apart. */
+/** Returns whether two statuses differ, ignoring condition timestamps. */
 export function statusDiffers(before: ExternalDatabaseStatus | undefined, after: TimelessStatus): boolean {
   return changedFields(before, after).length > 0;
 }
 
-/** The fields of a status that say something else than the CR's, times apart, as text; empty when none does. */
+/** Serializes the changed status fields, ignoring condition timestamps. Returns "" if none changed. */
 export function statusChange(before: ExternalDatabaseStatus | undefined, after: TimelessStatus): string {
   const is: Readonly<Record<string, unknown>> = after;
   return changedFields(before, after).sort().map((field) => `${field}: ${canonical(is[field])}`).join("\n");
@@ -176,7 +178,7 @@ function changedFields(before: ExternalDatabaseStatus = {}, after: TimelessStatu
   const changed: string[] = [];
   for (const field in is) {
     const same = field === "conditions"
-      ? saySame(before.conditions ?? [], after.conditions)
+      ? conditionsEqual(before.conditions ?? [], after.conditions)
       : equal(was[field], is[field]);
     if (!same) changed.push(field);
   }
@@ -184,8 +186,8 @@ function changedFields(before: ExternalDatabaseStatus = {}, after: TimelessStatu
   return changed;
 }
 
-/** Whether the operator's own among the conditions before say what those after do. */
-function saySame(before: readonly Condition[], after: readonly TimelessCondition[]): boolean {
+/** Compares the conditions that the operator owns, ignoring timestamps. */
+function conditionsEqual(before: readonly Condition[], after: readonly TimelessCondition[]): boolean {
   const own = OWN_CONDITIONS.flatMap((type) => before.find((c) => c.type === type) ?? []);
   return own.length === after.length &&
     own.every((condition, n) => equal({ ...condition, lastTransitionTime: undefined }, after[n]));
@@ -195,7 +197,10 @@ function withoutTime({ lastTransitionTime: _, ...rest }: Condition): TimelessCon
   return rest;
 }
 
-/** Conditions with their times: a condition keeps its time while its status stays, as `metav1.Condition` asks. Those of others are kept. */
+/**
+ * Sets `lastTransitionTime` on conditions whose status changed. Preserves the conditions of other
+ * controllers.
+ */
 export function withTimes(
   before: ExternalDatabaseStatus | undefined,
   after: readonly TimelessCondition[],
@@ -210,7 +215,7 @@ export function withTimes(
   return [...own, ...foreign];
 }
 
-/** JSON whose keys are in order. */
+/** Returns JSON with sorted keys. */
 function canonical(value: unknown): string | undefined {
   return JSON.stringify(ordered(value));
 }

@@ -1,11 +1,9 @@
 /**
- * A CR that vanished with our finalizer on it, while its database was being made (S2, C6).
+ * Cleans up after a resource that was removed despite its finalizer while its database was being created.
  *
- * An API server looks at the finalizers when a DELETE begins, and removes the object some moments later whatever was
- * written in between (seen on 1.37: of a thousand DELETEs that crossed the finalizer's write three hundred removed the
- * object, finalizer and all). So a create may be under way for a CR that nothing holds any more. Its database is
- * deleted as if the CR were still there. That takes nothing from anyone: its id was never recorded, so that nobody
- * was ever told of it. Whatever a CR has named, or is not surely ours to delete, is reported as an orphan instead.
+ * The API server checks finalizers when a DELETE starts and ignores one added just afterward. On Kubernetes
+ * 1.37, about 300 of 1,000 such races removed the resource. The operator deletes the new database only if its
+ * ID was never recorded, because no client can be using it. Otherwise the database is reported as an orphan.
  *
  * @module
  */
@@ -18,18 +16,17 @@ import { finalSnapshotName } from "./model/snapshot.ts";
 import { ownedAmong } from "./model/ownership.ts";
 
 /**
- * What is known, as if the vanished CR were being deleted and named its database; `undefined` where it did not vanish
- * so, or where nothing was made for it.
+ * Returns a context in which the removed resource appears to be terminating, or `undefined` if there is no
+ * database that is safe to delete.
  */
 export function vanished(k: Knowledge): Knowledge | undefined {
   const { object } = k;
   const { metadata, status } = object;
-  // Born here and never recorded: this process alone has sent creates for it, and knows of each.
+  // Continue only if this process sent every create request for the resource.
   if (!k.gone || k.released || !k.bornHere || !k.mayExist) return undefined;
-  if (k.crdTerminating) return undefined; // rule 13
+  if (k.crdTerminating) return undefined; // Deleting the CRD never deletes databases.
   if (!hasFinalizer(object) || metadata.deletionTimestamp !== undefined) return undefined;
-  // It was recorded, or may have been, and a cluster that was restored or a status that was wiped since have forgotten
-  // that: somebody may know of it.
+  // The ID may have been published before the status was cleared or restored, so the database may be in use.
   if (k.named) return undefined;
   const id = madeId(k);
   if (status?.providerId !== undefined || incarnationOf(object) > 1 || isAdopted(object, id)) {
@@ -51,7 +48,7 @@ export function vanished(k: Knowledge): Knowledge | undefined {
     object: {
       ...object,
       metadata: { ...metadata, deletionTimestamp: metadata.creationTimestamp ?? "1970-01-01T00:00:00Z" },
-      // `removing` as the status would say it before the delete is sent: there is no status left to write.
+      // The status can no longer be written, so record the deletion intent in memory.
       status: id === undefined
         ? status
         : { ...status, providerId: id, deletingProviderId: id, finalSnapshot: finalSnapshotName(object, id) },
@@ -59,13 +56,16 @@ export function vanished(k: Knowledge): Knowledge | undefined {
   };
 }
 
-/** What a step of a deletion becomes without a CR: nothing can be written, and where the finalizer would go it is over. */
+/**
+ * Adapts a deletion step to a removed resource: skips recording the ID, and ends instead of removing the
+ * finalizer.
+ */
 export function withoutResource(decision: Decision, over: Decision): Decision {
   if (decision.step === "record") return { ...decision, step: "idle" };
   return decision.step === "release" ? over : decision;
 }
 
-/** The id of what was made: by the create's answer, or by what was asked to go. */
+/** Returns the ID of the database that was created for the resource. */
 function madeId(k: Knowledge): string | undefined {
   const { observation } = k;
   if (observation === undefined) {

@@ -1,54 +1,53 @@
 /**
- * What a decision may read of the world beside one actor's knowledge: plain data, so that `decide` is a pure
- * function and can be tested by table.
+ * The shared state that `decide` reads. It is plain data so that `decide` stays a pure function.
  *
  * @module
  */
 
-import type { SecretSeen } from "./model/connection_secret.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ClassView } from "./class_view.ts";
 
-/** A moment's view of clock, provider and account. All times are monotonic milliseconds. */
+/** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
   readonly now: number;
   /** Wall time in milliseconds since the epoch: only for comparison with times that a status carries. */
   readonly wallNow: number;
-  /** What the provider said of itself; `undefined` while it has not answered yet. */
+  /** The provider's account and capabilities, or `undefined` until it first responds. */
   readonly provider: {
     readonly account: string | undefined;
     readonly clientTokens: boolean;
     readonly readLagMs: number;
     readonly effectBoundMs: number;
-    /** Its name, as a connection Secret says it. */
+    /** The provider name written to connection Secrets. */
     readonly name?: string | undefined;
     /**
-     * Whether its databases are of no use without a password, or take one where a resource asks for one. `unsaid`: they
+     * Whether its databases are of no use without a password, or take one where a resource asks for one. `unknown`: they
      * are taken to, but nobody said that none is to be there.
      */
-    readonly passwords?: "always" | "asked" | "unsaid" | undefined;
-    /** A delete can take a final snapshot first (D7). */
+    readonly passwords?: "always" | "asked" | "unknown" | undefined;
+    /** Whether the provider supports final snapshots. */
     readonly snapshots?: boolean | undefined;
     /** Deletion policy of a created database when neither the resource nor its class sets one. */
     readonly defaultDeletionPolicy?: "Snapshot" | undefined;
-    /** Deletion protection can be set (D5). */
+    /** Whether the provider supports deletion protection. */
     readonly deletionProtection?: boolean | undefined;
   } | undefined;
-  /** Sent time of the request whose answer `provider` is; −Infinity before the first (A2). */
+  /** When the last successful account check was sent, or -Infinity if there was none. */
   readonly accountAt: number;
-  /** Answer times of the last requests that named the account of now, oldest first; none from before it changed. */
-  readonly accountWords: readonly number[];
-  /** Answer time of the first of the requests in a row that named the account of now; −Infinity where it never changed. */
+  /** Response times of recent checks that returned the current account, oldest first. */
+  readonly accountCheckTimes: readonly number[];
+  /** When a check first returned the current account, or -Infinity if the account never changed. */
   readonly accountSince: number;
-  /** The account that was named before that of now, and when the last request that named it was sent. */
-  readonly accountLeft?: { readonly account: string | undefined; readonly sentAt: number } | undefined;
-  /** Why `provider` is undefined, for people. */
+  /** The previous account, and when the last check that returned it was sent. */
+  readonly previousAccount?: { readonly account: string | undefined; readonly sentAt: number } | undefined;
+  /** The error message of the failed account check. */
   readonly providerError: string | undefined;
-  /** The class of that error. */
+  /** The error class of the failed account check. */
   readonly providerErrorClass?: string | undefined;
-  /** Process start or the taking of the lease, whichever is later (rule 5). */
+  /** When this process started or became leader, whichever is later. */
   readonly settleSince: number;
   readonly clusterId: string;
-  /** Period of the bulk list, or how long a list takes where that is longer. */
+  /** The account's poll interval, or the duration of a poll if that is longer. */
   readonly pollMs: number;
   /** Age at which a cached observation is stale. */
   readonly cacheTtlMs: number;
@@ -60,36 +59,42 @@ export interface View {
   readonly predecessors: readonly string[] | undefined;
   /** Why the last list of the account failed, if it did. */
   readonly listError?: { readonly errorClass: string; readonly message: string } | undefined;
-  /** This CR's database is among those that turned absent together (rule 12). */
+  /** This resource's database is one of many that disappeared at once. */
   readonly massAbsent: boolean;
-  /** The account has a mass absence now (rule 12). */
+  /** The account's circuit breaker is open because many databases disappeared at once. */
   readonly massAbsence: boolean;
-  /** When the last mass absence ended; what was absent before is read again. −Infinity when there was none. */
+  /** When the circuit breaker last closed, or -Infinity. Earlier "not found" results must be rechecked. */
   readonly massAbsenceOverAt: number;
-  /** Many CRs wait for their settle window at once: the observer lists for all of them, so that none need ask alone. */
+  /** Many resources are waiting for a consistency window, so the poller replaces their individual lookups. */
   readonly crowded: boolean;
-  /** The connection Secrets of this CR, as the watch shows them. */
-  readonly secrets?: readonly SecretSeen[] | undefined;
-  /** All Secrets are listed, so that one that is not known is not there. */
+  /** The resource's connection Secrets in the informer cache. */
+  readonly secrets?: readonly ObservedSecret[] | undefined;
+  /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
-  /** Sent time of the last complete bulk list; −Infinity before the first. */
+  /** When the last complete poll started, or -Infinity if there was none. */
   readonly roundAt: number;
-  /** The class of this CR; absent: the flags of `start` hold. */
+  /** The resource's class. If absent, the operator's flags apply. */
   readonly class?: ClassView | undefined;
 }
 
-/** Time between two looks whether the account has said its name, in milliseconds. */
+/** Retry interval while waiting for an account check, in milliseconds. */
 export const ACCOUNT_WAIT_MS = 500;
 
 /**
- * How long before an absence is asked for the account must have said its name, in milliseconds: credentials may be
- * wrong for a moment, and nobody who asks for the account before and after that hears of it.
+ * Maximum time between an account check and a read whose "not found" result is trusted, in milliseconds. A
+ * longer gap could hide a brief change of credentials.
  */
 export const ACCOUNT_BRACKET_MS = 5_000;
-/** How old the word of a database may be that is recorded as one's own, in milliseconds: its tags may change hands (S3). */
+/**
+ * Maximum age of an observation used to record ownership, in milliseconds. Another resource can retag the
+ * database.
+ */
 export const UNRECORDED_MS = 30_000;
 
-/** The settle window's length in milliseconds (rule 5). */
-export function settleMs(view: View): number {
+/**
+ * Returns the consistency window: how long a request can take to be applied and become visible, in
+ * milliseconds.
+ */
+export function consistencyWindowMs(view: View): number {
   return (view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0);
 }

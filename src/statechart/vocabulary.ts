@@ -1,16 +1,16 @@
 /**
- * The words of the statechart: its states, its effects, and the reasons a condition can have.
+ * The names of the statechart's states, operations and condition reasons.
  *
  * @module
  */
 
 /** The six top-level states; `status.state` holds one of them. */
 export const TOP_STATES = ["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"] as const;
-/** One of the six. */
+/** The name of a top-level state. */
 export type TopState = (typeof TOP_STATES)[number];
 
-/** The effects: named promise actors that the machine invokes and the operator provides. */
-export const EFFECTS = [
+/** The operations that the machine invokes as promise actors. */
+export const OPERATIONS = [
   "finalize",
   "lookup",
   "adopt",
@@ -29,11 +29,11 @@ export const EFFECTS = [
   "release",
   "report",
 ] as const;
-/** One of the effects. */
-export type Effect = (typeof EFFECTS)[number];
+/** The name of an operation. */
+export type Operation = (typeof OPERATIONS)[number];
 
-/** Effects that may change something at the cloud: never left before their answer or time-out (rule 14). */
-export const MUTATING: ReadonlySet<Effect> = new Set<Effect>([
+/** Operations that can change a database. They always run until they finish or time out. */
+export const MUTATING: ReadonlySet<Operation> = new Set<Operation>([
   "adopt",
   "repoint",
   "create",
@@ -46,14 +46,14 @@ export const MUTATING: ReadonlySet<Effect> = new Set<Effect>([
 
 /** The types of the conditions that the operator owns. */
 export const CONDITION_TYPES = ["Ready", "Synced", "WithinQuota"] as const;
-/** One of them. */
+/** A condition type that the operator owns. */
 export type ConditionType = (typeof CONDITION_TYPES)[number];
 
 /**
- * The reasons of the conditions, with the types they are used on.
+ * The condition reasons, and the condition types that use each.
  *
- * `Ready` says whether the database is usable now; `Synced` whether it is as the spec asks; `WithinQuota`, which is there
- * only where a provider measures it, whether the database holds no more than a `sizeGb` that nothing enforces.
+ * `Ready` reports whether the database is usable, `Synced` whether it matches the spec, and `WithinQuota`
+ * whether its measured storage use is within `sizeGb`.
  */
 export const REASONS = {
   Available: ["Ready", "Synced"],
@@ -91,5 +91,5 @@ export const REASONS = {
   WithinQuota: ["WithinQuota"],
   QuotaExceeded: ["WithinQuota"],
 } as const satisfies Record<string, readonly ConditionType[]>;
-/** One reason. */
+/** A condition reason. */
 export type Reason = keyof typeof REASONS;

@@ -1,12 +1,14 @@
 /**
- * What a connection Secret says beside the password, and what of a Secret an actor may know: never a password (K1).
+ * The actor's model of a connection Secret. It never contains a password.
  *
  * @module
  */
 import { uriSchemeOf } from "../../api/engines.ts";
 
-/** The keys of a connection Secret, as servicebinding.io names them, without `password` and `uri`, which hold the password. */
-export interface ConnectionFacts {
+/**
+ * The Service Binding keys of a connection Secret, except `password` and `uri`, which contain the password.
+ */
+export interface ConnectionDetails {
   /** The URI scheme, such as `postgresql`. */
   readonly type: string;
   /** The provider's name. */
@@ -17,8 +19,8 @@ export interface ConnectionFacts {
   readonly username?: string | undefined;
 }
 
-/** What an actor knows of its connection Secret. */
-export type SecretSeen =
+/** The last observed state of a connection Secret. */
+export type ObservedSecret =
   | {
     readonly kind: "ours";
     readonly name: string;
@@ -30,17 +32,17 @@ export type SecretSeen =
     readonly pending?: string | undefined;
     /** Revision of the published password; absent if that password is damaged or missing. */
     readonly revision?: string | undefined;
-    /** The `rotate-password` annotation that the password was made for. */
+    /** Value of the `rotate-password` annotation when the password was generated. */
     readonly rotation?: string | undefined;
-    /** {@linkcode factsText} of what it says, or something else where it is not in order. */
+    /** The serialized connection details. For a damaged Secret, a value that matches no valid details. */
     readonly facts: string;
   }
-  /** There is none that is ours. */
+  /** The resource owns no Secret. */
   | { readonly kind: "absent" }
-  /** It is not asked for any more, and was removed. */
+  /** The Secret was deleted because the resource no longer needs it. */
   | { readonly kind: "unasked" };
 
-/** Host and port of `host:port`, the host of an IPv6 address without its brackets; `undefined` where it is neither. */
+/** Parses `host:port`, removing the brackets of an IPv6 address. Returns `undefined` for invalid input. */
 export function splitEndpoint(
   endpoint: string,
 ): { readonly host: string; readonly port: string } | undefined {
@@ -50,8 +52,8 @@ export function splitEndpoint(
   return host === undefined || port === undefined ? undefined : { host, port };
 }
 
-/** What a Secret is to say of a database; what is not known is left out. */
-export function factsOf(
+/** Returns a database's connection details. Unknown values are undefined. */
+export function connectionDetails(
   provider: string,
   engine: string,
   database: {
@@ -60,11 +62,11 @@ export function factsOf(
       | undefined;
     readonly endpoint?: string | undefined;
   } = {},
-): ConnectionFacts {
+): ConnectionDetails {
   const { access, endpoint } = database;
   const where = endpoint === undefined ? undefined : splitEndpoint(endpoint);
   return {
-    // Before a provider has told it; Kubernetes never lets a Secret's type change again.
+    // A Secret's type is immutable, so derive it from the engine if the provider has not reported it yet.
     type: access?.type ?? uriSchemeOf(engine),
     provider,
     host: where?.host,
@@ -74,13 +76,15 @@ export function factsOf(
   };
 }
 
-/** Whether a client can connect by them, given the password. */
-export function isComplete(facts: ConnectionFacts): boolean {
+/** Returns whether the details include everything a client needs except the password. */
+export function isComplete(facts: ConnectionDetails): boolean {
   return facts.host !== undefined && facts.port !== undefined &&
     facts.username !== undefined;
 }
 
-/** Facts as one text, for comparison. */
-export function factsText({ type, provider, host, port, database, username }: ConnectionFacts): string {
+/** Serializes connection details for comparison. */
+export function serializeDetails(
+  { type, provider, host, port, database, username }: ConnectionDetails,
+): string {
   return JSON.stringify([type, provider, host ?? null, port ?? null, database ?? null, username ?? null]);
 }

@@ -1,5 +1,5 @@
 /**
- * The difference between what is asked for and what is there.
+ * Computes the drift between a spec and the observed database.
  *
  * @module
  */
@@ -16,17 +16,17 @@ export interface Change {
   readonly deletionProtection?: boolean;
 }
 
-/** What differs. */
+/** The differences between a spec and a database. */
 export interface Drift {
-  /** What a modify would send; empty when nothing can or need be sent. */
+  /** The fields to update. Empty if no update is needed or possible. */
   readonly change: Change;
-  /** The provider has accepted what is wanted but does not show it yet (R4). */
+  /** The provider accepted a desired value but has not applied it yet. */
   readonly pending: boolean;
-  /** Differences that no modify can mend, one sentence each (R3, R5). */
+  /** Descriptions of the differences that no update can fix. */
   readonly irreparable: readonly string[];
-  /** The engine differs (R5). */
+  /** The engine differs from the spec. */
   readonly engine: boolean;
-  /** The version is of a newer major than is asked for (R3). */
+  /** The database has a newer major version than the spec. */
   readonly newerMajor: boolean;
 }
 
@@ -36,20 +36,20 @@ export type Compared = Pick<
   "engine" | "version" | "sizeGb" | "deletionProtection" | "pending"
 >;
 
-/** Compares a spec with an observation. A larger disk and a newer minor version are no drift (R2, R3, R6). */
+/** Compares a spec with a database. A larger disk or a newer minor version does not count as drift. */
 export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const change: { -readonly [K in keyof Change]: Change[K] } = {};
   const irreparable: string[] = [];
   let pending = false;
   const engine = !isSameEngine(database.engine, spec.engine);
   if (engine) {
-    irreparable.push(`engine is ${quote(database.engine)}, not ${quote(spec.engine)}, and cannot be changed`);
+    irreparable.push(`cannot change engine from ${quote(database.engine)} to ${quote(spec.engine)}`);
   }
   const match = matchVersion(spec.version, database.version);
   const pendingVersion = database.pending?.version;
   if (match === "newerMajor") {
     irreparable.push(
-      `version is ${quote(database.version)}, beyond ${quote(spec.version)}, and is never lowered`,
+      `cannot downgrade version from ${quote(database.version)} to ${quote(spec.version)}`,
     );
   } else if (match !== "satisfied") {
     if (pendingVersion !== undefined && matchVersion(spec.version, pendingVersion) === "satisfied") {
@@ -60,7 +60,7 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
     if ((database.pending?.sizeGb ?? 0) >= spec.sizeGb) pending = true;
     else change.sizeGb = spec.sizeGb;
   }
-  // Absent in the spec it is nobody's wish, and at the provider nothing that could be set (D5).
+  // Deletion protection is reconciled only if the spec sets it and the provider supports it.
   const { deletionProtection: wanted } = spec;
   const { deletionProtection: has } = database;
   if (wanted !== undefined && has !== undefined && wanted !== has) change.deletionProtection = wanted;
@@ -72,13 +72,13 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   return { change, pending, irreparable, engine, newerMajor: match === "newerMajor" };
 }
 
-/** Whether a change sends nothing. */
+/** Returns whether a change has no fields. */
 export function isEmpty(change: Change): boolean {
   return change.version === undefined && change.sizeGb === undefined &&
     change.deletionProtection === undefined;
 }
 
-/** A change in words: `sizeGb 20 → 50, version 14.2 → 15`. */
+/** Formats a change, for example `sizeGb 20 → 50, version 14.2 → 15`. */
 export function describeChange(change: Change, database: ExternalState): string {
   const parts: string[] = [];
   if (change.sizeGb !== undefined) parts.push(`sizeGb ${database.sizeGb} → ${change.sizeGb}`);
@@ -89,7 +89,7 @@ export function describeChange(change: Change, database: ExternalState): string 
   return parts.join(", ");
 }
 
-/** A value for people, quoted, and cut where it is long. */
+/** Quotes, escapes and truncates a value for use in a message. */
 export function quote(value: string): string {
   return escapeUnsafe(JSON.stringify(value.length > 80 ? `${beginningOf(value, 80)}…` : value));
 }

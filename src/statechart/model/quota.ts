@@ -1,31 +1,26 @@
 /**
- * The soft quota: what is said of a database that holds more than its `sizeGb`, where nothing enforces that.
- *
- * It is told and nothing more: such a database is neither made read-only nor taken for drifted.
+ * Reports storage use for providers that do not enforce `sizeGb`. Exceeding the quota is not drift and blocks
+ * nothing.
  *
  * @module
  */
 import type { ConditionValue } from "../decision.ts";
 import type { ExternalState } from "../knowledge.ts";
 
-/**
- * What the condition `WithinQuota` is to say of a database that was just seen; `undefined` where it was not measured.
- * `usedGb` is rounded up, so that it says more than `sizeGb` exactly when the database holds more.
- */
-export function quotaVerdict({ usedGb, sizeGb }: ExternalState): ConditionValue | undefined {
+/** Returns the `WithinQuota` condition, or `undefined` if the provider does not measure storage use. */
+export function quotaCondition({ usedGb, sizeGb }: ExternalState): ConditionValue | undefined {
   if (usedGb === undefined) return undefined;
   if (usedGb <= sizeGb) {
     return {
       status: "True",
       reason: "WithinQuota",
-      message: `The database holds no more than its quota of ${sizeGb} GiB`,
+      message: `The database is within its quota of ${sizeGb} GiB.`,
     };
   }
   return {
     status: "False",
     reason: "QuotaExceeded",
     message:
-      `The database holds ${usedGb} GiB, more than its quota of ${sizeGb} GiB. Nothing is refused or ` +
-      "stopped; raise sizeGb, or remove data",
+      `The database uses ${usedGb} GiB, which exceeds its quota of ${sizeGb} GiB. The quota is not enforced. Increase spec.sizeGb or remove data.`,
   };
 }

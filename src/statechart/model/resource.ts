@@ -1,38 +1,43 @@
 /**
- * What a copy of a CR says by itself: whether it is ours, new, unbegun, and whether a newer one asks for something.
+ * Predicates that depend only on the resource.
  *
  * @module
  */
 import { ANNOTATION, FINALIZER, PINNED_CLASS } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 
-/** Whether our finalizer is on the object. */
+/** Returns whether the resource has the operator's finalizer. */
 export function hasFinalizer(object: ExternalDatabase): boolean {
   return object.metadata.finalizers?.includes(FINALIZER) ?? false;
 }
 
-/** Rule 1: new is only a CR with neither our finalizer nor anything in its status. */
+/**
+ * Returns whether the resource has no finalizer and no status, other than a report that its class blocks it.
+ */
 export function isNew(object: ExternalDatabase): boolean {
-  return !hasFinalizer(object) && (Object.keys(object.status ?? {}).length === 0 || isBarred(object));
+  return !hasFinalizer(object) && (Object.keys(object.status ?? {}).length === 0 || isBlockedByClass(object));
 }
 
-/** What is said of a CR for which nothing can be begun yet. */
-const BARRED: ReadonlySet<string | undefined> = new Set(["ClassMissing", "NotAllowed"]);
-/** What may be said of a CR before anything is begun. */
-const HELD: ReadonlySet<string | undefined> = new Set([...BARRED, "Paused", "InvalidSpec"]);
+/** Reasons reported when the class blocks provisioning. */
+const CLASS_REASONS: ReadonlySet<string | undefined> = new Set(["ClassMissing", "NotAllowed"]);
+/** Reasons that can be reported before provisioning starts. */
+const BLOCKING_REASONS: ReadonlySet<string | undefined> = new Set([
+  ...CLASS_REASONS,
+  "Paused",
+  "InvalidSpec",
+]);
 
-/** Whether all that was ever done for a CR is to say that its class lets nothing be begun. */
-function isBarred(object: ExternalDatabase): boolean {
-  return hasNothing(object) && BARRED.has(syncedReason(object));
+function isBlockedByClass(object: ExternalDatabase): boolean {
+  return hasNoProgress(object) && CLASS_REASONS.has(syncedReason(object));
 }
 
-/** Whether nothing can have been begun for a CR: our finalizer is not on it, and its status says why not. */
-export function isUnbegun(object: ExternalDatabase): boolean {
-  return !hasFinalizer(object) && hasNothing(object) && HELD.has(syncedReason(object));
+/** Returns whether the resource was paused or blocked before provisioning could start. */
+export function isBlockedBeforeStart(object: ExternalDatabase): boolean {
+  return !hasFinalizer(object) && hasNoProgress(object) && BLOCKING_REASONS.has(syncedReason(object));
 }
 
-/** Whether neither a status nor the pin of a class speaks of anything that was begun. */
-function hasNothing({ metadata, status }: ExternalDatabase): boolean {
+/** Returns whether the status and annotations show no sign that provisioning started. */
+function hasNoProgress({ metadata, status }: ExternalDatabase): boolean {
   return status?.providerId === undefined && status?.className === undefined &&
     status?.incarnation === undefined && metadata.annotations?.[PINNED_CLASS] === undefined;
 }
@@ -41,14 +46,16 @@ function syncedReason({ status }: ExternalDatabase): string | undefined {
   return status?.conditions?.find((c) => c.type === "Synced")?.reason;
 }
 
-/** Whether the CR carries a `db.my.domain/reconcile` value that the status does not acknowledge (F3). */
+/**
+ * Returns whether the `db.my.domain/reconcile` annotation has a value that the status has not acknowledged.
+ */
 export function reconcileDue(object: ExternalDatabase): boolean {
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   return asked !== undefined && asked !== object.status?.lastHandledReconcile;
 }
 
-/** Whether a newer copy of the CR resets back-off: rule 23. */
-export function isStimulus(
+/** Returns whether an update resets backoff: a spec edit, a deletion or a change to one of `annotations`. */
+export function resetsBackoff(
   before: ExternalDatabase,
   after: ExternalDatabase,
   annotations: readonly string[],

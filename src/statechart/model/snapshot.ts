@@ -1,5 +1,5 @@
 /**
- * The final snapshot of a deletion (rule 17, D7): its name, and whether one is to be taken.
+ * Determines whether a deletion takes a final snapshot, and names the snapshot.
  *
  * @module
  */
@@ -7,13 +7,14 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { incarnationOf, isAdopted, policiesOf } from "../facts.ts";
 import type { ExternalState, Knowledge } from "../knowledge.ts";
 
-/** Longest name of a snapshot: fits every provider, and a DNS label. */
+/** Maximum length of a snapshot name that every provider accepts. */
 const MAX_CHARS = 63;
 
 /**
- * `<namespace>-<name>-<uid8>-<incarnation>-<digest>`, of a–z, 0–9 and single dashes, beginning with a letter. Derived,
- * never chosen, so that whoever asks again after a crash asks for the same one. The digest is of UID and database: a
- * UID may come to have several databases (S1), and a restored cluster counts their incarnations anew.
+ * Returns the DNS label `<namespace>-<name>-<uid8>-<incarnation>-<digest>`.
+ *
+ * The name is deterministic, so a retry after a crash requests the same snapshot. The digest includes the
+ * database ID because a restored cluster can reuse an incarnation number.
  */
 export function finalSnapshotName(object: ExternalDatabase, databaseId: string): string {
   const { namespace, name, uid } = object.metadata;
@@ -27,7 +28,7 @@ function plain(text: string): string {
   return text.toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-+|-+$/g, "");
 }
 
-/** FNV-1a, 32 bits, in seven characters: enough to tell the few databases of one UID apart. */
+/** Returns a 32-bit FNV-1a hash, which is enough to distinguish the few databases of one resource. */
 function digest(text: string): string {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(text)) hash = Math.imul(hash ^ byte, 0x01000193);
@@ -35,8 +36,8 @@ function digest(text: string): string {
 }
 
 /**
- * The name of the snapshot to be taken before `database` is deleted, or `undefined` where none is to be. One that failed
- * before anybody could use it holds nothing, and clouds refuse to take a snapshot of it.
+ * Returns the name of the final snapshot, or `undefined` if none is needed. A database that failed before it
+ * was usable holds no data, and providers refuse to snapshot it.
  */
 export function snapshotOf(object: ExternalDatabase, database: ExternalState): string | undefined {
   if (policiesOf(object).deletion !== "Snapshot") return undefined;
@@ -46,17 +47,17 @@ export function snapshotOf(object: ExternalDatabase, database: ExternalState): s
   return database.state === "Failed" && !used ? undefined : finalSnapshotName(object, database.id);
 }
 
-/** Whether the status names the snapshot, or was written to and lost it to a CRD that does not know the field. */
-export function isSnapshotSaid(k: Knowledge, object: ExternalDatabase, name: string): boolean {
-  return isSaid(k, object, "finalSnapshot", name);
+/** Returns whether the snapshot name was written to the status, even if an older CRD pruned the field. */
+export function isSnapshotRecorded(k: Knowledge, object: ExternalDatabase, name: string): boolean {
+  return isRecorded(k, object, "finalSnapshot", name);
 }
 
-/** The same of the removal of the database `id` (rule 12). */
-export function isRemovalSaid(k: Knowledge, object: ExternalDatabase, id: string): boolean {
-  return isSaid(k, object, "deletingProviderId", id);
+/** Returns whether the intent to delete the database `id` was written to the status. */
+export function isDeleteIntentRecorded(k: Knowledge, object: ExternalDatabase, id: string): boolean {
+  return isRecorded(k, object, "deletingProviderId", id);
 }
 
-function isSaid(
+function isRecorded(
   { reported }: Knowledge,
   { metadata, status }: ExternalDatabase,
   field: "finalSnapshot" | "deletingProviderId",

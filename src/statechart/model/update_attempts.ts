@@ -1,5 +1,5 @@
 /**
- * Repairs are counted per field (R6, S5): the third that did not stick is the last, until a person stirs or hours pass.
+ * Limits updates that the provider accepts but does not apply. Attempts are counted per field.
  *
  * @module
  */
@@ -9,52 +9,52 @@ import type { Knowledge } from "../knowledge.ts";
 import { reconcileDue } from "./resource.ts";
 import type { View } from "../view.ts";
 
-/** Repairs of one field towards one value before the operator stops (R6). */
-export const MAX_REPAIRS = 3;
-/** Time after which a given-up repair is tried again, in milliseconds (R6: hours). */
-export const REPAIR_AGAIN_MS = 4 * 3_600_000;
+/** Maximum number of attempts to set a field to the same value. */
+export const MAX_UPDATE_ATTEMPTS = 3;
+/** Delay before retrying an update that reached the attempt limit, in milliseconds. */
+export const UPDATE_RETRY_MS = 4 * 3_600_000;
 
 const FIELDS: readonly Repair["field"][] = ["version", "sizeGb", "deletionProtection"];
 
-/** The part of a change that may be sent now, and when the rest may. */
+/** Returns the fields that can be updated now, and the delay until another field can be retried. */
 export function permitted(
   k: Knowledge,
   view: View,
   change: Change,
 ): { readonly change: Change; readonly againMs: number | undefined } {
-  // Where the status cannot be written it never says that what a person asked for was heard (S5).
-  const stirred = (k.repairsSince ?? 0) < MAX_REPAIRS &&
+  // Cap the retries per user request. If status writes fail, the request is never acknowledged and would
+  // apply forever.
+  const retryRequested = (k.repairsSince ?? 0) < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(k.object) || k.object.status?.observedGeneration !== k.object.metadata.generation);
   const sent: Record<string, Change[Repair["field"]]> = {};
   let againMs: number | undefined;
-  for (const [field, value] of wishes(change)) {
+  for (const [field, value] of changedFields(change)) {
     const known = k.repair.find((r) => r.field === field && r.desired === String(value));
-    const left = known === undefined || known.attempts < MAX_REPAIRS || stirred
+    const left = known === undefined || known.attempts < MAX_UPDATE_ATTEMPTS || retryRequested
       ? 0
-      : Date.parse(known.lastAttemptTime) + REPAIR_AGAIN_MS - view.wallNow;
-    // Further away than the wait itself is a wall clock that was set back: no reason to wait for years.
-    if (left > 0 && left <= REPAIR_AGAIN_MS) againMs = Math.min(againMs ?? left, left);
+      : Date.parse(known.lastAttemptTime) + UPDATE_RETRY_MS - view.wallNow;
+    // A remaining time longer than the full delay means that the clock was set back, so do not wait.
+    if (left > 0 && left <= UPDATE_RETRY_MS) againMs = Math.min(againMs ?? left, left);
     else sent[field] = value;
   }
   return { change: sent as Change, againMs };
 }
 
-/** What a change asks for, by field. */
-function wishes(change: Change): (readonly [Repair["field"], NonNullable<Change[Repair["field"]]>])[] {
+function changedFields(change: Change): (readonly [Repair["field"], NonNullable<Change[Repair["field"]]>])[] {
   return FIELDS.flatMap((field) => {
     const value = change[field];
     return value === undefined ? [] : [[field, value] as const];
   });
 }
 
-/** A change as one for each of its fields, those first that a provider is most likely to take. */
+/** Splits a change into single-field changes, starting with the one a provider is most likely to accept. */
 export function partsOf(change: Change): readonly Change[] {
-  return wishes(change).map(([field, value]) => ({ [field]: value })).reverse();
+  return changedFields(change).map(([field, value]) => ({ [field]: value })).reverse();
 }
 
-/** The counts after a change was accepted; `time` is RFC 3339. */
-export function countRepairs(repair: readonly Repair[], change: Change, time: string): readonly Repair[] {
-  const wanted = new Map(wishes(change).map(([field, value]) => [field, String(value)]));
+/** Returns the attempt counts after the provider accepts a change. `time` is an RFC 3339 timestamp. */
+export function countAttempts(repair: readonly Repair[], change: Change, time: string): readonly Repair[] {
+  const wanted = new Map(changedFields(change).map(([field, value]) => [field, String(value)]));
   const kept = repair.filter((r) => !wanted.has(r.field));
   const counted = [...wanted].map(([field, value]): Repair => {
     const before = repair.find((r) => r.field === field && r.desired === value);
@@ -63,7 +63,7 @@ export function countRepairs(repair: readonly Repair[], change: Change, time: st
   return [...kept, ...counted];
 }
 
-/** The counts that still matter: a field that is in step, or asks for another value, starts anew. */
-export function pendingRepairs(repair: readonly Repair[], change: Change): readonly Repair[] {
+/** Drops the counts of fields that are in sync or have a new desired value. */
+export function pendingAttempts(repair: readonly Repair[], change: Change): readonly Repair[] {
   return repair.filter((r) => change[r.field] !== undefined && String(change[r.field]) === r.desired);
 }

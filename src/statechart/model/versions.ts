@@ -1,5 +1,5 @@
 /**
- * Engine versions: when an observed one satisfies a wanted one (R3).
+ * Compares an observed engine version with the desired version.
  *
  * @module
  */
@@ -8,22 +8,21 @@ function normal(version: string): string {
   return version.trim().toLowerCase().replace(/^v(?=\d)/, "");
 }
 
-/** What a version is made of: numbers and words, in order. */
+/** Splits a version into numeric and text components. */
 function parts(version: string): readonly (number | string)[] {
   return (version.match(/\d+|[^\d._+-]+/g) ?? []).map((part) => /^\d/.test(part) ? Number(part) : part);
 }
 
 /**
- * How an observed version stands to a wanted one.
+ * The result of comparing an observed version with the desired version.
  *
- * - `satisfied`: equal, starts with the wanted one, or a newer minor of the same major
- * - `older`: an upgrade is due
- * - `newerMajor`: beyond the wanted major; versions are never lowered, so this can only be reported
- * - `different`: other words, of which none is the newer
+ * `satisfied` is an exact match, a prefix match or a newer minor version. `older` needs an upgrade.
+ * `newerMajor` is only reported, because the operator never downgrades. `different` means that the versions
+ * cannot be ordered.
  */
 export type VersionMatch = "satisfied" | "older" | "newerMajor" | "different";
 
-/** Compares two versions number by number and word by word: `14.2-R10` is newer than `14.2-R2`, and both than `14.2`. */
+/** Compares versions by component. `14.2-R10` is newer than `14.2-R2`, which is newer than `14.2`. */
 export function matchVersion(wanted: string, observed: string): VersionMatch {
   const w = normal(wanted);
   const o = normal(observed);
@@ -34,11 +33,11 @@ export function matchVersion(wanted: string, observed: string): VersionMatch {
     const a = wp[i] ?? 0;
     const b = op[i] ?? 0;
     if (a === b) continue;
-    // The observed one ends where the wanted one goes on with a word: that is a build of it that came later.
+    // A version with a text suffix is a later build than the same version without it.
     if (op[i] === undefined && typeof a === "string") return "older";
     if (typeof a === "string" || typeof b === "string") return "different";
     if (b < a) return "older";
     return i === 0 ? "newerMajor" : "satisfied";
   }
-  return "satisfied"; // 14 and 14.0
+  return "satisfied"; // For example, 14 and 14.0.
 }
