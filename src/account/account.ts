@@ -1,9 +1,9 @@
 /**
- * What belongs to one provider account: the scheduler of its calls, the way to it, the watch over its identity, the
- * observer of its databases, and the ledgers of what is absent and what has no resource.
+ * Groups the components that serve one provider account: the client, rate limiter, poller, identity check,
+ * circuit breaker and orphan detector.
  *
- * Sites stand side by side and share nothing but clock, cluster and fleet: an account that is throttled, or down, or
- * whose databases turn absent together, holds up no resource of another.
+ * Each account has its own components, so throttling or an outage in one account does not delay resources in
+ * another.
  *
  * @module
  */
@@ -13,49 +13,51 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster } from "../kube/port.ts";
-import { passwordsOf } from "../providers/info.ts";
+import { passwordSupport } from "../providers/info.ts";
 import type { DatabaseProvider, ProviderError } from "../providers/provider.ts";
 import type { View } from "../statechart/view.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
 import { AccountIdentity } from "./identity.ts";
-import { ProviderClient } from "./client.ts";
-import type { History } from "../actor/history/history.ts";
+import { type ProviderCall, ProviderClient } from "./client.ts";
 import { type ListResult, Poller } from "./poller.ts";
 import { OrphanDetector } from "./orphan_detector.ts";
 import { RateLimiter } from "./rate_limiter.ts";
 import { Inventory } from "./inventory.ts";
 
-/** What a site tells the resources that are its own, and asks of them. */
-export interface SiteFleet {
-  /** How many of the site's databases ought to be there (rule 12). */
-  known(site: ProviderAccount): number;
-  /** So many of the site's resources wait for their settle window that one list for all is cheaper. */
-  isCrowded(site: ProviderAccount): boolean;
-  /** Fans a complete list of the site out. */
-  onRound(round: ListResult, site: ProviderAccount): Promise<void>;
-  /** The site cannot be read. */
-  onUnreadable(error: ProviderError, site: ProviderAccount, once?: boolean): void;
-  /** Something of the site's account changed. */
-  onWorldChanged(site: ProviderAccount, everyone?: boolean): void;
-  /** Whether the whole cluster is known, and all that was heard of it was handed on. */
+/** The interface through which an account notifies and queries its resources. */
+export interface AccountResources {
+  /** Returns the number of databases that should exist in the account. */
+  expectedCount(account: ProviderAccount): number;
+  /**
+   * Returns whether so many resources are waiting for the consistency window that one list is cheaper than a
+   * lookup each.
+   */
+  prefersList(account: ProviderAccount): boolean;
+  /** Delivers a complete list of the account's databases to its resources. */
+  onList(list: ListResult, account: ProviderAccount): Promise<void>;
+  /** Reports that the account cannot be read. */
+  onUnreadable(error: ProviderError, account: ProviderAccount, once?: boolean): void;
+  /** Reports a change in the account's state. */
+  onAccountChanged(account: ProviderAccount, all?: boolean): void;
+  /** Whether all resources have been listed and delivered to their actors. */
   readonly synced: boolean;
-  /** Whether a resource of this UID is known. */
+  /** Returns whether a resource with this UID exists. */
   isKnown(uid: string): boolean;
   /** Whether the namespace is watched. */
   isWatched(namespace: string): boolean;
 }
 
-/** What of a site may change while it works. Times are in milliseconds. */
-export interface SiteTuning {
-  /** Period of the list. */
+/** Account settings that can change at run time. */
+export interface AccountSettings {
+  /** Poll interval in milliseconds. */
   readonly periodMs: number;
   readonly concurrency: number;
   readonly ratePerSecond: number;
 }
 
-/** What a {@linkcode ProviderAccount} takes. Times are in milliseconds. */
-export interface SiteOptions extends SiteTuning {
-  /** The class that it serves; "" is the site of the flags. */
+/** Options for a {@linkcode ProviderAccount}. */
+export interface ProviderAccountOptions extends AccountSettings {
+  /** Name of the class, or `""` for the account configured by flags. */
   readonly name: string;
   readonly provider: DatabaseProvider;
   readonly cluster: Cluster;
@@ -66,99 +68,102 @@ export interface SiteOptions extends SiteTuning {
   readonly tracing?: Tracing | undefined;
   readonly callTimeoutMs: number;
   readonly clusterId: () => string;
-  /** Throws when nothing may be sent now (rule 21). */
+  /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  readonly fleet: SiteFleet;
-  /** Keeps the calls of effects. @default nothing is kept */
-  readonly history?: Pick<History, "cloudCall"> | undefined;
-  /** Ends what the site has under way when the operator stops. */
+  readonly resources: AccountResources;
+  /** Called after each provider call. @default nothing is kept */
+  readonly onCall?: ((call: ProviderCall) => void) | undefined;
+  /** Aborts when the operator stops. */
   readonly stopped: AbortSignal;
 }
 
-/** The part of a {@linkcode View} that comes from a site. */
-export type SiteView = Omit<
+/** The part of a {@linkcode View} that comes from the account. */
+export type AccountView = Omit<
   View,
   "now" | "wallNow" | "settleSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors"
 >;
 
-/** One provider account at work. */
+/** The runtime state of one provider account. */
 export class ProviderAccount {
-  /** The class that it serves; "" is the site of the flags. */
+  /** Name of the class, or `""` for the account configured by flags. */
   readonly name: string;
-  readonly scheduler: RateLimiter;
-  readonly gateway: ProviderClient;
-  readonly account: AccountIdentity;
-  readonly absences: CircuitBreaker;
-  readonly observer: Poller;
+  readonly limiter: RateLimiter;
+  readonly client: ProviderClient;
+  readonly identity: AccountIdentity;
+  readonly breaker: CircuitBreaker;
+  readonly poller: Poller;
   readonly orphans: OrphanDetector;
   readonly inventory: Inventory = new Inventory();
-  /** Why nothing may be changed there, though what is known stays. */
-  barred: string | undefined;
-  readonly #o: SiteOptions;
+  /** The reason that mutations are blocked, if they are. */
+  blockedReason: string | undefined;
+  readonly #o: ProviderAccountOptions;
   #periodMs: number;
   #listError: ProviderError | undefined;
 
-  constructor(options: SiteOptions) {
+  constructor(options: ProviderAccountOptions) {
     this.#o = options;
     this.name = options.name;
     this.#periodMs = options.periodMs;
     const periodMs = () => this.#periodMs;
-    const { provider, cluster, clock, random, metrics, fleet, callTimeoutMs } = options;
-    const log = named(options.log, options.name);
-    this.scheduler = new RateLimiter({
+    const { provider, cluster, clock, random, metrics, resources, callTimeoutMs } = options;
+    const log = withClassName(options.log, options.name);
+    this.limiter = new RateLimiter({
       clock,
       concurrency: options.concurrency,
       ratePerSecond: options.ratePerSecond,
-      onStart: (lane, waitedMs) => metrics.queued(options.name, lane, waitedMs / 1_000),
+      onStart: (priority, waitedMs) => metrics.queued(options.name, priority, waitedMs / 1_000),
     });
-    this.gateway = new ProviderClient({
+    this.client = new ProviderClient({
       provider,
       databaseClass: options.name,
-      scheduler: this.scheduler,
+      limiter: this.limiter,
       inventory: this.inventory,
       clock,
       metrics,
       tracing: options.tracing,
       callTimeoutMs,
-      effectBoundMs: () => (this.account.info?.effectBoundSeconds ?? 0) * 1_000,
+      effectBoundMs: () => (this.identity.info?.effectBoundSeconds ?? 0) * 1_000,
       fence: options.fence,
-      mayChange: (readAt) => this.#mayChange(readAt),
-      onCall: options.history && ((call) => options.history?.cloudCall(options.name, call)),
-      // A class says so in its own status.
-      onUnauthorised: options.name === "" ? undefined : () => this.account.requestRefresh(),
-      // The list, whose failures are told else, waits behind all that is more urgent and may not be sent for long (L4).
+      assertMutable: (readAt) => this.#assertMutable(readAt),
+      onCall: options.onCall,
+      // Refresh the identity so that the class's status reports the rejected credentials.
+      onUnauthorized: options.name === "" ? undefined : () => this.identity.requestRefresh(),
+      // The poller normally reports failures, but it has the lowest priority and may not run while the
+      // account is throttled.
       onThrottled: (error) => {
-        fleet.onUnreadable(error, this, true);
-        this.observer.requestRound(); // for when it is over
+        resources.onUnreadable(error, this, true);
+        this.poller.requestPoll(); // detects when throttling ends
       },
     });
-    this.account = new AccountIdentity({
-      gateway: this.gateway,
+    this.identity = new AccountIdentity({
+      client: this.client,
       clock,
       random,
       log,
       onChange: () => {
-        if (this.observer.roundAt < this.account.since) this.observer.requestRound();
-        fleet.onWorldChanged(this, true);
+        if (this.poller.listedAt < this.identity.changedAt) this.poller.requestPoll();
+        resources.onAccountChanged(this, true);
       },
     });
-    this.absences = new CircuitBreaker({
+    this.breaker = new CircuitBreaker({
       clock,
       get periodMs() {
         return periodMs();
       },
-      known: () => fleet.known(this),
+      expectedCount: () => resources.expectedCount(this),
       onChange: (active, held) => {
         log.log(
           active ? "error" : "info",
-          active ? "Many databases turned absent together" : "Mass absence is over",
+          active
+            ? "Many databases went missing at once; recreation is suspended"
+            : "Missing databases are accounted for; recreation is enabled again",
           { code: active ? "CircuitBreakerOpened" : "CircuitBreakerClosed", held },
         );
-        fleet.onWorldChanged(this);
+        resources.onAccountChanged(this);
       },
     });
-    this.observer = new Poller({
-      gateway: this.gateway,
+    this.poller = new Poller({
+      client: this.client,
       clock,
       random,
       log,
@@ -166,112 +171,114 @@ export class ProviderAccount {
         return periodMs();
       },
       clusterId: options.clusterId,
-      hurried: () => fleet.isCrowded(this),
+      pollSoon: () => resources.prefersList(this),
       sink: {
-        onListed: (databases, sentAt) => {
+        onInventory: (databases, sentAt) => {
           this.#listError = undefined;
-          this.inventory.replace(databases, sentAt - (this.account.info?.readLagSeconds ?? 0) * 1_000);
+          this.inventory.replace(databases, sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000);
         },
-        onRound: async (round) => {
-          await fleet.onRound(round, this);
-          await this.orphans.judge(round, options.stopped);
+        onList: async (list) => {
+          await resources.onList(list, this);
+          await this.orphans.scan(list, options.stopped);
         },
         onUnreadable: (error) => {
           this.#listError = error;
-          fleet.onUnreadable(error, this);
-          if (!this.listed) fleet.onWorldChanged(this);
+          resources.onUnreadable(error, this);
+          if (!this.listed) resources.onAccountChanged(this);
         },
       },
     });
     this.orphans = new OrphanDetector({
       cluster,
       log,
-      synced: () => fleet.synced,
-      isKnown: (uid) => fleet.isKnown(uid),
-      isWatched: (namespace) => fleet.isWatched(namespace),
+      synced: () => resources.synced,
+      isKnown: (uid) => resources.isKnown(uid),
+      isWatched: (namespace) => resources.isWatched(namespace),
     });
   }
 
-  /** Period of the list, in milliseconds. */
+  /** Poll interval in milliseconds. */
   get periodMs(): number {
     return this.#periodMs;
   }
 
   /** Whether a complete list of the current account exists. */
   get listed(): boolean {
-    const { roundAt } = this.observer;
-    return Number.isFinite(roundAt) && roundAt >= Math.max(this.account.since, this.account.replacedAt);
+    const { listedAt } = this.poller;
+    return Number.isFinite(listedAt) &&
+      listedAt >= Math.max(this.identity.changedAt, this.identity.replacedAt);
   }
 
-  /** Watches the account and observes until the signal aborts. */
+  /** Checks the account's identity and polls its databases until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.account.run(signal), this.observer.run(signal)]);
+    await Promise.all([this.identity.run(signal), this.poller.run(signal)]);
   }
 
-  /** Tunes it; the list's new period counts from the next {@linkcode run}. */
-  tune(tuning: SiteTuning): void {
-    this.#periodMs = tuning.periodMs;
-    this.scheduler.limit(tuning);
+  /** Applies new settings. A new poll interval takes effect at the next {@linkcode run}. */
+  configure(settings: AccountSettings): void {
+    this.#periodMs = settings.periodMs;
+    this.limiter.limit(settings);
   }
 
   /**
-   * Goes on with another provider: for the account watch it is as if the credentials had changed, so that all that was
-   * known of the account stays known (A2). Nothing is changed at the provider before the account has said its name anew.
-   * Returns the provider before.
+   * Switches to another provider instance and returns the previous one. Mutations are blocked until the new
+   * instance reports its account ID, because it may point to a different account.
    */
   replace(provider: DatabaseProvider): DatabaseProvider {
-    this.account.replaced();
-    return this.gateway.use(provider);
+    this.identity.replaced();
+    return this.client.setProvider(provider);
   }
 
-  #mayChange(readAt = Number.POSITIVE_INFINITY): void {
-    if (this.barred !== undefined) throw new Error(`Nothing is changed at the provider: ${this.barred}`);
-    if (this.account.infoAt < this.account.replacedAt) {
-      throw new Error("The class has changed, and its account has not said its name since");
+  #assertMutable(readAt = Number.POSITIVE_INFINITY): void {
+    if (this.blockedReason !== undefined) {
+      throw new Error(`Changes at the provider are blocked: ${this.blockedReason}`);
     }
-    // What was read may have been another account's, which calls somebody else's database by the same id (S3, A2).
-    if (readAt <= Math.max(this.account.replacedAt, this.account.since)) {
-      throw new Error("The account may be another than the one in which the database was read");
+    if (this.identity.infoAt < this.identity.replacedAt) {
+      throw new Error("The class changed and its provider account has not been verified yet");
+    }
+    // An older read may come from another account, where the same ID refers to a different database.
+    if (readAt <= Math.max(this.identity.replacedAt, this.identity.changedAt)) {
+      throw new Error("The provider account may have changed since the database was read");
     }
   }
 
-  /** What a decision about one of its resources may read now. */
-  view(uid: string): SiteView {
-    const { account, observer, absences } = this;
-    const { fleet } = this.#o;
-    const { info } = account;
+  /** Returns the account state that the statechart needs for one resource. */
+  view(uid: string): AccountView {
+    const { identity, poller, breaker } = this;
+    const { resources } = this.#o;
+    const { info } = identity;
     return {
       provider: info && {
         account: info.account,
         clientTokens: info.clientTokens,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
-        name: this.gateway.name,
-        passwords: passwordsOf(info),
+        name: this.client.name,
+        passwords: passwordSupport(info),
         snapshots: info.snapshots,
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
-      accountAt: account.infoAt,
-      accountWords: account.words,
-      accountSince: account.since,
-      accountLeft: account.left,
-      providerError: account.error,
-      providerErrorClass: account.errorClass,
-      // A list that takes longer than its period is the period: else a large account under load would be called silent.
-      pollMs: Math.max(this.#periodMs, observer.roundMs),
-      crowded: fleet.isCrowded(this),
-      massAbsent: absences.isHeld(uid),
-      massAbsence: absences.active,
-      massAbsenceOverAt: absences.overAt,
-      roundAt: observer.roundAt,
+      accountAt: identity.infoAt,
+      accountCheckTimes: identity.confirmations,
+      accountSince: identity.changedAt,
+      previousAccount: identity.previous,
+      providerError: identity.error,
+      providerErrorClass: identity.errorClass,
+      // A large account can take longer to list than the poll interval. That must not count as stale data.
+      pollMs: Math.max(this.#periodMs, poller.listDurationMs),
+      crowded: resources.prefersList(this),
+      massAbsent: breaker.isBlocked(uid),
+      massAbsence: breaker.isOpen,
+      massAbsenceOverAt: breaker.closedAt,
+      roundAt: poller.listedAt,
       listError: this.#listError,
     };
   }
 }
 
-/** A log whose lines say which class they are about; the flags' site needs no name. */
-function named(log: Logger, name: string): Logger {
+/** Returns a logger that adds the class name, if any, to each line. */
+function withClassName(log: Logger, name: string): Logger {
   if (name === "") return log;
   return { log: (level, message, fields) => log.log(level, message, { databaseClass: name, ...fields }) };
 }

@@ -1,6 +1,6 @@
 /**
- * Counts databases that turn absent together (rule 12): many at once mean a wrong account, a wrong region or an
- * outage far more often than that many deletions.
+ * Suspends recreation when many databases go missing at once. A wrong account, a wrong region or an outage is
+ * a far more likely cause than that many deletions.
  *
  * @module
  */
@@ -8,106 +8,117 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
 import { isObserveOnly } from "../statechart/facts.ts";
 
-/** More absences within one period than the larger of these two are a mass absence. */
-const MASS_COUNT = 3;
-const MASS_FRACTION = 0.05;
+/**
+ * The breaker opens when the databases missing within one period exceed both this count and this fraction.
+ */
+const THRESHOLD_COUNT = 3;
+const THRESHOLD_FRACTION = 0.05;
 
-/** Keeps who is absent, and who is held back because many are. */
+/** Tracks missing databases by resource UID and blocks their recreation while the breaker is open. */
 export class CircuitBreaker {
-  /** When each absent one was first missed, monotonic milliseconds, and whether a read by id said so. */
+  /**
+   * When each database first went missing (monotonic milliseconds), and whether a read by ID confirmed it.
+   */
   readonly #absent = new Map<string, { readonly since: number; readonly byId: boolean }>();
-  readonly #held = new Set<string>();
+  readonly #blocked = new Set<string>();
 
   constructor(
     private readonly options: {
       readonly clock: Clock;
-      /** The period within which absences count as "together", in milliseconds. */
+      /** Length of the window in which missing databases are counted, in milliseconds. */
       readonly periodMs: number;
-      /** How many databases the account is known to hold. */
-      readonly known: () => number;
-      /** Told when a mass absence begins or ends, with the number held back. */
-      readonly onChange: (active: boolean, held: number) => void;
+      /** Returns the number of databases that should exist in the account. */
+      readonly expectedCount: () => number;
+      /** Called when the breaker opens or closes, with the number of blocked resources. */
+      readonly onChange: (isOpen: boolean, blocked: number) => void;
     },
   ) {}
 
-  #overAt = Number.NEGATIVE_INFINITY;
+  #closedAt = Number.NEGATIVE_INFINITY;
 
-  /** When the last mass absence ended, monotonic milliseconds; −Infinity when there was none. */
-  get overAt(): number {
-    return this.#overAt;
+  /** When the breaker last closed, in monotonic milliseconds, or -Infinity if it never has. */
+  get closedAt(): number {
+    return this.#closedAt;
   }
 
-  /** A mass absence goes on. */
-  get active(): boolean {
-    return this.#held.size > 0;
+  /** Whether the breaker is open. */
+  get isOpen(): boolean {
+    return this.#blocked.size > 0;
   }
 
-  /** How many are held back. */
-  get held(): number {
-    return this.#held.size;
+  /** Number of blocked resources. */
+  get blocked(): number {
+    return this.#blocked.size;
   }
 
-  /** Whether this UID is held back. */
-  isHeld(uid: string): boolean {
-    return this.#held.has(uid);
+  /** Returns whether the resource is blocked from recreating its database. */
+  isBlocked(uid: string): boolean {
+    return this.#blocked.has(uid);
   }
 
-  /** A database that ought to be there was not, as a read by id says. */
-  absent(uid: string): void {
+  /** Records that a read by ID did not find the resource's database. */
+  recordMissing(uid: string): void {
     const since = this.#absent.get(uid)?.since ?? this.options.clock.monotonic();
     this.#absent.set(uid, { since, byId: true });
-    this.#count();
+    this.#evaluate();
   }
 
-  /** Databases that ought to be there were not on a list; counted together. */
-  absentAll(uids: readonly string[]): void {
+  /** Records that a list omitted the databases of these resources. */
+  recordUnlisted(uids: readonly string[]): void {
     if (uids.length === 0) return;
     const since = this.options.clock.monotonic();
     for (const uid of uids) if (!this.#absent.has(uid)) this.#absent.set(uid, { since, byId: false });
-    this.#count();
+    this.#evaluate();
   }
 
   /**
-   * A database is there. Where a list alone had missed it, it never was absent (rule 10: lists lag), and those that are
-   * left may be few enough to be no mass absence at all; after a read by id had missed it, all must come back.
+   * Records that the resource's database exists. If only a list had omitted it, the list was stale, and the
+   * breaker closes once the count is within the threshold. Otherwise the breaker stays open until all the
+   * databases return.
    */
-  present(uid: string): void {
+  recordPresent(uid: string): void {
     const missed = this.#absent.get(uid);
-    this.settled(uid);
-    if (!this.active || missed === undefined || missed.byId || this.#absent.size > this.#limit()) return;
-    this.#held.clear();
-    this.#over();
+    this.forget(uid);
+    if (!this.isOpen || missed === undefined || missed.byId || this.#absent.size > this.#threshold()) return;
+    this.#blocked.clear();
+    this.#close();
   }
 
-  /** An absence was confirmed by a person, or the CR is gone. */
-  settled(uid: string): void {
+  /**
+   * Stops tracking a resource, for example because it was deleted or a user confirmed the loss of its
+   * database.
+   */
+  forget(uid: string): void {
     this.#absent.delete(uid);
-    if (this.#held.delete(uid) && this.#held.size === 0) this.#over();
+    if (this.#blocked.delete(uid) && this.#blocked.size === 0) this.#close();
   }
 
-  #over(): void {
-    this.#overAt = this.options.clock.monotonic();
+  #close(): void {
+    this.#closedAt = this.options.clock.monotonic();
     this.options.onChange(false, 0);
   }
 
-  #limit(): number {
-    return Math.max(MASS_COUNT, this.options.known() * MASS_FRACTION);
+  #threshold(): number {
+    return Math.max(THRESHOLD_COUNT, this.options.expectedCount() * THRESHOLD_FRACTION);
   }
 
-  #count(): void {
+  #evaluate(): void {
     const { clock, periodMs, onChange } = this.options;
     const from = clock.monotonic() - periodMs;
-    let together = 0;
-    for (const { since } of this.#absent.values()) if (since >= from) together++;
-    if (!this.active && together <= this.#limit()) return;
-    const before = this.#held.size;
-    // What was missed long before is not of these: it need not come back for the mass absence to end.
-    for (const [uid, { since }] of this.#absent) if (since >= from) this.#held.add(uid);
-    if (before === 0) onChange(true, this.#held.size);
+    let recent = 0;
+    for (const { since } of this.#absent.values()) if (since >= from) recent++;
+    if (!this.isOpen && recent <= this.#threshold()) return;
+    const before = this.#blocked.size;
+    // Databases that went missing before this window are unrelated and must not keep the breaker open.
+    for (const [uid, { since }] of this.#absent) if (since >= from) this.#blocked.add(uid);
+    if (before === 0) onChange(true, this.#blocked.size);
   }
 }
 
-/** Whether a database of this CR ought to show in a complete list; one that is only observed bears none of the tags. */
+/**
+ * Returns whether a complete list should include the resource's database. Observe-only databases are
+ * untagged, so lists omit them.
+ */
 export function isExpected(object: ExternalDatabase): boolean {
   const { metadata, status } = object;
   return !isObserveOnly(object) && status?.observeOnly !== true && status?.providerId !== undefined &&

@@ -1,6 +1,6 @@
 /**
- * The way to the provider: every call passes the account's scheduler, has a deadline, is counted, and, where it
- * changes something, is fenced in the tick that sends it (rule 21).
+ * Wraps a provider with rate limiting, timeouts, metrics and tracing. Leadership is checked again immediately
+ * before each mutation is sent.
  *
  * @module
  */
@@ -22,91 +22,108 @@ import {
 } from "../providers/provider.ts";
 import { eachPage, refuseUnreadable } from "../providers/paging.ts";
 import { RETRY_AFTER_CAP_MS } from "../statechart/operation_error.ts";
-import { type ChangeKind, MutationLock, type Permit } from "./mutation_lock.ts";
-import type { CloudCall } from "../actor/history/calls.ts";
+import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
-import { withoutPassword } from "./redact.ts";
+import { redactPassword } from "./redact.ts";
 import { Inventory } from "./inventory.ts";
 
-/** An answer with the monotonic times, in milliseconds, at which its request was sent and it came. */
-export interface Answer<T> {
+/** A response, with the times of the request and the response in monotonic milliseconds. */
+export interface TimedResponse<T> {
   readonly value: T;
   readonly sentAt: number;
-  readonly answeredAt: number;
+  readonly receivedAt: number;
 }
 
-/** The fence held a mutation back: nothing was sent (rule 21). */
+/** A finished provider call. */
+export interface ProviderCall {
+  /** Identifies the operation that made the call. */
+  readonly signal: AbortSignal;
+  readonly verb: string;
+  readonly outcome: string;
+  /** Send time in monotonic milliseconds. */
+  readonly sentAt: number;
+  readonly request?: CreateRequest | ModifyRequest | undefined;
+  readonly error?: unknown;
+  readonly response?: unknown;
+}
+
+/** A call was not sent, because this process is not the leader or the account is blocked. */
 export class NotSentError extends Error {
   override readonly name = "NotSentError";
 }
 
-/** What {@linkcode ProviderClient} needs. */
+/** Options for a {@linkcode ProviderClient}. */
 export interface ProviderClientOptions {
   readonly provider: DatabaseProvider;
-  /** Name of the class of databases that it serves; `""` for the account of the flags. @default "" */
+  /** Name of the class, or `""` for the account configured by flags. @default "" */
   readonly databaseClass?: string | undefined;
-  readonly scheduler: RateLimiter;
+  readonly limiter: RateLimiter;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly tracing?: Tracing | undefined;
-  /** How long one call may take once it was started, in milliseconds. */
+  /** Timeout of one call in milliseconds, excluding time in the queue. */
   readonly callTimeoutMs: number;
-  /** How long after its time-out a call may take effect, in milliseconds, as the provider says. @default 0 */
+  /** Returns how long a call can still take effect after it times out, in milliseconds. @default 0 */
   readonly effectBoundMs?: (() => number) | undefined;
-  /** Throws when this process may not change anything now (rule 21). */
+  /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  /** Throws while nothing may be changed at this provider, though it may be read, by what was read of it at that time. */
-  readonly mayChange?: ((readAt?: number) => void) | undefined;
-  /** Told when a call's credentials are refused. */
-  readonly onUnauthorised?: (() => void) | undefined;
+  /** Throws if the account does not allow a mutation that is based on a read sent at `readAt`. */
+  readonly assertMutable?: ((readAt?: number) => void) | undefined;
+  /** Called when the provider rejects the credentials. */
+  readonly onUnauthorized?: (() => void) | undefined;
   /** Updated with every response about a single database. */
   readonly inventory?: Inventory | undefined;
-  /** Told of every call that ended. */
-  readonly onCall?: ((call: CloudCall) => void) | undefined;
-  /** The account asks to wait, and goes on to: a pause brought nothing but the next. Told of the error at each. */
+  /** Called after each call, whether it succeeded or failed. */
+  readonly onCall?: ((call: ProviderCall) => void) | undefined;
+  /** Called when the provider is still throttling after a pause. */
   readonly onThrottled?: (error: ProviderError) => void;
 }
 
 /**
- * Pages of one lookup that hold something; a UID has one database, so more than a few is a server that misbehaves. Empty
- * ones do not count: a cloud that filters what it reads, page by page, answers a large account with many of them.
+ * Maximum number of non-empty pages in a lookup by UID. Empty pages do not count, because a provider that
+ * filters each page returns many of them for a large account.
  */
 const MAX_LOOKUP_PAGES = 50;
 
-/** One call, to be sent when its turn comes. */
-interface Sending<T> {
+/** A call to be queued in the rate limiter. */
+interface PendingCall<T> {
   readonly verb: string;
-  readonly lane: Priority;
+  readonly priority: Priority;
   readonly signal: AbortSignal;
   readonly call: (options: CallOptions) => Promise<T>;
-  /** Of what changes something: throws in the tick that would send it where it is no longer wanted. */
-  readonly wanted?: () => void;
-  /** What is asked for, for whoever is told of the call. */
+  /** Set for mutations. Runs immediately before sending, and throws to cancel the call. */
+  readonly precondition?: () => void;
+  /** The request, for the call history. */
   readonly request?: CreateRequest | ModifyRequest;
-  /** Awaited when its turn has come. */
+  /** Awaited after the call leaves the queue and before it is sent. */
   readonly prepare?: (() => Promise<void>) | undefined;
-  /** When the database was read that it changes. */
+  /** When the target database was last read, in monotonic milliseconds. */
   readonly readAt?: number;
 }
 
-/** Calls a provider. Rejects with {@linkcode ProviderError}, the signal's reason, or what `beforeSend` throws. */
+/**
+ * Calls a provider. Methods reject with a {@linkcode ProviderError}, the signal's reason, or the error of a
+ * failed precondition.
+ */
 export class ProviderClient {
   readonly #o: ProviderClientOptions;
   #provider: DatabaseProvider;
-  readonly #changes: MutationLock;
+  readonly #lock: MutationLock;
   /** Identifiers by database ID, as each operation last read them. They are preconditions of its mutations. */
   readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
-  /** Mutating calls that were sent and not answered. */
   #mutations = 0;
 
   constructor(options: ProviderClientOptions) {
     this.#o = options;
     this.#provider = options.provider;
-    this.#changes = new MutationLock(options.clock, options.effectBoundMs ?? (() => 0));
+    this.#lock = new MutationLock(options.clock, options.effectBoundMs ?? (() => 0));
   }
 
-  /** Sends what is sent from now on to another provider; returns the one before, which still answers what it was sent. */
-  use(provider: DatabaseProvider): DatabaseProvider {
+  /**
+   * Sends future calls to another provider instance and returns the previous one. Calls in flight are
+   * unaffected.
+   */
+  setProvider(provider: DatabaseProvider): DatabaseProvider {
     const before = this.#provider;
     this.#provider = provider;
     return before;
@@ -117,31 +134,31 @@ export class ProviderClient {
     return this.#provider.name;
   }
 
-  /** Name of the class of databases that it serves; `""` for the account of the flags. */
+  /** Name of the class, or `""` for the account configured by flags. */
   get databaseClass(): string {
     return this.#o.databaseClass ?? "";
   }
 
-  /** Mutating calls under way: while there is one the lease is not released (rule 21). */
+  /** Number of mutations in flight. The leader must not release its lease until this is zero. */
   get mutationsInFlight(): number {
     return this.#mutations;
   }
 
-  /** What the provider says of itself. */
+  /** Returns the provider's account ID and capabilities. */
   async info(signal: AbortSignal): Promise<ProviderInfo> {
     const call = (o: CallOptions) => this.#provider.info(o);
-    return (await this.#traced({ verb: "info", lane: "urgent", signal, call })).value;
+    return (await this.#traced({ verb: "info", priority: "urgent", signal, call })).value;
   }
 
-  /** One database by id; `onSend` is told when its turn came, which a refusal does not tell. */
+  /** Reads a database by ID. `onSend` receives the send time, which an error would not include. */
   get(
     id: string,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
     onSend: (sentAt: number) => void = () => {},
-  ): Promise<Answer<Database>> {
+  ): Promise<TimedResponse<Database>> {
     const call = async (o: CallOptions) => {
-      this.#changes.read(id, signal);
+      this.#lock.read(id, signal);
       onSend(this.#o.clock.monotonic());
       const database = await this.#indexed(this.#provider.get(id, o));
       if (database.identifier !== undefined) {
@@ -149,98 +166,106 @@ export class ProviderClient {
       }
       return database;
     };
-    return this.#traced({ verb: "get", lane, signal, call });
+    return this.#traced({ verb: "get", priority, signal, call });
   }
 
-  /** One page of a list. */
+  /** Lists one page of the databases that have the tags. */
   page(
     tags: Readonly<Record<string, string>>,
     pageToken: string | undefined,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
-  ): Promise<Answer<DatabasePage>> {
+  ): Promise<TimedResponse<DatabasePage>> {
     const call = (o: CallOptions) => this.#provider.list({ ...o, tags, pageToken });
-    return this.#traced({ verb: "list", lane, signal, call });
+    return this.#traced({ verb: "list", priority, signal, call });
   }
 
   /**
-   * All databases that carry the tags; `sentAt` is that of the first page. Rejects as `retryable` when one of them
-   * cannot be read (S6).
+   * Lists all databases that have the tags. `sentAt` is the time of the first request.
+   * @throws {ProviderError} If a database cannot be parsed, because omitting it would make it look deleted.
    */
   async lookup(
     tags: Readonly<Record<string, string>>,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
-  ): Promise<Answer<readonly Database[]>> {
+  ): Promise<TimedResponse<readonly Database[]>> {
     const found: Database[] = [];
-    let held = 0;
+    let nonEmptyPages = 0;
     let sentAt = Number.POSITIVE_INFINITY;
-    let answeredAt = Number.NEGATIVE_INFINITY;
-    const send = (pageToken: string | undefined) => this.page(tags, pageToken, lane, signal);
+    let receivedAt = Number.NEGATIVE_INFINITY;
+    const send = (pageToken: string | undefined) => this.page(tags, pageToken, priority, signal);
     const broken = (how: "circle" | "endless") =>
       new ProviderError(
         "retryable",
-        `The provider's list ${how === "circle" ? "goes in a circle" : "has too many pages for one UID"}`,
+        `The provider's database list ${
+          how === "circle" ? "repeats a page token" : "has too many pages for one UID"
+        }`,
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       refuseUnreadable(page.value);
       const { items, nextPageToken } = page.value;
       sentAt = Math.min(sentAt, page.sentAt);
-      answeredAt = page.answeredAt;
+      receivedAt = page.receivedAt;
       found.push(...items);
-      if (items.length > 0 && ++held === MAX_LOOKUP_PAGES && nextPageToken !== undefined) {
+      if (items.length > 0 && ++nonEmptyPages === MAX_LOOKUP_PAGES && nextPageToken !== undefined) {
         throw broken("endless");
       }
     }
-    return { value: found, sentAt, answeredAt };
+    return { value: found, sentAt, receivedAt };
   }
 
-  /** Sends a create; `prepare` is awaited when its turn has come, and `wanted` is asked in the tick that sends it. */
+  /**
+   * Creates a database. `prepare` is awaited when the call leaves the queue, and `precondition` runs
+   * immediately before sending.
+   */
   create(
     request: CreateRequest,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
-    wanted: () => void,
+    precondition: () => void,
     prepare?: () => Promise<void>,
-  ): Promise<Answer<Database>> {
+  ): Promise<TimedResponse<Database>> {
     const call = (o: CallOptions) => this.#indexed(this.#provider.create(request, o));
-    return this.#traced({ verb: "create", lane, signal, wanted, call, request, prepare });
+    return this.#traced({ verb: "create", priority, signal, precondition, call, request, prepare });
   }
 
-  /** Sends a change. */
+  /** Modifies a database. The callbacks work as in {@linkcode create}. */
   modify(
     id: string,
     request: ModifyRequest,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
-    wanted: () => void,
+    precondition: () => void,
     prepare?: () => Promise<void>,
-  ): Promise<Answer<Database>> {
-    const turn = this.#changes.turn(id, kindOf(request), {
+  ): Promise<TimedResponse<Database>> {
+    const permit = this.#lock.permit(id, kindOf(request), {
       tags: request.tags !== undefined,
       reader: signal,
     });
     const identifier = this.#identifiers.get(signal)?.get(id);
     const call = (o: CallOptions) => this.#indexed(this.#provider.modify(id, request, { ...o, identifier }));
-    return this.#change({ verb: "modify", lane, signal, wanted, call, request, prepare }, turn);
+    return this.#mutate({ verb: "modify", priority, signal, precondition, call, request, prepare }, permit);
   }
 
-  /** Sends a delete, which takes a snapshot of that name first where one is given (rule 17); `prepare` as of a create. */
+  /**
+   * Deletes a database, taking a snapshot first if `finalSnapshot` is set. The callbacks work as in
+   * {@linkcode create}.
+   */
   delete(
     id: string,
-    lane: Priority,
+    priority: Priority,
     signal: AbortSignal,
-    wanted: () => void,
+    precondition: () => void,
     prepare?: () => Promise<void>,
     finalSnapshot?: string,
-  ): Promise<Answer<void>> {
+  ): Promise<TimedResponse<void>> {
     const more = finalSnapshot === undefined ? {} : { finalSnapshot };
-    const turn = this.#changes.turn(id, "delete", { reader: signal });
+    const permit = this.#lock.permit(id, "delete", { reader: signal });
     const call = async (o: CallOptions) => {
       await this.#provider.delete(id, { ...o, ...more, identifier: this.#identifiers.get(signal)?.get(id) });
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
-    return this.#change({ verb: "delete", lane, signal, wanted, call, prepare }, turn);
+    return this.#mutate({ verb: "delete", priority, signal, precondition, call, prepare }, permit);
   }
 
   async #indexed(response: Promise<Database>): Promise<Database> {
@@ -249,17 +274,17 @@ export class ProviderClient {
     return database;
   }
 
-  async #change<T>(sending: Sending<T>, turn: Permit): Promise<Answer<T>> {
-    const wanted = () => {
-      sending.wanted?.();
-      turn.take();
+  async #mutate<T>(pending: PendingCall<T>, permit: Permit): Promise<TimedResponse<T>> {
+    const precondition = () => {
+      pending.precondition?.();
+      permit.acquire();
     };
     try {
-      const answer = await this.#traced({ ...sending, wanted, readAt: turn.readAt });
-      turn.end();
-      return answer;
+      const response = await this.#traced({ ...pending, precondition, readAt: permit.readAt });
+      permit.release();
+      return response;
     } catch (error) {
-      turn.end(error instanceof NotSentError ? undefined : error);
+      permit.release(error instanceof NotSentError ? undefined : error);
       throw error;
     }
   }
@@ -272,75 +297,78 @@ export class ProviderClient {
     }
   }
 
-  #mayChange(readAt: number | undefined): void {
+  #assertMutable(readAt: number | undefined): void {
     try {
-      this.#o.mayChange?.(readAt);
+      this.#o.assertMutable?.(readAt);
     } catch (error) {
       throw new NotSentError(messageOf(error), { cause: error });
     }
   }
 
-  #traced<T>(sending: Sending<T>): Promise<Answer<T>> {
+  #traced<T>(pending: PendingCall<T>): Promise<TimedResponse<T>> {
     const { tracing = noTracing } = this.#o;
     const facts = () => ({
       "externaldatabase.provider": this.name,
       "externaldatabase.class": this.databaseClass,
-      "externaldatabase.lane": sending.lane,
+      "externaldatabase.lane": pending.priority,
     });
     return tracing.span(
-      `cloud ${sending.verb}`,
-      { facts, client: true },
-      (span) => this.#call(sending, span),
+      `cloud ${pending.verb}`,
+      { attributes: facts, client: true },
+      (span) => this.#call(pending, span),
     );
   }
 
   #call<T>(
-    { verb, lane, signal, wanted, call, request, prepare, readAt }: Sending<T>,
+    { verb, priority, signal, precondition, call, request, prepare, readAt }: PendingCall<T>,
     span: Span,
-  ): Promise<Answer<T>> {
-    const { clock, scheduler, metrics, callTimeoutMs, onCall, tracing = noTracing } = this.#o;
+  ): Promise<TimedResponse<T>> {
+    const { clock, limiter, metrics, callTimeoutMs, onCall, tracing = noTracing } = this.#o;
     const { databaseClass } = this;
     const queuedAt = clock.monotonic();
-    // It is started by whoever's call ends before it.
-    return scheduler.run(
-      lane,
+    // Bind the trace context, because the limiter starts this call from the context of an unrelated one.
+    return limiter.run(
+      priority,
       signal,
       tracing.bind(async () => {
         if (prepare !== undefined) await prepare();
         const sentAt = clock.monotonic();
-        const beforeSend = wanted === undefined ? undefined : () => {
-          wanted();
+        const beforeSend = precondition === undefined ? undefined : () => {
+          precondition();
           this.#fence();
-          this.#mayChange(readAt);
+          this.#assertMutable(readAt);
         };
-        if (wanted !== undefined) this.#mutations++;
+        if (precondition !== undefined) this.#mutations++;
         let outcome = "ok";
         try {
-          this.#fence(); // no external call at all without the lease (H1); a mutation is checked again as it is sent
+          this.#fence(); // reads also require leadership; beforeSend checks mutations again
           const value = await withDeadline(
             { clock, ms: callTimeoutMs, action: `${verb} at ${this.name}`, signal },
             (inner) => call({ signal: inner, beforeSend }),
           );
-          onCall?.({ signal, verb, outcome, sentAt, request, answer: value });
-          return { value, sentAt, answeredAt: clock.monotonic() };
+          onCall?.({ signal, verb, outcome, sentAt, request, response: value });
+          return { value, sentAt, receivedAt: clock.monotonic() };
         } catch (error) {
-          // Here, as the history and the traces are told too (rule 25).
-          const known = withoutPassword(classify(error, wanted !== undefined), request?.password);
-          if (known instanceof ProviderError) {
-            outcome = known.errorClass;
-            if (known.errorClass === "unauthorized") this.#o.onUnauthorised?.();
-            const { retryAfterMs } = known;
-            if (known.errorClass === "throttled" || retryAfterMs !== undefined) {
-              scheduler.pause(
+          // Redact the password before the error reaches the history or a trace.
+          const failure = redactPassword(
+            explainDeniedHost(classify(error, precondition !== undefined)),
+            request?.password,
+          );
+          if (failure instanceof ProviderError) {
+            outcome = failure.errorClass;
+            if (failure.errorClass === "unauthorized") this.#o.onUnauthorized?.();
+            const { retryAfterMs } = failure;
+            if (failure.errorClass === "throttled" || retryAfterMs !== undefined) {
+              limiter.pause(
                 retryAfterMs === undefined ? undefined : Math.min(retryAfterMs, RETRY_AFTER_CAP_MS),
               );
-              if (scheduler.pauses > 1) this.#o.onThrottled?.(known);
+              if (limiter.pauses > 1) this.#o.onThrottled?.(failure);
             }
           } else outcome = "notSent";
-          onCall?.({ signal, verb, outcome, sentAt, request, error: known });
-          throw known;
+          onCall?.({ signal, verb, outcome, sentAt, request, error: failure });
+          throw failure;
         } finally {
-          if (wanted !== undefined) this.#mutations--;
+          if (precondition !== undefined) this.#mutations--;
           span.set({ "externaldatabase.outcome": outcome, "externaldatabase.queued_ms": sentAt - queuedAt });
           metrics.cloudCall(
             { provider: this.name, databaseClass },
@@ -359,14 +387,30 @@ export class ProviderClient {
   }
 }
 
-/** What of a change a later one would undo, or be undone by. */
-function kindOf({ version, sizeGb, password }: ModifyRequest): ChangeKind {
-  return version === undefined && sizeGb === undefined && password === undefined ? "marks" : "values";
+/** Classifies a modification for the mutation lock. */
+function kindOf({ version, sizeGb, password }: ModifyRequest): MutationKind {
+  return version === undefined && sizeGb === undefined && password === undefined ? "metadata" : "values";
 }
 
-/** A time-out of a change leaves its outcome unknown; one of a read costs nothing but the read. */
+/**
+ * Converts a timeout to a provider error. A mutation then has an unknown outcome, while a read can be
+ * retried.
+ */
 function classify(error: unknown, mutating: boolean): unknown {
   if (!(error instanceof DeadlineError)) return error;
   const errorClass: ProviderErrorClass = mutating ? "unknown" : "retryable";
-  return new ProviderError(errorClass, `The provider did not answer within ${error.ms} ms`, { cause: error });
+  return new ProviderError(errorClass, `The provider did not respond within ${error.ms} ms`, {
+    cause: error,
+  });
+}
+
+/** Replaces Deno's advice to pass `--allow-net`, which users of the Helm chart cannot follow. */
+function explainDeniedHost(error: unknown): unknown {
+  if (!(error instanceof ProviderError)) return error;
+  const message = error.message.replace(
+    /Requires net access to ("[^"]+"), run again with the --allow-net flag/g,
+    "The operator is not allowed to connect to $1. Add it to the Helm value allowNet " +
+      "(or to ALLOWED_HOSTS in install.yaml)",
+  );
+  return message === error.message ? error : new ProviderError(error.errorClass, message, { cause: error });
 }

@@ -1,5 +1,6 @@
 /**
- * What the provider says of itself, kept fresh: its account (A2), its promises (rule 5), or why it does not answer.
+ * Periodically asks the provider for its account ID and capabilities. New credentials can point to a
+ * different account, in which every database would appear to be missing.
  *
  * @module
  */
@@ -10,162 +11,170 @@ import type { Logger } from "../telemetry/log.ts";
 import { jitter, type Random } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
 import { PollTrigger } from "./poll_trigger.ts";
-import { completed, isSilent } from "../providers/info.ts";
+import { mergeInfo, reportsNothing } from "../providers/info.ts";
 import { ProviderError, type ProviderErrorClass, type ProviderInfo } from "../providers/provider.ts";
 import type { ProviderClient } from "./client.ts";
 
-/** Time between two looks at the account while all is well, in milliseconds: credentials may be changed under us. */
+/** Interval between successful checks, in milliseconds. */
 const REFRESH_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
-/** Looks on request keep this distance, in milliseconds. */
-const MIN_DISTANCE_MS = 1_000;
-/** How many answers are remembered. */
-const MAX_WORDS = 64;
+/** Minimum interval between requested checks, in milliseconds. */
+const MIN_INTERVAL_MS = 1_000;
+/** Number of confirmation times to keep. */
+const MAX_CONFIRMATIONS = 64;
 
-/** Watches the account. */
+/** Tracks which account the provider's credentials belong to. Times are monotonic milliseconds. */
 export class AccountIdentity {
   #info: ProviderInfo | undefined;
   #error: string | undefined;
   #errorClass: ProviderErrorClass | undefined;
   #infoAt = Number.NEGATIVE_INFINITY;
-  #since = Number.NEGATIVE_INFINITY;
-  #words: readonly number[] = [];
-  #left: { readonly account: string | undefined; readonly sentAt: number } | undefined;
-  #asking: Promise<boolean> | undefined;
-  /** Looks in a row that were not answered. */
+  #changedAt = Number.NEGATIVE_INFINITY;
+  #confirmations: readonly number[] = [];
+  #previous: { readonly account: string | undefined; readonly sentAt: number } | undefined;
+  #pending: Promise<boolean> | undefined;
+  /** Number of consecutive failed checks. */
   #failures = 0;
-  /** Before this time nobody asks again after a failure, monotonic milliseconds. */
+  /** End of the current backoff. */
   #retryAt = Number.NEGATIVE_INFINITY;
-  /** When the last answer that said anything was asked for, monotonic milliseconds. */
+  /** Send time of the last check that returned a non-empty response. */
   #describedAt = Number.NEGATIVE_INFINITY;
   #replacedAt = Number.NEGATIVE_INFINITY;
-  /** What ends a request that many wait for: not the end of the one who began it. */
+  /**
+   * Signal of the current run. Shared requests use it, so that one caller cannot cancel them for the others.
+   */
   #running: AbortSignal | undefined;
-  readonly #summons: PollTrigger;
+  readonly #trigger: PollTrigger;
 
   constructor(
     private readonly options: {
-      readonly gateway: ProviderClient;
+      readonly client: ProviderClient;
       readonly clock: Clock;
       readonly random: Random;
       readonly log: Logger;
-      /** Told when anything of it changed. */
+      /** Called when the account ID, the capabilities or the initial error changes. */
       readonly onChange: () => void;
     },
   ) {
-    this.#summons = new PollTrigger(options.clock, MIN_DISTANCE_MS);
+    this.#trigger = new PollTrigger(options.clock, MIN_INTERVAL_MS);
   }
 
-  /** The newest answer; `undefined` before the first. */
+  /** The latest response, if any. */
   get info(): ProviderInfo | undefined {
     return this.#info;
   }
 
-  /** Sent time of the request that {@linkcode info} answers, monotonic milliseconds; −Infinity before the first. */
+  /** Send time of the request that returned {@linkcode info}, or -Infinity before the first response. */
   get infoAt(): number {
     return this.#infoAt;
   }
 
-  /** Answer times of the last requests that named this account, oldest first; none from before it changed. */
-  get words(): readonly number[] {
-    return this.#words;
+  /** Times of the recent responses that confirmed the current account ID, oldest first. */
+  get confirmations(): readonly number[] {
+    return this.#confirmations;
   }
 
-  /** Answer time of the first of the requests in a row that named this account; −Infinity where it never changed. */
-  get since(): number {
-    return this.#since;
+  /** When the account ID last changed, or -Infinity if it never has. */
+  get changedAt(): number {
+    return this.#changedAt;
   }
 
-  /** The account that was named before this one, and when the last request that named it was sent. */
-  get left(): { readonly account: string | undefined; readonly sentAt: number } | undefined {
-    return this.#left;
+  /** The previous account ID and the send time of the last request that returned it. */
+  get previous(): { readonly account: string | undefined; readonly sentAt: number } | undefined {
+    return this.#previous;
   }
 
-  /** Asks for a look soon: an absence counts only under an account that has said its name since (A2). */
+  /** Requests an early check. A database counts as missing only after the account ID is confirmed again. */
   requestRefresh(): void {
-    this.#summons.request();
+    this.#trigger.request();
   }
 
   /**
-   * Resolves once the account has said its name in answer to a request of `since` (monotonic milliseconds) or later, or
-   * did not answer, or the signal aborted. Many that wait share a request, which goes on when one of them leaves. After
-   * one that failed it waits as long as the watch itself does: many that ask would make its back-off a loop.
+   * Waits for a response to a check sent at or after `since`. Also resolves if a check fails or the signal
+   * aborts. Concurrent callers share one request and respect the backoff.
    */
-  async heard(since: number, signal: AbortSignal): Promise<void> {
+  async confirmSince(since: number, signal: AbortSignal): Promise<void> {
     while (this.#infoAt < since && !signal.aborted) {
-      if (!(await unlessAborted(this.#ask(this.#running ?? signal), signal))) return;
+      if (!(await unlessAborted(this.#sharedRefresh(this.#running ?? signal), signal))) return;
     }
   }
 
-  /** The provider was replaced: it may be a cloud that does not describe itself, whatever the one before did. */
+  /**
+   * Records that the provider instance was replaced, so that the old instance's capabilities no longer apply.
+   */
   replaced(): void {
     this.#replacedAt = this.options.clock.monotonic();
     this.requestRefresh();
   }
 
-  /** When the provider was replaced last, monotonic milliseconds. */
+  /** When the provider instance was last replaced. */
   get replacedAt(): number {
     return this.#replacedAt;
   }
 
-  /** Why there is no answer, for people. */
+  /** The error message, if the last check failed. */
   get error(): string | undefined {
     return this.#error;
   }
 
-  /** What kind of failure {@linkcode error} tells of. */
+  /** The class of {@linkcode error}. */
   get errorClass(): ProviderErrorClass | undefined {
     return this.#errorClass;
   }
 
-  /** Asks until the signal aborts; at once, whatever failed in a run before, which had other credentials. */
+  /**
+   * Checks periodically until the signal aborts. Each run resets the backoff, because the credentials may be
+   * new.
+   */
   async run(signal: AbortSignal): Promise<void> {
     this.#running = signal;
     this.#failures = 0;
     this.#retryAt = Number.NEGATIVE_INFINITY;
     while (!signal.aborted) {
-      this.#summons.answer();
-      const ok = this.#failures === 0 ? await this.refresh(signal) : await this.#ask(signal);
-      if (ok) await this.#summons.pause(jitter(this.options.random, REFRESH_MS), signal);
+      this.#trigger.reset();
+      const ok = this.#failures === 0 ? await this.refresh(signal) : await this.#sharedRefresh(signal);
+      if (ok) await this.#trigger.wait(jitter(this.options.random, REFRESH_MS), signal);
     }
   }
 
-  /** Asks, or joins those who do; after a failure not before its back-off is over, which no request shortens. */
-  #ask(signal: AbortSignal): Promise<boolean> {
-    this.#asking ??= this.#askInTime(signal).finally(() => this.#asking = undefined);
-    return this.#asking;
+  /** Joins the pending check, or starts one after the backoff. */
+  #sharedRefresh(signal: AbortSignal): Promise<boolean> {
+    this.#pending ??= this.#refreshAfterBackoff(signal).finally(() => this.#pending = undefined);
+    return this.#pending;
   }
 
-  async #askInTime(signal: AbortSignal): Promise<boolean> {
+  async #refreshAfterBackoff(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.options;
     const wait = this.#retryAt - clock.monotonic();
     if (wait > 0) await sleep(clock, wait, signal).catch(() => {});
     return !signal.aborted && await this.refresh(signal);
   }
 
-  /** Asks once; false when there was no answer. */
+  /** Checks once and returns whether the check succeeded. */
   async refresh(signal: AbortSignal): Promise<boolean> {
-    const { gateway, clock, log, random, onChange } = this.options;
+    const { client, clock, log, random, onChange } = this.options;
     const sentAt = clock.monotonic();
     try {
       const before = this.#info;
-      const info = this.#heeded(await gateway.info(signal), sentAt);
+      const info = this.#mergeWithPrevious(await client.info(signal), sentAt);
       this.#info = info;
       const changed = before !== undefined && before.account !== info.account;
-      const answeredAt = clock.monotonic();
+      const receivedAt = clock.monotonic();
       if (changed) {
-        this.#since = answeredAt;
-        this.#left = { account: before.account, sentAt: this.#infoAt };
+        this.#changedAt = receivedAt;
+        this.#previous = { account: before.account, sentAt: this.#infoAt };
       }
-      this.#words = changed ? [answeredAt] : [...this.#words.slice(1 - MAX_WORDS), answeredAt];
+      this.#confirmations = changed
+        ? [receivedAt]
+        : [...this.#confirmations.slice(1 - MAX_CONFIRMATIONS), receivedAt];
       this.#infoAt = sentAt;
       this.#failures = 0;
       this.#retryAt = Number.NEGATIVE_INFINITY;
       this.#error = this.#errorClass = undefined;
       if (!equal(before, info)) {
-        log.log("info", "Provider answered", {
+        log.log("info", "Connected to the provider", {
           code: "ProviderConnected",
-          provider: gateway.name,
+          provider: client.name,
           account: info.account,
           clientTokens: info.clientTokens,
           readLagSeconds: info.readLagSeconds,
@@ -181,9 +190,9 @@ export class AccountIdentity {
       if (message !== this.#error) {
         this.#error = message;
         this.#errorClass = error instanceof ProviderError ? error.errorClass : undefined;
-        log.log("warn", "Provider does not answer", {
+        log.log("warn", "Cannot reach the provider", {
           code: "ProviderUnreachable",
-          provider: gateway.name,
+          provider: client.name,
           error: message,
         });
         if (this.#info === undefined) onChange();
@@ -193,25 +202,26 @@ export class AccountIdentity {
   }
 
   /**
-   * What an answer says, with what it leaves out of what was said before. Who described itself does not cease to: an answer
-   * that says nothing is then a stranger's, and would undo promises on which creates rest that are under way (S1).
+   * Fills in omitted fields from the previous response. An empty response after a non-empty one probably
+   * comes from a proxy. It is rejected, because creates in flight rely on the earlier guarantees to avoid
+   * duplicates.
    */
-  #heeded(answer: ProviderInfo, sentAt: number): ProviderInfo {
+  #mergeWithPrevious(response: ProviderInfo, sentAt: number): ProviderInfo {
     const before = this.#describedAt > this.#replacedAt ? this.#info : undefined;
-    if (isSilent(answer)) {
-      if (before === undefined) return answer;
-      throw new ProviderError("retryable", "The account says nothing of itself, which it did before");
+    if (reportsNothing(response)) {
+      if (before === undefined) return response;
+      throw new ProviderError("retryable", "The provider stopped returning its account information");
     }
     this.#describedAt = sentAt;
-    return before === undefined ? answer : completed(answer, before);
+    return before === undefined ? response : mergeInfo(response, before);
   }
 }
 
-/** What `answer` resolves with; false as soon as the signal aborts. */
-function unlessAborted(answer: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+/** Resolves with the promise's result, or with false as soon as the signal aborts. */
+function unlessAborted(response: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const onAbort = () => resolve(false);
     signal.addEventListener("abort", onAbort, { once: true });
-    answer.then(resolve).finally(() => signal.removeEventListener("abort", onAbort));
+    response.then(resolve).finally(() => signal.removeEventListener("abort", onAbort));
   });
 }

@@ -1,103 +1,118 @@
 /**
- * One change of a database at a time, whoever asks for it (rules 8 and 14): one that a resource adopts may be being
- * deleted, or may still be changed by a call of unknown outcome, for another that had it before.
+ * Allows one mutation per database at a time, across all resources. Without this lock, a resource could adopt
+ * a database while a delete or update from its previous owner can still take effect.
  *
  * @module
  */
 import type { Clock } from "../util/clock.ts";
 import { ProviderError } from "../providers/provider.ts";
 
-/** What is changed: tags and protection, which another call's late effect does not harm, or values, which it undoes. */
-export type ChangeKind = "marks" | "values" | "delete";
+/**
+ * The kind of a mutation. `metadata` covers tags and deletion protection. `values` covers version, size and
+ * password, which a delayed earlier call could overwrite.
+ */
+export type MutationKind = "metadata" | "values" | "delete";
 
-/** For how long it is remembered when the tags of a database were written, in milliseconds: no call waits as long for its turn. */
+/**
+ * How long to remember a tag write, in milliseconds. This exceeds the time that any call spends in the queue.
+ */
 const TAGGED_MS = 3_600_000;
 
-/** What a {@linkcode Permit} is asked for with. */
+/** Options for requesting a {@linkcode Permit}. */
 export interface PermitOptions {
-  /** It writes tags, and with them whose the database is. */
+  /** Whether the mutation writes tags, which determine the database's owner. */
   readonly tags?: boolean | undefined;
-  /** Who reads before it changes: what was read is known by it. */
+  /** The operation's signal, which links the mutation to the operation's earlier read. */
   readonly reader?: AbortSignal | undefined;
 }
 
-/** The turn of one change. */
+/** One mutation's claim on the lock. */
 export interface Permit {
-  /** When the database was read that the change goes by, in monotonic milliseconds. */
+  /** Send time of the read that the mutation is based on, in monotonic milliseconds. */
   readonly readAt: number;
-  /** Takes the turn, in the tick that sends the change; throws a `retryable` error where it is another's. */
-  take(): void;
-  /** The change ended, with its error where it failed. */
-  end(error?: unknown): void;
+  /**
+   * Acquires the lock. Call immediately before sending.
+   * @throws {ProviderError} A retryable error if another mutation conflicts.
+   */
+  acquire(): void;
+  /** Releases the lock. Pass the error if the mutation failed. */
+  release(error?: unknown): void;
 }
 
-/** The changes of an account's databases that may still take effect. */
+/**
+ * Tracks the mutations that can still take effect. Maps are keyed by database ID and hold monotonic
+ * milliseconds.
+ */
 export class MutationLock {
-  /** Ids of databases that a change or a delete was sent for and not answered. */
-  readonly #sent = new Set<string>();
-  /** Until when a change of unknown outcome may take effect, by id, in monotonic milliseconds. */
-  readonly #unsure = new Map<string, number>();
-  /** Until when a delete of unknown outcome may take effect, by id, in monotonic milliseconds. */
-  readonly #doomed = new Map<string, number>();
-  /** Until when tags that were written with unknown outcome may show, by id, in monotonic milliseconds. */
-  readonly #retagging = new Map<string, number>();
-  /** When the tags of a database were written last, or may have been, by id, in monotonic milliseconds. */
-  readonly #tagged = new Map<string, number>();
-  /** When whoever is known by a signal sent the last read of a database, by id, in monotonic milliseconds. */
+  /** IDs of the databases that have a mutation in flight. */
+  readonly #inFlight = new Set<string>();
+  /** Until when an update with an unknown outcome can take effect. */
+  readonly #pendingUpdates = new Map<string, number>();
+  /** Until when a delete with an unknown outcome can take effect. */
+  readonly #pendingDeletes = new Map<string, number>();
+  /** Until when a tag write with an unknown outcome can take effect. */
+  readonly #pendingTags = new Map<string, number>();
+  /** Time of the last tag write that succeeded or may have succeeded. */
+  readonly #taggedAt = new Map<string, number>();
+  /** When each operation, identified by its signal, last read each database. */
   readonly #reads = new WeakMap<AbortSignal, Map<string, number>>();
 
-  /** `effectBoundMs`: how long after its time-out a call may take effect. */
+  /** `effectBoundMs` returns how long a call can still take effect after it times out. */
   constructor(private readonly clock: Clock, private readonly effectBoundMs: () => number) {}
 
-  /** A read of a database was sent. */
+  /** Records that an operation sent a read for the database. */
   read(id: string, reader: AbortSignal): void {
     const reads = this.#reads.get(reader) ?? new Map<string, number>();
     this.#reads.set(reader, reads.set(id, this.clock.monotonic()));
   }
 
-  /** A change of a database is asked for, by what was read of it. */
-  turn(id: string, kind: ChangeKind, { tags = false, reader }: PermitOptions = {}): Permit {
-    let mine = false;
+  /** Returns a permit for a mutation of the database, without acquiring the lock yet. */
+  permit(id: string, kind: MutationKind, { tags = false, reader }: PermitOptions = {}): Permit {
+    let acquired = false;
     const read = reader && this.#reads.get(reader)?.get(id);
     const readAt = read ?? this.clock.monotonic();
     return {
       readAt,
-      take: () => {
-        if (mine) return;
-        if (this.#sent.has(id)) throw refused("is under way");
-        if (kind === "values" && this.#isWithin(this.#unsure, id)) throw refused("may still take effect");
-        // Neither retained nor adopted is what may be deleted yet (S3, rule 16).
-        if (tags && this.#isWithin(this.#doomed, id)) throw refused("may still take effect");
-        // Nor is what another may have adopted changed or deleted, whatever a read shows meanwhile (S3).
-        if (kind !== "marks" && this.#isWithin(this.#retagging, id)) throw refused("may still take effect");
-        // Whose it is was read before that: it may be another's by now (S3).
-        if ((this.#tagged.get(id) ?? Number.NEGATIVE_INFINITY) > readAt) {
-          throw refused("was made since it was read");
+      acquire: () => {
+        if (acquired) return;
+        if (this.#inFlight.has(id)) throw conflict("is in progress");
+        if (kind === "values" && this.#isWithin(this.#pendingUpdates, id)) {
+          throw conflict("may still take effect");
         }
-        mine = true;
-        this.#sent.add(id);
+        // Do not retain or adopt a database that an earlier call may still delete.
+        if (tags && this.#isWithin(this.#pendingDeletes, id)) throw conflict("may still take effect");
+        // Another resource may have adopted the database, even if reads do not show its tags yet.
+        if (kind !== "metadata" && this.#isWithin(this.#pendingTags, id)) {
+          throw conflict("may still take effect");
+        }
+        // The tags were written after the caller checked ownership, so the owner may have changed.
+        if ((this.#taggedAt.get(id) ?? Number.NEGATIVE_INFINITY) > readAt) {
+          throw conflict("was made after the database was last read");
+        }
+        acquired = true;
+        this.#inFlight.add(id);
       },
-      end: (error) => {
-        if (!mine) return;
-        this.#sent.delete(id);
+      release: (error) => {
+        if (!acquired) return;
+        this.#inFlight.delete(id);
         if (tags && (error === undefined || isUnknown(error))) this.#noteTagged(id);
         if (!isUnknown(error)) return;
         const until = this.clock.monotonic() + this.effectBoundMs();
-        if (tags) this.#retagging.set(id, until);
-        if (kind === "marks") return;
-        (kind === "values" ? this.#unsure : this.#doomed).set(id, until);
+        if (tags) this.#pendingTags.set(id, until);
+        if (kind === "metadata") return;
+        (kind === "values" ? this.#pendingUpdates : this.#pendingDeletes).set(id, until);
       },
     };
   }
 
   #noteTagged(id: string): void {
     const now = this.clock.monotonic();
-    for (const [each, at] of this.#tagged) {
-      if (at > now - TAGGED_MS) break; // in the order in which they were noted
-      this.#tagged.delete(each);
+    for (const [each, at] of this.#taggedAt) {
+      if (at > now - TAGGED_MS) break; // entries are ordered by time
+      this.#taggedAt.delete(each);
     }
-    this.#tagged.delete(id);
-    this.#tagged.set(id, now);
+    this.#taggedAt.delete(id);
+    this.#taggedAt.set(id, now);
   }
 
   #isWithin(times: Map<string, number>, id: string): boolean {
@@ -107,11 +122,11 @@ export class MutationLock {
   }
 }
 
-/** Whether what was sent may have taken effect, or may yet: all but an answer and a definite refusal. */
+/** Returns whether a failed call may still have taken effect. */
 function isUnknown(error: unknown): boolean {
   return error !== undefined && (!(error instanceof ProviderError) || error.errorClass === "unknown");
 }
 
-function refused(what: string): ProviderError {
-  return new ProviderError("retryable", `Another change of this database ${what}`);
+function conflict(what: string): ProviderError {
+  return new ProviderError("retryable", `Another change to this database ${what}`);
 }

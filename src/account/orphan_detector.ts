@@ -1,5 +1,5 @@
 /**
- * Reports databases whose CR is gone (S2, rule 22): never deletes them.
+ * Reports databases whose resource no longer exists. Orphaned databases are never deleted.
  *
  * @module
  */
@@ -11,12 +11,12 @@ import type { Database } from "../providers/provider.ts";
 import { isRetained } from "../statechart/facts.ts";
 import type { ListResult } from "./poller.ts";
 
-/** Quorum reads a round makes at most, so that a lost cluster state does not become a storm. */
+/** Maximum number of API server reads per poll. This limits the load when many resources are lost at once. */
 const MAX_CHECKS = 20;
 
-/** Finds orphans over two rounds. */
+/** Reports a database that has no resource in two consecutive polls, once the API server confirms it. */
 export class OrphanDetector {
-  /** Ids that were without CR in the last round. */
+  /** IDs of the databases that had no resource in the previous poll. */
   #suspects = new Set<string>();
   readonly #orphans = new Map<string, Database>();
 
@@ -24,9 +24,9 @@ export class OrphanDetector {
     private readonly options: {
       readonly cluster: Cluster;
       readonly log: Logger;
-      /** Whether the reflector knows the whole cluster. */
+      /** Returns whether all resources have been listed. */
       readonly synced: () => boolean;
-      /** Whether a CR of this UID is known. */
+      /** Returns whether a resource with this UID exists. */
       readonly isKnown: (uid: string) => boolean;
       /** Whether the namespace is watched. */
       readonly isWatched: (namespace: string) => boolean;
@@ -38,24 +38,24 @@ export class OrphanDetector {
     return [...this.#orphans.values()];
   }
 
-  /** Judges a complete list. */
-  async judge(round: ListResult, signal: AbortSignal): Promise<void> {
+  /** Updates the set of orphans from a complete list. */
+  async scan(list: ListResult, signal: AbortSignal): Promise<void> {
     const { synced } = this.options;
-    const { byId, unreadable } = round;
+    const { byId, unreadable } = list;
     for (const [id] of this.#orphans) if (!byId.has(id) && !unreadable.has(id)) this.#orphans.delete(id);
     if (!synced()) return;
-    const without = [...round.byId.values()].map((l) => l.database).filter((d) => this.#isWithout(d));
-    const twice = without.filter((d) => this.#suspects.has(d.id) && !this.#orphans.has(d.id)).slice(
+    const ownerless = [...list.byId.values()].map((l) => l.database).filter((d) => this.#lacksResource(d));
+    const repeated = ownerless.filter((d) => this.#suspects.has(d.id) && !this.#orphans.has(d.id)).slice(
       0,
       MAX_CHECKS,
     );
-    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // nothing new is known of it (S6)
-    this.#suspects = new Set([...without.map((d) => d.id), ...unread]);
+    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // an unreadable database stays a suspect
+    this.#suspects = new Set([...ownerless.map((d) => d.id), ...unread]);
     for (const [id] of this.#orphans) if (!this.#suspects.has(id)) this.#orphans.delete(id);
-    for (const database of twice) await this.#check(database, signal);
+    for (const database of repeated) await this.#check(database, signal);
   }
 
-  #isWithout(d: Database): boolean {
+  #lacksResource(d: Database): boolean {
     const uid = d.tags[TAG.uid];
     const namespace = d.tags[TAG.namespace];
     return uid !== undefined && namespace !== undefined && !isRetained(d) &&
@@ -72,23 +72,27 @@ export class OrphanDetector {
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof KubeError) || error.kind !== "notFound") {
-        log.log("warn", "Failed to check a database without resource", {
+        log.log("warn", "Failed to check whether a database is orphaned", {
           code: "OrphanCheckFailed",
           providerId: database.id,
           namespace,
           name,
           error: messageOf(error),
         });
-        return; // not proven: the next round asks again
+        return; // the next poll retries
       }
     }
     this.#orphans.set(database.id, database);
-    log.log("error", "A database has no resource any more; it is reported and not deleted", {
-      code: "OrphanFound",
-      providerId: database.id,
-      namespace,
-      name,
-      uid: database.tags[TAG.uid],
-    });
+    log.log(
+      "error",
+      "Found an orphaned database whose resource no longer exists; the operator will not delete it",
+      {
+        code: "OrphanFound",
+        providerId: database.id,
+        namespace,
+        name,
+        uid: database.tags[TAG.uid],
+      },
+    );
   }
 }

@@ -1,44 +1,45 @@
 /**
- * A wait that a request shortens: many requests make one, and two rounds keep a minimal distance whoever asks.
+ * A wait between polls that callers can cut short.
  *
  * @module
  */
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 
-/** What account watch and observer wait by between two rounds. */
+/** Combines requests for an early poll and enforces a minimum interval between polls. */
 export class PollTrigger {
   #requested = false;
   #wake: (() => void) | undefined;
 
-  /** `distanceMs` is the shortest wait, in milliseconds. */
-  constructor(private readonly clock: Clock, private readonly distanceMs: number) {}
+  constructor(private readonly clock: Clock, private readonly minIntervalMs: number) {}
 
-  /** Asks for the next round soon. */
+  /** Requests an early poll. */
   request(): void {
     this.#requested = true;
     this.#wake?.();
   }
 
-  /** A round begins: it answers what was asked so far. */
-  answer(): void {
+  /** Clears pending requests. Call when a poll starts. */
+  reset(): void {
     this.#requested = false;
   }
 
-  /** Waits `ms` milliseconds, less when a round is requested, never less than the minimal distance; ends early, without an error, with the signal. */
-  async pause(ms: number, signal: AbortSignal): Promise<void> {
+  /**
+   * Waits `ms` milliseconds. A request ends the wait once the minimum interval has passed. Resolves at once
+   * if the signal aborts.
+   */
+  async wait(ms: number, signal: AbortSignal): Promise<void> {
     try {
-      await sleep(this.clock, Math.min(ms, this.distanceMs), signal);
+      await sleep(this.clock, Math.min(ms, this.minIntervalMs), signal);
     } catch {
-      return; // stopped: the caller's loop tells
+      return; // the caller checks the signal
     }
-    if (ms > this.distanceMs && !this.#requested && !signal.aborted) {
-      await this.#rest(ms - this.distanceMs, signal);
+    if (ms > this.minIntervalMs && !this.#requested && !signal.aborted) {
+      await this.#waitForRequest(ms - this.minIntervalMs, signal);
     }
   }
 
-  /** Waits until the time is over, a round is requested or the signal aborts. */
-  #rest(ms: number, signal: AbortSignal): Promise<void> {
+  #waitForRequest(ms: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
         this.clock.clearTimeout(timer);

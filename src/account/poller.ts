@@ -1,9 +1,6 @@
 /**
- * Observes in bulk (design.md 3): one paginated list per period for all CRs of the account, fanned out to the actors.
- *
- * Promised: a period costs ceil(databases / 100) calls, whatever the number of CRs; a list that fails says so and is
- * tried again with back-off; an absence is told only after a complete list; what carries a UID that no CR has in two
- * complete lists is checked and reported as an orphan, never deleted (S2, rule 22).
+ * Polls all databases of an account with one paginated list per interval, instead of one read per resource.
+ * Only complete lists are delivered, so a failed page never makes a database look deleted.
  *
  * @module
  */
@@ -19,128 +16,130 @@ import { type Database, ProviderError } from "../providers/provider.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { ProviderClient } from "./client.ts";
 
-/** A database as one list showed it. */
-export interface Listed {
+/** A listed database and the time at which its page was requested. */
+export interface ListedDatabase {
   readonly database: Database;
   readonly sentAt: number;
 }
 
-/** A complete list. */
+/** A complete list of this cluster's databases in an account. */
 export interface ListResult {
-  /** Monotonic time at which its first page was asked for, in milliseconds. */
+  /** When the first page was requested, in monotonic milliseconds. */
   readonly sentAt: number;
-  readonly byId: ReadonlyMap<string, Listed>;
-  readonly byUid: ReadonlyMap<string, readonly Listed[]>;
-  /** What is wrong with databases that were listed and cannot be read, by id: not absent (S6). */
+  readonly byId: ReadonlyMap<string, ListedDatabase>;
+  readonly byUid: ReadonlyMap<string, readonly ListedDatabase[]>;
+  /** Error messages, by ID, for databases that exist but could not be parsed. */
   readonly unreadable: ReadonlyMap<string, string>;
-  /** What is wrong with one whose id cannot be read either: it may be any that is not listed, so none is absent (S6). */
+  /**
+   * Error message for an entry without a readable ID. It could be any database, so none counts as missing.
+   */
   readonly unidentified?: string | undefined;
 }
 
-/** What keeps a list that does not show a database from saying that it is absent (S6): it, or what may be it, cannot be read. */
-export function unreadableAs({ unreadable, unidentified }: ListResult, id: string): string | undefined {
+/** Returns the parse error that may explain why the list omits a database, if there is one. */
+export function parseErrorFor({ unreadable, unidentified }: ListResult, id: string): string | undefined {
   return unreadable.get(id) ?? unidentified;
 }
 
-/** Who is told. */
+/** Receives the results of a {@linkcode Poller}. */
 export interface PollerSink {
   /** Receives the databases of all clusters in the account. A {@linkcode ListResult} holds only those of this cluster. */
-  onListed?(databases: readonly Database[], sentAt: number): void;
-  /** A list is complete. */
-  onRound(round: ListResult): Promise<void> | void;
-  /** A list failed twice in a row or more. */
+  onInventory?(databases: readonly Database[], sentAt: number): void;
+  /** Called with each complete list. */
+  onList(list: ListResult): Promise<void> | void;
+  /** Called from the second consecutive failure onward. */
   onUnreadable(error: ProviderError): void;
 }
 
-/** What an {@linkcode Poller} takes. */
+/** Options for a {@linkcode Poller}. */
 export interface PollerOptions {
-  readonly gateway: ProviderClient;
+  readonly client: ProviderClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly periodMs: number;
   readonly clusterId: () => string;
-  /** Asked after each list: whether the next is to come as soon as lists may. */
-  readonly hurried: () => boolean;
+  /** Returns whether the next poll should follow after the minimum interval. */
+  readonly pollSoon: () => boolean;
   readonly sink: PollerSink;
 }
 
-/** Failures in a row before the fleet is told: one lost answer is no outage. */
-const TELL_AFTER = 2;
-/** Requested rounds keep this distance, in milliseconds. */
-const MIN_DISTANCE_MS = 2_000;
+/** Consecutive failures before resources are notified. A single dropped response is not an outage. */
+const REPORT_AFTER_FAILURES = 2;
+/** Minimum interval between requested polls, in milliseconds. */
+const MIN_INTERVAL_MS = 2_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 
-/** Lists once a period, and sooner on request. */
+/** Lists the databases at each poll interval, or sooner on request. */
 export class Poller {
   readonly #o: PollerOptions;
-  #roundAt = Number.NEGATIVE_INFINITY;
-  #roundMs = 0;
-  #since: number | undefined;
-  readonly #summons: PollTrigger;
-  /** What was wrong in the last list, so that each is logged once. */
-  #wrong: ReadonlySet<string> = new Set();
+  #listedAt = Number.NEGATIVE_INFINITY;
+  #listDurationMs = 0;
+  #startedAt: number | undefined;
+  readonly #trigger: PollTrigger;
+  /** IDs that were unreadable in the previous list and have already been logged. */
+  #logged: ReadonlySet<string> = new Set();
 
   constructor(options: PollerOptions) {
     this.#o = options;
-    this.#summons = new PollTrigger(options.clock, MIN_DISTANCE_MS);
+    this.#trigger = new PollTrigger(options.clock, MIN_INTERVAL_MS);
   }
 
-  /** Sent time of the last complete list, monotonic milliseconds; −Infinity before the first. */
-  get roundAt(): number {
-    return this.#roundAt;
+  /** When the last complete list was requested, in monotonic milliseconds, or -Infinity before the first. */
+  get listedAt(): number {
+    return this.#listedAt;
   }
 
-  /** How long a list takes: the last complete one, or the one under way by the page that came last. In milliseconds. */
-  get roundMs(): number {
-    return this.#roundMs;
+  /** Duration of the last complete list in milliseconds, or of the current list if that is already longer. */
+  get listDurationMs(): number {
+    return this.#listDurationMs;
   }
 
-  /** When it began to list, monotonic milliseconds; `undefined` while it does not. */
-  get since(): number | undefined {
-    return this.#since;
+  /** When the poller started, in monotonic milliseconds, or `undefined` if it is not running. */
+  get startedAt(): number | undefined {
+    return this.#startedAt;
   }
 
-  /** Asks for a list soon; many requests make one list. */
-  requestRound(): void {
-    this.#summons.request();
+  /** Requests an early poll. Concurrent requests share one list. */
+  requestPoll(): void {
+    this.#trigger.request();
   }
 
-  /** Lists until the signal aborts. */
+  /** Polls until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    this.#since = this.#o.clock.monotonic();
-    await this.#rounds(signal);
-    this.#since = undefined;
+    this.#startedAt = this.#o.clock.monotonic();
+    await this.#loop(signal);
+    this.#startedAt = undefined;
   }
 
-  async #rounds(signal: AbortSignal): Promise<void> {
+  async #loop(signal: AbortSignal): Promise<void> {
     const { random, periodMs } = this.#o;
     let failures = 0;
     while (!signal.aborted) {
-      this.#summons.answer();
-      const ok = await this.#round(failures, signal);
+      this.#trigger.reset();
+      const ok = await this.#poll(failures, signal);
       if (signal.aborted) return;
       failures = ok ? 0 : failures + 1;
-      if (ok && this.#o.hurried()) this.#summons.request();
-      // A request does not shorten the back-off of a list that fails: many that ask would make it a loop.
-      if (ok) await this.#summons.pause(jitter(random, periodMs, 0.05), signal);
+      if (ok && this.#o.pollSoon()) this.#trigger.request();
+      // Ignore requests during backoff, or many waiting resources would cause a tight retry loop.
+      if (ok) await this.#trigger.wait(jitter(random, periodMs, 0.05), signal);
       else await sleep(this.#o.clock, backoffMs(RETRY, failures - 1, random), signal).catch(() => {});
     }
   }
 
-  async #round(failures: number, signal: AbortSignal): Promise<boolean> {
+  async #poll(failures: number, signal: AbortSignal): Promise<boolean> {
     const { log, sink } = this.#o;
     try {
-      const round = await this.#list(signal);
-      this.#roundAt = round.sentAt;
-      this.#logUnreadable(round);
-      await sink.onRound(round);
+      const list = await this.#list(signal);
+      this.#listedAt = list.sentAt;
+      this.#logUnreadable(list);
+      await sink.onList(list);
       return true;
     } catch (error) {
       if (signal.aborted) return false;
       const known = error instanceof ProviderError ? error : new ProviderError(
         "retryable",
-        `Failed to list: ${messageOf(error)}`,
+        `Failed to list databases: ${messageOf(error)}`,
       );
       log.log("warn", "Failed to list the databases", {
         code: "DatabaseListFailed",
@@ -148,37 +147,42 @@ export class Poller {
         error: known.message,
         failures: failures + 1,
       });
-      if (failures + 1 >= TELL_AFTER) sink.onUnreadable(known);
+      if (failures + 1 >= REPORT_AFTER_FAILURES) sink.onUnreadable(known);
       return false;
     }
   }
 
-  /** Once for each database, and anew after it could be read. */
+  /** Logs each database once when it becomes unreadable. */
   #logUnreadable({ unreadable, unidentified }: ListResult): void {
-    const wrong = new Map(unreadable);
-    if (unidentified !== undefined) wrong.set("", unidentified);
-    for (const [id, message] of wrong) {
-      if (this.#wrong.has(id)) continue;
-      this.#o.log.log("warn", "A listed database cannot be read; it is left alone and not taken for absent", {
-        code: "DatabaseUnreadable",
-        ...(id === "" ? {} : { providerId: id }),
-        error: message,
-      });
+    const errors = new Map(unreadable);
+    if (unidentified !== undefined) errors.set("", unidentified);
+    for (const [id, message] of errors) {
+      if (this.#logged.has(id)) continue;
+      this.#o.log.log(
+        "warn",
+        "Skipping a listed database that cannot be parsed; it does not count as missing",
+        {
+          code: "DatabaseUnreadable",
+          ...(id === "" ? {} : { providerId: id }),
+          error: message,
+        },
+      );
     }
-    this.#wrong = new Set(wrong.keys());
+    this.#logged = new Set(errors.keys());
   }
 
   async #list(signal: AbortSignal): Promise<ListResult> {
-    const { gateway, clusterId, clock } = this.#o;
-    const begunAt = clock.monotonic();
+    const { client, clusterId, clock } = this.#o;
+    const start = clock.monotonic();
     const tags = { [TAG.managedBy]: OPERATOR_NAME };
-    const byId = new Map<string, Listed>();
+    const byId = new Map<string, ListedDatabase>();
     const all: Database[] = [];
     const unreadable = new Map<string, string>();
     let unidentified: string | undefined;
     let sentAt = Number.POSITIVE_INFINITY;
-    const send = (pageToken: string | undefined) => gateway.page(tags, pageToken, "poll", signal);
-    const broken = () => new ProviderError("retryable", "The provider's list does not end");
+    const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", signal);
+    const broken = () =>
+      new ProviderError("retryable", "The provider's database list never reaches a last page");
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);
       for (const database of page.value.items) {
@@ -191,16 +195,18 @@ export class Poller {
         if (id === undefined) unidentified ??= message;
         else unreadable.set(id, message);
       }
-      this.#roundMs = Math.max(this.#roundMs, clock.monotonic() - begunAt);
+      this.#listDurationMs = Math.max(this.#listDurationMs, clock.monotonic() - start);
     }
-    this.#roundMs = clock.monotonic() - begunAt;
-    this.#o.sink.onListed?.(all, sentAt);
+    this.#listDurationMs = clock.monotonic() - start;
+    this.#o.sink.onInventory?.(all, sentAt);
     return { sentAt, byId, byUid: groupByUid(byId), unreadable, unidentified };
   }
 }
 
-function groupByUid(byId: ReadonlyMap<string, Listed>): ReadonlyMap<string, readonly Listed[]> {
-  const byUid = new Map<string, Listed[]>();
+function groupByUid(
+  byId: ReadonlyMap<string, ListedDatabase>,
+): ReadonlyMap<string, readonly ListedDatabase[]> {
+  const byUid = new Map<string, ListedDatabase[]>();
   for (const listed of byId.values()) {
     const uid = listed.database.tags[TAG.uid];
     if (uid === undefined) continue;

@@ -1,31 +1,33 @@
 /**
- * One scheduler per provider account: who may call the cloud next (design.md 5, L3).
+ * Limits the concurrency and rate of calls to one provider account.
  *
- * Promised: at most `concurrency` calls at once, and after a throttled call far fewer, growing again with every call
- * that succeeds, so that the end of a pause is no burst that is throttled again (Q2); at most `ratePerSecond` starts a second; after `pause` no call
- * starts until its time, whoever's it is (Q2); the higher lane goes first, yet every lane with work gets at least
- * one start in ten; a call whose signal aborts leaves the queue; the queue is bounded.
+ * Calls start in priority order, but each priority gets at least one start in ten. When the provider
+ * throttles a call, the whole account pauses and its concurrency drops. Concurrency then grows with each
+ * success, which avoids a burst after the pause.
  *
  * @module
  */
-import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
+import { type BackoffPolicy, exponentialMs } from "../util/backoff.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 
-/** Lanes, most urgent first. */
-export const LANES = ["urgent", "create", "followUp", "poll"] as const;
-/** `urgent`: deletes and edits of people; `create`; `followUp`: what is in transition; `poll`: everything else. */
-export type Priority = (typeof LANES)[number];
+/** Call priorities, highest first. */
+export const PRIORITIES = ["urgent", "create", "followUp", "poll"] as const;
+/**
+ * `urgent` is for deletes and user edits, `create` for new databases, `followUp` for databases that are
+ * changing, and `poll` for everything else.
+ */
+export type Priority = (typeof PRIORITIES)[number];
 
 /**
- * Starts for which a lane with work may be passed over before it goes first. All the other lanes may reach this at
- * once, and the last of them then still has its start within ten (L3).
+ * How often a non-empty queue can be skipped before it goes first. The value guarantees one start in ten even
+ * if all queues reach it together.
  */
-const PATIENCE = 10 - LANES.length;
+const MAX_SKIPS = 10 - PRIORITIES.length;
 
-/** The share of its calls at once that a throttled account keeps is one in this many. */
-const WINDOW_CUT = 4;
+/** Throttling divides the current concurrency by this factor. */
+const THROTTLE_DIVISOR = 4;
 
-/** First and longest pause of an account that is throttled without a time. */
+/** Backoff for throttling responses that have no `Retry-After`. */
 const PAUSE: BackoffPolicy = { baseMs: 1_000, capMs: 60_000 };
 
 /** The queue is full. */
@@ -33,38 +35,38 @@ export class QueueFullError extends Error {
   override readonly name = "QueueFullError";
 }
 
-/** Options of a {@linkcode RateLimiter}. */
+/** Options for a {@linkcode RateLimiter}. */
 export interface RateLimiterOptions {
   readonly clock: Clock;
-  /** Calls at once. @default 64 */
+  /** Maximum number of concurrent calls. @default 64 */
   readonly concurrency?: number;
-  /** Starts a second; 0 means no limit. @default 0 */
+  /** Maximum calls per second, or 0 for no limit. @default 0 */
   readonly ratePerSecond?: number;
-  /** Longest queue. @default 100_000 */
+  /** Maximum number of queued calls. @default 100_000 */
   readonly limit?: number;
-  /** Told how long each call that starts has waited, in milliseconds. */
-  readonly onStart?: (lane: Priority, waitedMs: number) => void;
+  /** Called when a call starts, with its time in the queue. */
+  readonly onStart?: (priority: Priority, waitedMs: number) => void;
 }
 
 interface Job {
   readonly start: () => void;
-  cancelled: boolean;
+  canceled: boolean;
 }
 
-/** Queues calls and starts them by the rules above. */
+/** A priority queue of provider calls with concurrency and rate limits. */
 export class RateLimiter {
   readonly #clock: Clock;
   #concurrency: number;
   #rate: number;
   readonly #limit: number;
-  readonly #onStart: (lane: Priority, waitedMs: number) => void;
+  readonly #onStart: (priority: Priority, waitedMs: number) => void;
   readonly #queues: Record<Priority, Queue> = {
     urgent: new Queue(),
     create: new Queue(),
     followUp: new Queue(),
     poll: new Queue(),
   };
-  /** Calls at once for now: `concurrency`, cut when the account is throttled. */
+  /** Current concurrency limit, which is below the configured one after throttling. */
   #window: number;
   /** Pauses since the last call that succeeded. */
   #pauses = 0;
@@ -73,7 +75,7 @@ export class RateLimiter {
   #tokens: number;
   #refilledAt: number;
   #pausedUntil = Number.NEGATIVE_INFINITY;
-  /** All pauses so far, the rest of the one that goes on included. */
+  /** Total length of all pauses, including the remainder of the current one. */
   #pausedMs = 0;
   #timer: TimerId | undefined;
 
@@ -88,7 +90,7 @@ export class RateLimiter {
     this.#refilledAt = this.#clock.monotonic();
   }
 
-  /** Sets other bounds; what is under way goes on. */
+  /** Changes the limits. Running calls are unaffected. */
   limit(
     { concurrency, ratePerSecond }: { readonly concurrency: number; readonly ratePerSecond: number },
   ): void {
@@ -101,91 +103,98 @@ export class RateLimiter {
     this.#pump();
   }
 
-  /** Calls that wait. */
+  /** Number of queued calls. */
   get depth(): number {
     return this.#waiting;
   }
 
-  /** Calls that wait, by lane. */
+  /** Number of queued calls for each priority. */
   get queue(): Readonly<Record<Priority, number>> {
-    return Object.fromEntries(LANES.map((lane) => [lane, this.#queues[lane].waiting])) as Record<
+    return Object.fromEntries(
+      PRIORITIES.map((priority) => [priority, this.#queues[priority].waiting]),
+    ) as Record<
       Priority,
       number
     >;
   }
 
-  /** Calls at once that are allowed. */
+  /** Configured maximum number of concurrent calls. */
   get concurrency(): number {
     return this.#concurrency;
   }
 
-  /** Starts a second that are allowed; 0 means no limit. */
+  /** Maximum calls per second, or 0 for no limit. */
   get ratePerSecond(): number {
     return this.#rate;
   }
 
-  /** When the account is no longer throttled, monotonic milliseconds; may be past. */
+  /** End of the latest pause, in monotonic milliseconds. */
   get pausedUntil(): number {
     return this.#pausedUntil;
   }
 
-  /** How long the account was throttled so far, all pauses together, in milliseconds. */
+  /** Total time spent paused so far, in milliseconds. */
   get pausedMs(): number {
     return this.#pausedMs - Math.max(0, this.#pausedUntil - this.#clock.monotonic());
   }
 
-  /** Calls that are held in memory: the waiting ones and some that were cancelled. */
-  get held(): number {
-    return LANES.reduce((n, lane) => n + this.#queues[lane].size, 0);
+  /** Number of calls in memory, including canceled calls that have not been removed yet. */
+  get retained(): number {
+    return PRIORITIES.reduce((n, priority) => n + this.#queues[priority].size, 0);
   }
 
-  /** Pauses in a row that brought no call that succeeded. */
+  /** Number of pauses since the last successful call. */
   get pauses(): number {
     return this.#pauses;
   }
 
-  /** Calls under way. */
+  /** Number of running calls. */
   get running(): number {
     return this.#running;
   }
 
   /**
-   * The account is throttled, or asked to be left alone: no call starts for `ms` milliseconds; a longer pause that is under way stays. Where the
-   * cloud names no time it is 1 s, twice as long after each pause that brought no success, up to a minute.
+   * Starts no calls for `ms` milliseconds. This never shortens a current pause. Without `ms`, the pause
+   * starts at one second and doubles up to a minute until a call succeeds.
    */
   pause(ms?: number): void {
     const now = this.#clock.monotonic();
-    // Once a pause: those that were under way when it began are throttled with the first.
+    // Calls in flight are throttled together, so reduce the concurrency only once per pause.
     if (now >= this.#pausedUntil) {
-      this.#window = Math.max(1, Math.floor(this.#window / WINDOW_CUT));
+      this.#window = Math.max(1, Math.floor(this.#window / THROTTLE_DIVISOR));
       this.#pauses++;
     }
     const from = Math.max(this.#pausedUntil, now);
-    this.#pausedUntil = Math.max(this.#pausedUntil, now + (ms ?? growingMs(PAUSE, this.#pauses - 1)));
+    this.#pausedUntil = Math.max(this.#pausedUntil, now + (ms ?? exponentialMs(PAUSE, this.#pauses - 1)));
     this.#pausedMs += Math.max(0, this.#pausedUntil - from);
   }
 
-  /** Runs `work` when its turn comes. Rejects with the signal's reason if that aborts first, with {@linkcode QueueFullError}, or as `work` does. */
-  run<T>(lane: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  /**
+   * Queues `work` and returns its result. Rejects with the signal's reason if it aborts before `work` starts.
+   * @throws {QueueFullError} If the queue is full.
+   */
+  run<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
       if (this.#waiting >= this.#limit) {
-        return reject(new QueueFullError(`The provider's queue is full (${this.#limit} calls wait)`));
+        return reject(
+          new QueueFullError(`The provider call queue is full (${this.#limit} calls are waiting)`),
+        );
       }
       const onAbort = () => {
-        job.cancelled = true;
-        this.#queues[lane].cancelledOne();
+        job.canceled = true;
+        this.#queues[priority].noteCanceled();
         this.#setWaiting(this.#waiting - 1);
         reject(signal.reason);
       };
       const queuedAt = this.#clock.monotonic();
       const job: Job = {
-        cancelled: false,
+        canceled: false,
         start: () => {
-          this.#onStart(lane, this.#clock.monotonic() - queuedAt);
+          this.#onStart(priority, this.#clock.monotonic() - queuedAt);
           signal.removeEventListener("abort", onAbort);
           this.#running++;
-          // In an async function, so that one that throws at once gives its slot back too.
+          // The async wrapper frees the slot even if `work` throws synchronously.
           (async () => await work())().then((value) => {
             this.#pauses = 0;
             this.#window = Math.min(this.#concurrency, this.#window + 1 / this.#window);
@@ -197,7 +206,7 @@ export class RateLimiter {
         },
       };
       signal.addEventListener("abort", onAbort, { once: true });
-      this.#queues[lane].push(job);
+      this.#queues[priority].push(job);
       this.#setWaiting(this.#waiting + 1);
       this.#pump();
     });
@@ -205,7 +214,7 @@ export class RateLimiter {
 
   #setWaiting(n: number): void {
     this.#waiting = n;
-    if (n === 0) this.#sleepOn(); // nobody waits any more
+    if (n === 0) this.#clearTimer();
   }
 
   #pump(): void {
@@ -229,7 +238,7 @@ export class RateLimiter {
       );
       this.#refilledAt = now;
     }
-    // A hair of slack, or floating point would make a timer of zero length spin.
+    // Tolerate rounding errors, which would otherwise cause a loop of zero-length timers.
     const byRate = this.#rate > 0 && this.#tokens < 1 - 1e-6
       ? now + (1 - this.#tokens) / this.#rate * 1_000
       : now;
@@ -237,70 +246,72 @@ export class RateLimiter {
   }
 
   #wakeIn(ms: number): void {
-    this.#sleepOn();
+    this.#clearTimer();
     this.#timer = this.#clock.setTimeout(() => {
       this.#timer = undefined;
       this.#pump();
     }, Math.ceil(ms));
   }
 
-  #sleepOn(): void {
+  #clearTimer(): void {
     if (this.#timer !== undefined) this.#clock.clearTimeout(this.#timer);
     this.#timer = undefined;
   }
 
   #next(): Job | undefined {
-    for (const lane of this.#order()) {
-      const job = this.#queues[lane].shift();
+    for (const priority of this.#order()) {
+      const job = this.#queues[priority].shift();
       if (job !== undefined) {
-        for (const other of LANES) if (other !== lane) this.#queues[other].passedOver++;
-        this.#queues[lane].passedOver = 0;
+        for (const other of PRIORITIES) if (other !== priority) this.#queues[other].skips++;
+        this.#queues[priority].skips = 0;
         return job;
       }
     }
     return undefined;
   }
 
-  /** The lanes, most urgent first, but before all those that were passed over for long, the longest first. */
+  /** Returns the order in which to try the queues: starved queues first, then by priority. */
   #order(): readonly Priority[] {
-    const neglected = LANES.filter((lane) => this.#queues[lane].passedOver >= PATIENCE);
-    if (neglected.length === 0) return LANES;
-    neglected.sort((a, b) => this.#queues[b].passedOver - this.#queues[a].passedOver);
-    return [...neglected, ...LANES];
+    const starved = PRIORITIES.filter((priority) => this.#queues[priority].skips >= MAX_SKIPS);
+    if (starved.length === 0) return PRIORITIES;
+    starved.sort((a, b) => this.#queues[b].skips - this.#queues[a].skips);
+    return [...starved, ...PRIORITIES];
   }
 }
 
-/** A queue that forgets cancelled jobs, with a head index in place of costly shifts. */
+/** A FIFO queue that skips canceled jobs. It uses a head index because shifting a large array is slow. */
 class Queue {
   #jobs: Job[] = [];
   #head = 0;
-  /** Cancelled jobs that are still held. */
-  #cancelled = 0;
-  /** Starts of other lanes since the last of this one, counted while there is work. */
-  passedOver = 0;
+  /** Number of canceled jobs that are still in the array. */
+  #canceled = 0;
+  /** Number of calls that other queues started while this queue was waiting. */
+  skips = 0;
 
-  /** Jobs held, the cancelled ones too. */
+  /** Number of jobs, including canceled ones. */
   get size(): number {
     return this.#jobs.length - this.#head;
   }
 
-  /** Jobs that wait. */
   get waiting(): number {
-    return this.size - this.#cancelled;
+    return this.size - this.#canceled;
   }
 
   push(job: Job): void {
-    if (this.size <= this.#cancelled) this.passedOver = 0;
+    if (this.size <= this.#canceled) this.skips = 0;
     this.#jobs.push(job);
   }
 
-  /** One of the jobs was cancelled; they are let go before they are many, whether or not any call starts. */
-  cancelledOne(): void {
-    this.#cancelled++;
-    if (this.#cancelled < 1_024 || this.#cancelled * 2 < this.size) return;
-    this.#jobs = this.#jobs.slice(this.#head).filter((job) => !job.cancelled);
+  /**
+   * Counts a canceled job and compacts the array if there are many, so that memory stays bounded during a
+   * pause.
+   */
+  noteCanceled(): void {
+    this.#canceled++;
+    if (this.#canceled < 1_024 || this.#canceled * 2 < this.size) return;
+    this.#jobs = this.#jobs.slice(this.#head).filter((job) => !job.canceled);
     this.#head = 0;
-    this.#cancelled = 0;
+    this.#canceled = 0;
   }
 
   shift(): Job | undefined {
@@ -311,12 +322,12 @@ class Queue {
         this.#head = 0;
       }
       if (job === undefined) continue;
-      if (!job.cancelled) return job;
-      this.#cancelled--;
+      if (!job.canceled) return job;
+      this.#canceled--;
     }
     this.#jobs = [];
     this.#head = 0;
-    this.#cancelled = 0;
+    this.#canceled = 0;
     return undefined;
   }
 }

@@ -1,12 +1,12 @@
 /**
- * What a provider says of a password that it was told: nothing of that is passed on (rule 25).
+ * Removes passwords from provider errors before they reach logs, conditions or Events.
  *
  * @module
  */
 import { ProviderError } from "../providers/provider.ts";
 
-/** An error whose message does not hold the password, should a provider have said it again. */
-export function withoutPassword(error: unknown, password: string | undefined): unknown {
+/** Returns the error with the password replaced by a placeholder. */
+export function redactPassword(error: unknown, password: string | undefined): unknown {
   if (!(error instanceof Error) || password === undefined || !error.message.includes(password)) return error;
   const message = error.message.replaceAll(password, "[password]");
   if (!(error instanceof ProviderError)) return new Error(message);

@@ -1,6 +1,5 @@
 /**
- * The `ExternalDatabaseClass` resource: which account a database is made in, and within which bounds. The one source of
- * the TypeScript types and of the CRD in `crds/`, as `schema.ts` is for the databases themselves.
+ * The schema of `ExternalDatabaseClass`, from which its TypeScript types and CRD are generated.
  *
  * @module
  */
@@ -36,29 +35,28 @@ const adoptionGrantSchema = z.object({
   }],
 });
 
-/** What the administrator writes. */
+/** Schema of a class's `spec`. */
 export const classSpecSchema = z.object({
   provider: z.enum(CLASS_PROVIDERS).meta({
     "x-kubernetes-validations": [{
       rule: "self == oldSelf",
-      message:
-        "provider cannot change, as databases would be looked for in another cloud; create another class",
+      message: "provider is immutable; create a new class to use a different provider",
       reason: "FieldValueForbidden",
     }],
-  }).describe("The kind of cloud: simulated, http, postgres, aws-rds or local. Cannot change."),
+  }).describe("Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."),
   parameters: z.record(z.string(), z.string().max(4096)).meta({ maxProperties: 64 }).optional()
     .describe(
-      "Settings of the provider, such as url for http or region for aws-rds; docs/classes.md lists them. Condition Accepted names the one that is not right.",
+      "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
     ),
   credentialsSecretRef: z.object({
     namespace: z.string().min(1).max(63).regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/).optional()
-      .describe("Namespace of the Secret. Default: the operator's own."),
+      .describe("Namespace of the Secret. Default: the operator's namespace."),
     name: z.string().min(1).max(253).regex(/^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/).describe(
       "Name of the Secret.",
     ),
   }).optional()
     .describe(
-      "The Secret with the credentials: token for http; servers, one URL a line, for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN for aws-rds. It is watched: a rotation is used at once.",
+      "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart.",
     ),
   allowed: z.object({
     namespaceSelector: labelSelectorSchema.optional().describe(
@@ -68,59 +66,61 @@ export const classSpecSchema = z.object({
       "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies.",
     ),
     engines: z.array(z.string().min(1).max(63)).max(32).optional()
-      .describe("Engines that a database of this class may have. Default: all that the provider knows."),
+      .describe("Allowed engines. Default: all engines that the provider supports."),
     versions: z.array(z.string().min(1).max(63)).max(64).optional()
-      .describe("Versions that may be asked for, each standing for all that begin with it: 16 allows 16.2."),
+      .describe("Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."),
     sizeGb: z.object({
-      min: z.int32().min(1).max(65536).optional().describe("Smallest size in GiB."),
-      max: z.int32().min(1).max(65536).optional().describe("Largest size in GiB."),
-    }).optional().describe("Sizes that may be asked for."),
+      min: z.int32().min(1).max(65536).optional().describe("Minimum size in GiB."),
+      max: z.int32().min(1).max(65536).optional().describe("Maximum size in GiB."),
+    }).optional().describe("Allowed range of storage sizes."),
   }).optional().describe(
-    "What a resource may ask for. One that asks for more is told so (reason NotAllowed) and nothing is created; a database that is there already is left as it is.",
+    "Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.",
   ),
   adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
     "Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.",
   ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(
-      "The deletionPolicy of resources that name none and whose database was created rather than adopted.",
+      "Default deletionPolicy. Does not apply to adopted databases.",
     ),
     driftPolicy: driftPolicy.describe(
-      "The driftPolicy of resources that name none and whose database was created rather than adopted.",
+      "Default driftPolicy. Does not apply to adopted databases.",
     ),
     onMissing: onMissing.describe(
-      "The onMissing of resources that name none and whose database was created rather than adopted.",
+      "Default onMissing policy. Does not apply to adopted databases.",
     ),
-    ifExists: ifExists.describe("The ifExists policy of resources that do not set one."),
+    ifExists: ifExists.describe("Default ifExists policy."),
     pollInterval: pollInterval.describe(
-      "How often the databases of this class are looked at when nothing changes, from 10s to 24h. Default: the operator's --poll-interval.",
+      "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag.",
     ),
-  }).optional().describe("What holds where a resource's spec says nothing."),
+  }).optional().describe("Defaults for fields that a resource does not set."),
   rateLimit: z.object({
     concurrency: z.int32().min(1).max(4096).optional()
-      .describe("Calls to the provider under way at once. Default: the operator's --concurrency."),
+      .describe("Maximum number of concurrent provider calls. Default: the operator's --concurrency flag."),
     perSecond: z.int32().min(1).max(100000).optional()
-      .describe("Calls to the provider a second. Default: the operator's --rate."),
-  }).optional().describe("Bounds of the calls to this class's account."),
+      .describe("Maximum provider calls per second. Default: the operator's --rate flag."),
+  }).optional().describe("Limits on calls to this class's provider account."),
 });
 
 const classConditionSchema = conditionSchema.extend({
-  type: conditionSchema.shape.type.describe("Accepted: the spec can be used. Ready: the account answers."),
-  status: conditionSchema.shape.status.describe("Unknown while nobody can say."),
+  type: conditionSchema.shape.type.describe("Type of the condition: Accepted or Ready."),
+  status: conditionSchema.shape.status.describe(
+    "Status of the condition. Ready is Unknown until the provider first responds.",
+  ),
 });
 
-/** What the operator says of it. */
+/** Schema of a class's `status`. */
 export const classStatusSchema = z.object({
   account: z.string().max(1024).optional().describe(
-    "Identity of the provider account, as it last said itself.",
+    "Account ID that the provider last reported.",
   ),
   observedGeneration: z.int32().min(0).optional()
-    .describe("The metadata.generation that the operator last acted on."),
+    .describe("The metadata.generation that the operator last reconciled."),
   conditions: z.array(classConditionSchema).max(16).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["type"],
   }).optional().describe(
-    "Accepted: the spec can be used, its parameters included. Ready: the account answers.",
+    "Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can reach the provider account.",
   ),
 });
 
@@ -132,12 +132,12 @@ export type ClassStatus = z.infer<typeof classStatusSchema>;
 export type LabelSelector = z.infer<typeof labelSelectorSchema>;
 /** An administrator's permission for one namespace to adopt databases. */
 export type AdoptionGrant = z.infer<typeof adoptionGrantSchema>;
-/** Bounds on what a resource may ask for. */
+/** A class's limits on its resources. */
 export type ClassBounds = NonNullable<ClassSpec["allowed"]>;
-/** What holds where a resource's spec says nothing. */
+/** A class's defaults for fields that a resource does not set. */
 export type ClassDefaults = NonNullable<ClassSpec["defaults"]>;
 
-/** One class as the API server holds it; `spec` may predate today's schema. `metadata.namespace` is always empty. */
+/** A stored class. Its `spec` may predate the current schema, and `metadata.namespace` is always empty. */
 export interface ExternalDatabaseClass {
   readonly metadata: ObjectMeta;
   readonly spec: ClassSpec;

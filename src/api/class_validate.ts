@@ -1,31 +1,31 @@
 /**
- * Checks a stored class again, as `validate.ts` does a resource: it may have been stored under an older schema, or with
- * the CRD's schema loosened. Such a class is spoken of; it must neither stop the process nor flood its account.
+ * Validates stored classes. A class stored under an older or modified CRD may be invalid, and must not crash
+ * the operator or overload its provider.
  *
  * @module
  */
 import { type ClassSpec, classSpecSchema } from "./class_schema.ts";
 import { isDuration, parseDuration } from "./duration.ts";
 import { POLL_INTERVAL_MS } from "./schema.ts";
-import { refusedField, valueAt } from "./validate.ts";
+import { invalidFieldMessage, valueAt } from "./validate.ts";
 
-/** What of a stored class can be used. */
+/** The result of validating a class. */
 export interface ClassCheck {
-  /** Why nothing may be begun or changed under it: one line that names the field at fault and the way out. */
+  /** A message that names the invalid field. If set, the class's databases must not be created or changed. */
   readonly problem?: string | undefined;
-  /** The fields that mean something; `undefined` where it is not known which account it is about. */
+  /** The valid fields, or `undefined` if a field that selects the account is invalid. */
   readonly spec?: ClassSpec | undefined;
-  /** How often the account is listed, in milliseconds; `undefined`: as the operator does. */
+  /** The poll interval in milliseconds, if the class sets a valid one. */
   readonly pollMs?: number | undefined;
-  /** What is out of bounds and taken as the nearest bound, for people. */
+  /** Describes the out-of-range values that were replaced by the nearest limit. */
   readonly clamped?: string | undefined;
 }
 
-/** Without these it is not known whose databases would be read. */
-const ACCOUNT: ReadonlySet<string> = new Set(["provider", "parameters", "credentialsSecretRef"]);
-/** The largest numbers of the schema: what is beyond them means them. */
-const MOST = { concurrency: 4_096, perSecond: 100_000 } as const;
-const WAY_OUT = "; edit the class to mend it";
+/** The fields that select the provider account. */
+const ACCOUNT_FIELDS: ReadonlySet<string> = new Set(["provider", "parameters", "credentialsSecretRef"]);
+/** The schema's maximum rate limits. Larger values are clamped. */
+const MAXIMUMS = { concurrency: 4_096, perSecond: 100_000 } as const;
+const HINT = "; correct the class's spec";
 
 type Draft = Record<string, unknown>;
 
@@ -33,31 +33,31 @@ function draftOf(value: unknown): Draft | undefined {
   return typeof value === "object" && value !== null && !Array.isArray(value) ? { ...value } : undefined;
 }
 
-/** Checks the spec of a class as stored. Never throws. Fields that the schema does not know are dropped. */
+/** Validates the spec of a stored class and drops unknown fields. Never throws. */
 export function checkClass(value: unknown): ClassCheck {
   const draft = draftOf(value);
-  if (draft === undefined) return { problem: `spec is missing, or is no object${WAY_OUT}` };
+  if (draft === undefined) return { problem: `spec is missing, or is not an object${HINT}` };
   const clamped: string[] = [];
   const { pollMs, problem } = clamp(draft, clamped);
-  const said = { pollMs, clamped: clamped.length === 0 ? undefined : clamped.join("; ") };
+  const adjusted = { pollMs, clamped: clamped.length === 0 ? undefined : clamped.join("; ") };
   const whole = classSpecSchema.safeParse(draft);
-  if (whole.success) return { ...said, spec: whole.data, problem };
+  if (whole.success) return { ...adjusted, spec: whole.data, problem };
   const path = whole.error.issues[0]?.path ?? [];
-  const why = refusedField(path.map(String), valueAt(value, path), whole.error.issues[0]?.message);
+  const why = invalidFieldMessage(path.map(String), valueAt(value, path), whole.error.issues[0]?.message);
   const broken = new Set(whole.error.issues.map((issue) => String(issue.path[0] ?? "")));
-  for (const field of broken) if (!ACCOUNT.has(field)) delete draft[field];
+  for (const field of broken) if (!ACCOUNT_FIELDS.has(field)) delete draft[field];
   const rest = classSpecSchema.safeParse(draft);
-  return { ...said, spec: rest.success ? rest.data : undefined, problem: `${why}${WAY_OUT}` };
+  return { ...adjusted, spec: rest.success ? rest.data : undefined, problem: `${why}${HINT}` };
 }
 
-/** Takes what is beyond a bound for the bound, and a period that means nothing out. */
+/** Clamps out-of-range values, and moves the poll interval from the draft to the result. */
 function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "problem"> {
   const limits = draftOf(draft["rateLimit"]);
-  for (const [field, most] of Object.entries(MOST)) {
+  for (const [field, most] of Object.entries(MAXIMUMS)) {
     const given = limits?.[field];
     if (limits === undefined || !Number.isInteger(given) || given as number <= most) continue;
     limits[field] = most;
-    clamped.push(`spec.rateLimit.${field} is ${given} and is taken as ${most}`);
+    clamped.push(`spec.rateLimit.${field} ${given} is out of range, using ${most}`);
   }
   if (limits !== undefined) draft["rateLimit"] = limits;
   const defaults = draftOf(draft["defaults"]);
@@ -67,14 +67,14 @@ function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "pr
   draft["defaults"] = defaults;
   if (typeof given !== "string" || !isDuration(given)) {
     const why = "must be a duration from 10s to 24h, such as 30s, 5m or 1h30m";
-    return { problem: `${refusedField(["defaults", "pollInterval"], given, why)}${WAY_OUT}` };
+    return { problem: `${invalidFieldMessage(["defaults", "pollInterval"], given, why)}${HINT}` };
   }
-  const asked = parseDuration(given);
+  const requested = parseDuration(given);
   const { min, max } = POLL_INTERVAL_MS;
-  const pollMs = Math.min(Math.max(asked, min), max);
-  if (pollMs !== asked) {
+  const pollMs = Math.min(Math.max(requested, min), max);
+  if (pollMs !== requested) {
     clamped.push(
-      `spec.defaults.pollInterval is ${JSON.stringify(given)} and is taken as ${
+      `spec.defaults.pollInterval ${JSON.stringify(given)} is out of range, using ${
         pollMs === min ? "10s" : "24h"
       }`,
     );

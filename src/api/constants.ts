@@ -1,5 +1,5 @@
 /**
- * The names that the cluster and the cloud know the operator by.
+ * Names of the operator's API types, annotations, labels and tags.
  *
  * @module
  */
@@ -17,28 +17,31 @@ export const CRD_NAME = `${PLURAL}.${GROUP}`;
 /** `apiVersion` of every custom resource. */
 export const API_VERSION = `${GROUP}/${VERSION}`;
 
-/** The finalizer: the intent record of safety.md rule 2. */
+/**
+ * The operator adds this finalizer before creating a database, so that the resource cannot disappear without
+ * cleanup.
+ */
 export const FINALIZER = "db.my.domain/finalizer";
 
-/** Annotations that people set on a CR. */
+/** Annotations that users set on a resource. */
 export const ANNOTATION = {
-  /** Any new value asks for one observation now (rule 23, F3). */
+  /** Any new value triggers an immediate reconcile with a fresh read of the database. */
   reconcile: "db.my.domain/reconcile",
-  /** The CR's own UID: release without touching the cloud (rule 16). */
+  /** Set to the resource's UID to remove its finalizer without calling the provider. */
   abandon: "db.my.domain/abandon",
-  /** Any new value confirms a mass absence as real (rule 12). */
+  /** Any new value confirms that a missing database is really gone, which overrides the circuit breaker. */
   confirmAbsence: "db.my.domain/confirm-absence",
-  /** Any new value asks for a new password in the connection Secret. */
+  /** Any new value rotates the password in the connection Secret. */
   rotatePassword: "db.my.domain/rotate-password",
 } as const;
 
 /** Annotations that the operator writes on a connection Secret. */
 export const SECRET_ANNOTATION = {
-  /** Opaque name of the password that it holds. */
+  /** Opaque ID of the current password. */
   revision: "db.my.domain/password-revision",
-  /** SHA-256 of the password, so that damage is noticed. */
+  /** SHA-256 of the password, used to detect edits. */
   checksum: "db.my.domain/password-checksum",
-  /** The `rotate-password` annotation that the password was made for. */
+  /** Value of the `rotate-password` annotation when the password was generated. */
   rotation: "db.my.domain/password-rotation",
   /** The same three values for the pending password. */
   pendingRevision: "db.my.domain/pending-password-revision",
@@ -50,21 +53,24 @@ export const SECRET_ANNOTATION = {
   resource: "db.my.domain/resource",
 } as const;
 
-/** The label that names who manages an object; the value is {@linkcode OPERATOR_NAME}. */
+/** The standard label for the tool that manages an object. Its value is {@linkcode OPERATOR_NAME}. */
 export const MANAGED_BY = "app.kubernetes.io/managed-by";
 
-/** Tags that the operator writes on an external database (S3). */
+/** Tags that record which resource owns a database. */
 export const TAG = {
-  /** The original design's tag: the CR's name. */
+  /** Name of the resource. */
   crName: "kubernetes.io/cr-name",
   uid: "db.my.domain/uid",
   namespace: "db.my.domain/namespace",
   cluster: "db.my.domain/cluster",
   incarnation: "db.my.domain/incarnation",
   managedBy: "db.my.domain/managed-by",
-  /** Set instead of ownership when a database is kept (rule 16). */
+  /** Marks a database that was kept when its resource was deleted. */
   retained: "db.my.domain/retained",
-  /** UID of the CR that adopted the database: it was there before, whatever spec and status say later (rule 19). */
+  /**
+   * UID of the resource that adopted the database. Unlike the status, this record survives edits to the
+   * resource.
+   */
   adopted: "db.my.domain/adopted",
   /** UID of the resource's namespace. Namespace names get reused, so a name does not identify a tenant. */
   namespaceUid: "db.my.domain/namespace-uid",
@@ -90,20 +96,20 @@ export function clientTokenOf(tags: Readonly<Record<string, string>>): string {
 /** Value of the `managed-by` tag, and the operator's name in Events and field managers. */
 export const OPERATOR_NAME = "externaldatabase-operator";
 
-/** Kind of the class of databases. */
+/** Kind of the class resource. */
 export const CLASS_KIND = "ExternalDatabaseClass";
 /** Plural resource name of the classes. */
 export const CLASS_PLURAL = "externaldatabaseclasses";
 /** Name of the classes' CustomResourceDefinition object. */
 export const CLASS_CRD_NAME = `${CLASS_PLURAL}.${GROUP}`;
-/** The kinds of cloud that a class can be of. */
+/** The providers that a class can use. */
 export const CLASS_PROVIDERS = ["simulated", "http", "postgres", "aws-rds", "local"] as const;
 /** One of {@linkcode CLASS_PROVIDERS}. */
 export type ClassProvider = typeof CLASS_PROVIDERS[number];
-/** Annotation of a class that says, as "true", that it is the default (as StorageClass has it). */
+/** Set this annotation to "true" to make a class the default, as with a StorageClass. */
 export const IS_DEFAULT_CLASS = "db.my.domain/is-default-class";
 /**
- * Annotation of a CR, written with its finalizer: the class that all that was begun for it was begun under. It names the
- * account that a create may have been sent to before any status could (S1, S2).
+ * Annotation that records a resource's class. It is written together with the finalizer, so that after a
+ * crash the operator can find the account that may have received a create.
  */
 export const PINNED_CLASS = "db.my.domain/class";

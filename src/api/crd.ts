@@ -1,8 +1,6 @@
 /**
- * The CustomResourceDefinition, made from the Zod schema.
- *
- * An API server refuses schemas that are not structural, and says so only when the CRD is applied; this generator
- * throws on the same things when it is run, naming the field. Checked against Kubernetes 1.37.
+ * Generates the CustomResourceDefinitions from the Zod schemas. The generator rejects non-structural schemas,
+ * which would otherwise fail only when the CRD is applied.
  *
  * @module
  */
@@ -12,24 +10,24 @@ import { CLASS_KIND, CLASS_PLURAL, GROUP, KIND, PLURAL, VERSION } from "./consta
 import { RULES, SPEC_RULES } from "./rules.ts";
 import { specSchema, statusSchema } from "./schema.ts";
 
-/** A JSON object. */
 type Json = Readonly<Record<string, unknown>>;
 
-/** Keywords that structural schemas know and that pass through unchanged. */
+/** Keywords that are valid in a structural schema and are copied unchanged. */
 const KEPT = new Set([
   ...["type", "description", "enum", "required", "default", "format", "pattern", "minLength", "maxLength"],
   ...["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "minItems", "maxItems"],
   ...["minProperties", "maxProperties", "nullable"],
 ]);
 
-/** Bounds that only say which integers the language or an int32 can hold. */
+/** Bounds that Zod adds to every integer type. */
 const EMPTY_BOUNDS: ReadonlySet<unknown> = new Set([
   ...[Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, -(2 ** 31), 2 ** 31 - 1],
 ]);
 
 /**
- * Turns a Zod schema into a structural OpenAPI schema. Throws an Error that names the field and the keyword where the
- * schema uses what an API server refuses (unions, strict objects, lookaheads, several patterns, untyped values …).
+ * Converts a Zod schema to a structural OpenAPI schema.
+ * @throws If the schema uses a feature that the API server rejects, such as unions, strict objects or
+ * lookaheads.
  */
 export function structuralSchema(schema: z.ZodType): Json {
   const { $schema: _, ...root } = z.toJSONSchema(schema, { target: "openapi-3.0", io: "input" }) as Json;
@@ -38,7 +36,7 @@ export function structuralSchema(schema: z.ZodType): Json {
 
 function structural(node: Json, path: string): Json {
   const refuse = (what: string): never => {
-    throw new Error(`Making the CRD failed: ${path === "" ? "the schema" : `"${path}"`} ${what}`);
+    throw new Error(`Cannot generate the CRD: ${path === "" ? "the schema" : `"${path}"`} ${what}`);
   };
   if (typeof node["type"] !== "string") refuse("has no single type, which a structural schema needs");
   const result: Record<string, unknown> = {};
@@ -57,11 +55,11 @@ function structural(node: Json, path: string): Json {
     } else if ((key === "minimum" || key === "maximum") && EMPTY_BOUNDS.has(value)) {
       if (Math.abs(value as number) < 2 ** 32) result["format"] = "int32";
     } else if (key === "pattern" && /\(\?[=!<]|\\[1-9]/.test(value as string)) {
-      refuse(`has the pattern ${value}, which RE2 does not know`);
+      refuse(`has the pattern ${value}, which RE2 does not support`);
     } else if (KEPT.has(key) || key.startsWith("x-kubernetes-")) {
       result[key] = value;
     } else {
-      refuse(`uses "${key}", which a structural schema refuses`);
+      refuse(`uses "${key}", which structural schemas do not allow`);
     }
   }
   return result;
@@ -81,7 +79,7 @@ function condition(type: string, field: string): string {
   return `.status.conditions[?(@.type=="${type}")].${field}`;
 }
 
-/** What differs between the two definitions. */
+/** The parts that differ between the two CRDs. */
 interface Definition {
   readonly kind: string;
   readonly plural: string;
@@ -128,7 +126,7 @@ function definition({ kind, plural, shortName, scope, columns, description, ...s
   };
 }
 
-/** The whole CustomResourceDefinition of the databases, as an object. */
+/** Returns the ExternalDatabase CRD. */
 export function customResourceDefinition(): Json {
   return definition({
     kind: KIND,
@@ -138,41 +136,41 @@ export function customResourceDefinition(): Json {
     columns: [
       column("Engine", ".spec.engine"),
       column("Version", ".spec.version"),
-      column("Size", ".spec.sizeGb", "integer", { description: "Wanted size of the storage in GiB" }),
+      column("Size", ".spec.sizeGb", "integer", { description: "Requested storage size in GiB" }),
       column("State", ".status.state"),
       column("Ready", condition("Ready", "status")),
       column("Synced", condition("Synced", "status"), "string", {
-        description: "Whether the database is as the spec asks",
+        description: "Whether the database matches the spec",
       }),
       column("Endpoint", ".status.endpoint"),
       column(
         "Class",
         ".status.className",
         "string",
-        wide("Class that the database is of; none: the operator's flags"),
+        wide("Class that manages the database"),
       ),
-      column("ProviderId", ".status.providerId", "string", wide("Identifier at the provider")),
-      column("Reason", condition("Ready", "reason"), "string", wide("Why it is ready or not")),
+      column("ProviderId", ".status.providerId", "string", wide("ID of the database at the provider")),
+      column("Reason", condition("Ready", "reason"), "string", wide("Reason of the Ready condition")),
       column(
         "SyncReason",
         condition("Synced", "reason"),
         "string",
-        wide("Why it is as the spec asks or not"),
+        wide("Reason of the Synced condition"),
       ),
       column("Age", ".metadata.creationTimestamp", "date"),
     ],
     description:
-      "An external database: a database in a cloud, or on a server outside the cluster, that the operator creates, keeps as spec asks, and deletes.",
+      "ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.",
     properties: {
       spec: {
         ...structuralSchema(specSchema),
-        description: "What the database is to be.",
+        description: "Desired state of the database.",
         "x-kubernetes-validations": SPEC_RULES,
       },
       status: {
         ...structuralSchema(statusSchema),
-        description: "What the operator says of the database. Written by the operator alone.",
-        // Without it a JSON patch "add /status/providerId" on a new resource is refused (rule 6).
+        description: "Observed state of the database. Set by the operator.",
+        // Without this default, a JSON patch could not add a status field to a new resource.
         default: {},
       },
     },
@@ -180,7 +178,7 @@ export function customResourceDefinition(): Json {
   });
 }
 
-/** The whole CustomResourceDefinition of the classes, as an object. */
+/** Returns the ExternalDatabaseClass CRD. */
 export function classResourceDefinition(): Json {
   return definition({
     kind: CLASS_KIND,
@@ -192,20 +190,20 @@ export function classResourceDefinition(): Json {
       column("Default", ".metadata.annotations.db\\.my\\.domain/is-default-class"),
       column("Accepted", condition("Accepted", "status")),
       column("Ready", condition("Ready", "status")),
-      column("Account", ".status.account", "string", wide("Identity of the provider account")),
-      column("Reason", condition("Ready", "reason"), "string", wide("Why it is ready or not")),
+      column("Account", ".status.account", "string", wide("ID of the provider account")),
+      column("Reason", condition("Ready", "reason"), "string", wide("Reason of the Ready condition")),
       column("Age", ".metadata.creationTimestamp", "date"),
     ],
     description:
-      "A class of external databases: the provider account that they are made in, with its credentials, and what a resource of the class may ask for. The one whose annotation db.my.domain/is-default-class is true holds for resources that name none.",
+      `ExternalDatabaseClass defines a provider account, its credentials, and the limits and defaults for its databases. Resources without spec.className use the class annotated with db.my.domain/is-default-class: "true".`,
     properties: {
       spec: {
         ...structuralSchema(classSpecSchema),
-        description: "Where databases of this class are made, and within which bounds.",
+        description: "Provider, credentials, limits and defaults of the class.",
       },
       status: {
         ...structuralSchema(classStatusSchema),
-        description: "What the operator says of the class. Written by the operator alone.",
+        description: "Observed state of the class. Set by the operator.",
         default: {},
       },
     },

@@ -1,29 +1,31 @@
 /**
- * What the names of engines mean: users and clouds write the same one in several ways (R6).
+ * Normalizes engine names, which users and providers spell in different ways.
  *
  * @module
  */
 
-/** Names of one engine each, in lower case; an engine that is in none has one name. */
+/** Groups of names for the same engine. The first name in each group is canonical. */
 export const ENGINE_ALIASES: readonly (readonly string[])[] = [
   ["postgres", "postgresql", "pgsql"],
   ["sqlserver", "mssql"],
 ];
 
-/** One name for all names of an engine, in lower case. */
-function plainEngine(name: string): string {
+function canonicalEngine(name: string): string {
   const lower = name.trim().toLowerCase();
   return ENGINE_ALIASES.find((names) => names.includes(lower))?.[0] ?? lower;
 }
 
-/** Whether two names mean the same engine, whatever their case (R6). */
+/** Returns whether two names refer to the same engine, ignoring case. */
 export function isSameEngine(one: string, other: string): boolean {
-  return plainEngine(one) === plainEngine(other);
+  return canonicalEngine(one) === canonicalEngine(other);
 }
 
-/** The URI scheme of an engine's clients, which is the `type` of its connection Secret too; editions such as `aurora-postgresql` speak their engine's. */
+/**
+ * Returns an engine's URI scheme, which is also the `type` key of its connection Secret. Variants such as
+ * `aurora-postgresql` use the base engine's scheme.
+ */
 export function uriSchemeOf(engine: string): string {
-  const name = plainEngine(engine);
+  const name = canonicalEngine(engine);
   if (name.includes("postgres")) return "postgresql";
   if (name.includes("mysql") || name.includes("mariadb")) return "mysql";
   return name;

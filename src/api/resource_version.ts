@@ -1,17 +1,19 @@
 /**
- * Which of two copies of an object is the newer, by their resourceVersion.
+ * Compares objects by resourceVersion.
  *
  * @module
  */
 const DECIMAL = /^\d+$/;
 
-/** Whether resourceVersion `x` is older than `y`: only where both are decimal (KEP-5504); else nothing is known and it is not. */
+/**
+ * Returns whether resourceVersion `x` is older than `y`. Only decimal versions are comparable (KEP-5504);
+ * others return false.
+ */
 export function isOlderVersion(x: string, y: string): boolean {
   if (!DECIMAL.test(x) || !DECIMAL.test(y)) return false;
   return x.length === y.length ? x < y : BigInt(x) < BigInt(y);
 }
 
-/** Anything that the API server gives a version. */
 interface Versioned {
   readonly metadata: { readonly resourceVersion: string };
 }
@@ -21,7 +23,7 @@ export function isOlder(a: Versioned, b: Versioned): boolean {
   return isOlderVersion(a.metadata.resourceVersion, b.metadata.resourceVersion);
 }
 
-/** The newer of two copies, the first where neither is; `undefined` is no copy. */
+/** Returns the newer of two copies, or the first if neither is newer. Ignores an undefined argument. */
 export function newerOf<T extends Versioned>(a: T, b: T | undefined): T;
 export function newerOf<T extends Versioned>(a: T | undefined, b: T | undefined): T | undefined;
 export function newerOf<T extends Versioned>(a: T | undefined, b: T | undefined): T | undefined {

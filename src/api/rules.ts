@@ -9,9 +9,9 @@
 
 /** One entry of `x-kubernetes-validations`. */
 export interface ValidationRule {
-  /** CEL; true means accepted. */
+  /** A CEL expression that is true for valid objects. */
   readonly rule: string;
-  /** What the user reads when `messageExpression` is absent. */
+  /** The error message shown to the user. */
   readonly message: string;
   readonly fieldPath: string;
   readonly reason: "FieldValueInvalid" | "FieldValueForbidden" | "FieldValueRequired";
@@ -19,16 +19,16 @@ export interface ValidationRule {
   readonly optionalOldSelf?: boolean;
 }
 
-/** `a || b || …`, one alternative a line. */
+/** Joins CEL expressions with `||`, one per line. */
 const anyOf = (...alternatives: readonly string[]): string => alternatives.join(" ||\n");
 
 /** Rules at the root of the resource. */
 export const RULES: readonly ValidationRule[] = [
   {
-    // Not by `required`: that would refuse every patch of an object stored without a spec, the status patch that
-    // reports it included. The original design's CRD did not require one.
+    // `required` would reject every patch of an existing object without a spec, including the status patch
+    // that reports the problem.
     rule: anyOf("has(self.spec)", "(oldSelf.hasValue() && !has(oldSelf.value().spec))"),
-    message: "spec is required: give at least engine, version and sizeGb",
+    message: "spec is required; set at least engine, version and sizeGb",
     fieldPath: ".spec",
     reason: "FieldValueRequired",
     optionalOldSelf: true,
@@ -38,7 +38,7 @@ export const RULES: readonly ValidationRule[] = [
 /** Rules of `spec`. They apply only when a resource is created. */
 export const SPEC_RULES: readonly ValidationRule[] = [
   {
-    // Nothing is created under ObserveOnly, so that without an id there is nothing to look at.
+    // ObserveOnly never creates a database, so it needs the ID of an existing one.
     rule: anyOf(
       "oldSelf.hasValue()",
       "!has(self.managementPolicy)",
@@ -46,7 +46,7 @@ export const SPEC_RULES: readonly ValidationRule[] = [
       "has(self.providerId)",
     ),
     message:
-      "spec.providerId is required where managementPolicy is ObserveOnly: it names the database to look at",
+      "spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe",
     fieldPath: ".providerId",
     optionalOldSelf: true,
     reason: "FieldValueRequired",

@@ -1,17 +1,18 @@
 /**
- * The `ExternalDatabase` resource: the one source of the TypeScript types and of the CRD in `crds/`.
+ * The schema of `ExternalDatabase`, from which its TypeScript types and CRD are generated. Run `deno task
+ * crds` after changing it.
  *
- * `deno task crds` writes the YAML from this schema; a test fails when they differ. Only what the API server's
- * structural schemas know is used here (no unions, no defaults on policies: rule 19).
+ * Policies have no schema defaults, because their defaults depend on the class and on whether the database
+ * was adopted.
  *
  * @module
  */
 import { z } from "zod";
 
-/** Bounds of `spec.pollInterval`, in milliseconds (rule 11: 10 s to 24 h). */
+/** Range of `spec.pollInterval` in milliseconds: 10 seconds to 24 hours. */
 export const POLL_INTERVAL_MS = { min: 10_000, max: 86_400_000 } as const;
 
-/** What the user asks for. */
+/** Schema of a resource's `spec`. */
 export const specSchema = z.object({
   engine: z.string().min(1).max(63).regex(/^[A-Za-z][A-Za-z0-9-]*$/)
     .describe(
@@ -19,29 +20,29 @@ export const specSchema = z.object({
     ),
   version: z.string().min(1).max(63).regex(/^[0-9A-Za-z][0-9A-Za-z._+-]*$/)
     .describe(
-      "Engine version, such as 14.2. A prefix (14) accepts every version that starts with it. Never lowered.",
+      "Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.",
     ),
   sizeGb: z.int32().min(1).max(65536)
     .describe("Minimum storage size in GiB. A larger database is left at its size."),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
-      "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
+      "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
     ),
   deletionProtection: z.boolean().optional()
     .describe(
-      "While true the operator does not delete the database, whatever deletionPolicy says; false lets a deletion that waits go on. Kept at the provider too where it can be; absent leaves the provider's own as it is.",
+      "If true, the operator does not delete the database, regardless of deletionPolicy. Set it to false to let a blocked deletion continue. The value is also applied to the provider's deletion protection, if supported. If unset, the provider's setting is left unchanged.",
     ),
   managementPolicy: z.enum(["Full", "ObserveOnly"]).optional()
     .describe(
-      "ObserveOnly: the database of providerId is looked at and never changed, not even by a tag; deleting this resource leaves it as it is. Default: Full.",
+      "How much the operator manages. Full: create, update and delete the database. ObserveOnly: report the state of the database named by providerId, and never modify, tag or delete it. Default: Full.",
     ),
   driftPolicy: z.enum(["Repair", "Report"]).optional()
     .describe(
-      "What happens when the database differs from this spec. Default: Repair for a created database, Report for an adopted one.",
+      "What to do when the database differs from the spec. Repair: update the database. Report: only report the difference. Default: Report for an adopted database. For a created database, the class default, else Repair.",
     ),
   onMissing: z.enum(["Recreate", "Report"]).optional()
     .describe(
-      "What happens when the database is gone though this resource lives. Default: Recreate for a created database, Report for an adopted one.",
+      "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate.",
     ),
   ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
     .describe(
@@ -50,14 +51,15 @@ export const specSchema = z.object({
   pollInterval: z.string().max(32).optional()
     .meta({
       "x-kubernetes-validations": [{
-        // Few digits, few parts: duration() must not overflow, since a rule that errors blocks every later patch.
+        // Limit the length so that duration() cannot overflow. A rule that fails to evaluate blocks all later
+        // patches.
         rule:
           "size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')",
         message: "pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m",
       }],
     })
     .describe(
-      "How often the database is looked at when nothing changes, from 10s to 24h. Default: the operator's --poll-interval.",
+      "How often to check the database for drift, from 10s to 24h. Default: the class default, else the operator's --poll-interval flag.",
     ),
   className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
     .describe(
@@ -71,44 +73,48 @@ export const specSchema = z.object({
     name: z.string().min(1).max(253)
       .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/).optional()
       .describe(
-        "Name of the Secret, in the resource's namespace. Default: the resource's name with -connection.",
+        "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection.",
       ),
   }).optional()
     .describe(
-      "Asks for a Secret that holds all that a client needs to connect: type, provider, host, port, database, username, password and uri. Where the provider's databases are of no use without, there is one by default.",
+      "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.",
     ),
   paused: z.boolean().optional()
-    .describe("While true the operator changes nothing at the cloud, not even for a deletion."),
+    .describe("If true, the operator makes no changes at the provider, even when this resource is deleted."),
 });
 
 /** One `metav1.Condition`. */
 export const conditionSchema = z.object({
   type: z.string().min(1).max(316)
     .describe(
-      "Ready: the database can be used now. Synced: it is as this resource asks. WithinQuota: it holds no more than sizeGb, where nothing enforces that.",
+      "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size).",
     ),
-  status: z.enum(["True", "False", "Unknown"]).describe("Unknown while the database cannot be read."),
+  status: z.enum(["True", "False", "Unknown"]).describe(
+    "Status of the condition. Unknown if the operator cannot read the database.",
+  ),
   observedGeneration: z.int32().min(0).optional()
     .describe("The metadata.generation that this condition was set for."),
-  lastTransitionTime: z.string().meta({ format: "date-time" }).describe("When status last changed."),
-  reason: z.string().min(1).max(1024).describe("Why, in one CamelCase word, for machines."),
-  message: z.string().max(32768).describe("Why, for people."),
+  lastTransitionTime: z.string().meta({ format: "date-time" }).describe(
+    "When the condition's status last changed.",
+  ),
+  reason: z.string().min(1).max(1024).describe("Machine-readable reason for the status, in CamelCase."),
+  message: z.string().max(32768).describe("Human-readable explanation of the status."),
 });
 
-/** How often one field was repaired without effect (R6). */
-export const repairSchema = z.object({
-  field: z.enum(["version", "sizeGb", "deletionProtection"]).describe("The field of spec that was repaired."),
-  attempts: z.int32().min(0).describe("Repairs sent for this wanted value."),
-  desired: z.string().max(63).describe("The wanted value, as text. Another one starts a new count."),
-  lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last repair was sent."),
+/** Schema of an entry in `status.updateAttempts`. */
+export const updateAttemptSchema = z.object({
+  field: z.enum(["version", "sizeGb", "deletionProtection"]).describe("The spec field being updated."),
+  attempts: z.int32().min(0).describe("Number of updates sent for the desired value."),
+  desired: z.string().max(63).describe("The desired value. Changing it resets the count."),
+  lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last update was sent."),
 });
 
-/** What the operator says of it. */
+/** Schema of a resource's `status`. */
 export const statusSchema = z.object({
   state: z.enum(["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]).optional()
-    .describe("Where the resource is in its life."),
-  endpoint: z.string().max(1024).optional().describe("host:port to connect to."),
-  providerId: z.string().max(253).optional().describe("Identifier of the database at the provider."),
+    .describe("Lifecycle state of the resource."),
+  endpoint: z.string().max(1024).optional().describe("Address of the database, as host:port."),
+  providerId: z.string().max(253).optional().describe("ID of the database at the provider."),
   resourceUid: z.string().max(253).optional().describe(
     "UID of the resource that recorded providerId. It differs from metadata.uid after a restore from a backup.",
   ),
@@ -133,71 +139,75 @@ export const statusSchema = z.object({
   lostProviderId: z.string().max(253).optional().describe(
     "ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.",
   ),
-  providerState: z.string().max(253).optional().describe("The provider's own word for the database's state."),
+  providerState: z.string().max(253).optional().describe(
+    "State of the database as reported by the provider.",
+  ),
   account: z.string().max(1024).optional().describe(
-    "Identity of the provider account that holds the database.",
+    "ID of the provider account that holds the database.",
   ),
   className: z.string().max(253).optional().describe(
-    "The ExternalDatabaseClass that the database is of; absent means the account of the operator's own flags.",
+    "The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.",
   ),
   incarnation: z.int32().min(1).optional().describe(
-    "Counts the databases created for this resource; absent means 1.",
+    "Sequence number of the current database, which increases each time it is recreated. Unset means 1.",
   ),
   adopted: z.boolean().optional().describe("True when the database was adopted rather than created."),
   observeOnly: z.boolean().optional().describe(
-    "True while the database was only ever observed: nothing of this resource was written on it.",
+    "True if this resource has only observed the database and has never modified or tagged it.",
   ),
   finalSnapshot: z.string().max(63).optional().describe(
-    "Name of the final snapshot that a deletion takes, or has taken, before it deletes the database.",
+    "Name of the final snapshot taken before the database is deleted.",
   ),
   deletingProviderId: z.string().max(253).optional().describe(
-    "Identifier of the database whose deletion was, or is about to be, asked for.",
+    "ID of the database being deleted. Recorded before the delete request is sent.",
   ),
   provisioningFailures: z.int32().min(0).optional().describe(
-    "Databases in a row that failed before they were ever available.",
+    "Number of consecutive databases that failed before becoming available.",
   ),
   recreateCount: z.int32().min(0).optional().describe(
-    "Databases in a row that were gone at the provider and were created anew; each makes the next wait longer.",
+    "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",
   ),
   lastRecreateTime: z.string().meta({ format: "date-time" }).optional().describe(
-    "When the last database of those that losses counts was given up.",
+    "When the operator last started to recreate a missing database.",
   ),
   observedGeneration: z.int32().min(0).optional().describe(
-    "The metadata.generation that the operator last acted on.",
+    "The metadata.generation that the operator last reconciled.",
   ),
   observed: z.object({
     engine: z.string().max(253).optional().describe("Engine of the database."),
     version: z.string().max(253).optional().describe("Version that the database runs."),
-    sizeGb: z.int32().optional().describe("Size of its storage in GiB."),
+    sizeGb: z.int32().optional().describe("Storage size in GiB."),
     usedGb: z.int32().optional().describe(
-      "What it holds, in GiB rounded up, where sizeGb is a quota that nothing enforces.",
+      "Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.",
     ),
-  }).optional().describe("What the provider last said of the database."),
-  updateAttempts: z.array(repairSchema).max(8).meta({
+  }).optional().describe("Properties of the database as last reported by the provider."),
+  updateAttempts: z.array(updateAttemptSchema).max(8).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["field"],
-  }).optional().describe("Repairs that have not taken effect yet."),
+  }).optional().describe("Updates that were sent to the provider and have not taken effect yet."),
   binding: z.object({
     name: z.string().max(253).describe("Name of the Secret."),
-    id: z.string().max(253).optional().describe("Identifier of the database that the password was set at."),
+    id: z.string().max(253).optional().describe("ID of the database to which the password was applied."),
     revision: z.string().max(63).optional().describe(
-      "Opaque name of the password that was last set there; the Secret carries that of the one it holds.",
+      "Opaque ID of the password last applied to the database. The Secret has a matching annotation.",
     ),
     rotation: z.string().max(262144).optional().describe(
-      "The db.my.domain/rotate-password annotation last acted on.",
+      "Last handled value of the db.my.domain/rotate-password annotation.",
     ),
-  }).optional().describe("The Secret to connect by, as servicebinding.io asks of a provisioned service."),
+  }).optional().describe(
+    "Reference to the connection Secret, following the Service Binding specification (servicebinding.io).",
+  ),
   lastHandledReconcile: z.string().max(262144).optional().describe(
-    "The db.my.domain/reconcile annotation last acted on.",
+    "Last handled value of the db.my.domain/reconcile annotation.",
   ),
   lastHandledConfirmation: z.string().max(262144).optional().describe(
-    "The db.my.domain/confirm-absence annotation last acted on.",
+    "Last handled value of the db.my.domain/confirm-absence annotation.",
   ),
   conditions: z.array(conditionSchema).max(16).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["type"],
   }).optional().describe(
-    "What holds of the database now, and why. What each reason means, and what to do: on the operator's page, under /reasons. Wait with: kubectl wait --for=condition=Ready.",
+    "Current conditions of the database. The dashboard explains each reason at /reasons. To wait for the database, use kubectl wait --for=condition=Ready.",
   ),
 });
 
@@ -207,8 +217,8 @@ export type ExternalDatabaseSpec = z.infer<typeof specSchema>;
 export type ExternalDatabaseStatus = z.infer<typeof statusSchema>;
 /** One condition in `status.conditions`. */
 export type Condition = z.infer<typeof conditionSchema>;
-/** Repair count of one field. */
-export type Repair = z.infer<typeof repairSchema>;
+/** The update attempts for one spec field. */
+export type UpdateAttempt = z.infer<typeof updateAttemptSchema>;
 
 /** The part of `metav1.ObjectMeta` that the operator reads. */
 export interface ObjectMeta {
@@ -224,14 +234,14 @@ export interface ObjectMeta {
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
-/** One custom resource as the API server holds it. `spec` of a stored object may predate today's schema: see `validateSpec`. */
+/** A stored resource. Its `spec` may predate the current schema; see `validateSpec`. */
 export interface ExternalDatabase {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: ObjectMeta;
   readonly spec: ExternalDatabaseSpec;
   readonly status?: ExternalDatabaseStatus | undefined;
-  /** What its class says where its spec says nothing: put in by the operator that holds the object, never stored. */
+  /** Settings inherited from the class. The operator adds this field in memory and never stores it. */
   readonly class?:
     | {
       readonly name: string;
@@ -251,7 +261,7 @@ export interface ObjectKey {
   readonly name: string;
 }
 
-/** `namespace/name`, as logs and maps have it. */
+/** Formats a key as `namespace/name`. */
 export function keyText({ namespace, name }: ObjectKey): string {
   return `${namespace}/${name}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Which cluster this is, as the tags of its databases have it (S3).
+ * Resolves the cluster ID. Databases are tagged with it, so that clusters can share a provider account.
  *
  * @module
  */
@@ -11,20 +11,19 @@ import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
 
-/** Waits between reads that fail. */
 const BACKOFF: BackoffPolicy = { baseMs: 500, capMs: 30_000 };
 
-/** What a {@linkcode ClusterIdentity} takes. */
+/** Options for a {@linkcode ClusterIdentity}. */
 export interface ClusterIdentityOptions {
   readonly cluster: Pick<Cluster, "clusterId">;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Stands in for what the cluster says of itself. */
+  /** A configured ID to use instead of reading it from the cluster. */
   readonly given?: string | undefined;
 }
 
-/** The cluster's identity, once it is known. */
+/** Reads and caches the cluster ID. */
 export class ClusterIdentity {
   readonly #o: ClusterIdentityOptions;
   #id: string | undefined;
@@ -34,18 +33,18 @@ export class ClusterIdentity {
     this.#o = options;
   }
 
-  /** The identity; throws until it is known. */
+  /** The cluster ID. Throws if it has not been read yet. */
   get id(): string {
-    if (this.#id === undefined) throw new Error("The cluster's identity is not known yet");
+    if (this.#id === undefined) throw new Error("The cluster ID has not been read yet");
     return this.#id;
   }
 
-  /** Why it could not be read last, until it is known. */
+  /** The error message, if the last read failed. */
   get error(): string | undefined {
     return this.#error;
   }
 
-  /** Reads it until it is known, which is `true`, or the signal aborts. */
+  /** Reads the ID, retrying until it succeeds. Returns false if the signal aborts first. */
   async read(signal: AbortSignal): Promise<boolean> {
     const { cluster, clock, random, log, given } = this.#o;
     this.#id = given;
@@ -56,11 +55,11 @@ export class ClusterIdentity {
       } catch (error) {
         if (signal.aborted) return false;
         this.#error = messageOf(error);
-        log.log("warn", "Failed to read the cluster's identity", {
+        log.log("warn", "Failed to read the cluster ID", {
           code: "ClusterIdentityFailed",
           error: this.#error,
         });
-        await sleep(clock, backoffMs(BACKOFF, attempt, random), signal).catch(() => {}); // the abort itself
+        await sleep(clock, backoffMs(BACKOFF, attempt, random), signal).catch(() => {});
         if (signal.aborted) return false;
       }
     }

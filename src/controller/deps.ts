@@ -1,5 +1,5 @@
 /**
- * What an operator is given.
+ * The operator's injected dependencies.
  *
  * @module
  */
@@ -10,14 +10,14 @@ import type { Entropy } from "../util/passwords.ts";
 import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";
-import type { ReflectorOptions } from "../kube/reflector.ts";
+import type { ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
 import type { ClassesDeps } from "./classes/registry.ts";
 import type { History } from "../actor/history/history.ts";
 import type { RunnerEnv, Transition } from "../actor/runner.ts";
 
-/** What the operator is made of and tuned by. Times are in milliseconds. */
+/** The operator's dependencies and settings. Times are in milliseconds. */
 export interface OperatorDeps {
   readonly cluster: Cluster;
   /** How long a database must be missing before it counts as gone. @default 300_000 */
@@ -25,40 +25,40 @@ export interface OperatorDeps {
   /** Lets every namespace adopt any ownerless database in the account of `provider`. @default false */
   readonly allowAdoption?: boolean | undefined;
   readonly provider: DatabaseProvider;
-  /** The way to Secrets; absent: a resource that asks for a connection Secret is told that there is none. */
+  /** The Secrets client. Without it, resources that request a connection Secret report an error. */
   readonly secrets?: Secrets | undefined;
-  /** What passwords are made of. @default the platform's cryptographic source */
+  /** Source of random bytes for passwords. @default the platform's cryptographic source */
   readonly entropy?: Entropy | undefined;
-  /** Absent: there are no classes. */
+  /** If omitted, classes are disabled. */
   readonly classes?: ClassesDeps | undefined;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Told of passes, effects and calls. @default nobody is */
+  /** Traces reconciles, operations and calls. @default no tracing */
   readonly tracing?: Tracing | undefined;
-  /** @default all */
+  /** Namespaces to watch. @default all */
   readonly namespaces?: readonly string[] | undefined;
-  /** Period of the bulk list. @default 300_000 */
+  /** Interval between lists of an account's databases. @default 300_000 */
   readonly pollIntervalMs?: number;
   /** @default 300_000 */
   readonly cacheTtlMs?: number;
-  /** Calls to the provider at once. @default 64 */
+  /** Maximum number of concurrent provider calls. @default 64 */
   readonly concurrency?: number;
-  /** Calls to the provider a second; 0 means no limit. @default 0 */
+  /** Maximum provider calls per second, or 0 for no limit. @default 0 */
   readonly ratePerSecond?: number;
   /** @default 30_000 */
   readonly callTimeoutMs?: number;
-  /** Identity of the cluster; absent means the UID of the namespace kube-system. */
+  /** The cluster ID. @default the UID of the kube-system namespace */
   readonly clusterId?: string | undefined;
-  /** Throws when this process may not change anything at the provider now (rule 21). */
+  /** Throws if this process is not the leader. */
   readonly fence?: (() => void) | undefined;
   /** @default 600_000 */
   readonly hibernateAfterMs?: number;
   readonly onTransition?: (transition: Transition) => void;
   readonly inspect?: RunnerEnv["inspect"];
-  /** Keeps what each actor went through. @default nothing is kept */
+  /** Records each actor's transitions and calls. @default no history */
   readonly history?: History | undefined;
   readonly reflector?: Partial<ReflectorOptions>;
 }

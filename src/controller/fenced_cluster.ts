@@ -1,5 +1,5 @@
 /**
- * The cluster for a process that may lose its lease: it writes nothing without it (rule 21, H1).
+ * Blocks Kubernetes writes when this process is not the leader.
  *
  * @module
  */
@@ -7,7 +7,10 @@ import { messageOf } from "../util/text.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 
-/** Checks `fence` before every write; what it throws becomes a KubeError of kind `unavailable`. Records of calls that were in flight when a drain began still pass. */
+/**
+ * Wraps a cluster so that `fence` runs before each write. If it throws, the write rejects with a `KubeError`
+ * of kind `unavailable`.
+ */
 export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined): Cluster {
   if (fence === undefined) return cluster;
   const check = checking(fence);
@@ -18,12 +21,12 @@ export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined)
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
     namespace: (name, options) => cluster.namespace(name, options),
-    // deno-lint-ignore require-await -- what the check throws is to be a rejection
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
     patch: async (key, operations, options) => {
       check();
       return cluster.patch(key, operations, options);
     },
-    // deno-lint-ignore require-await -- as above
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
     patchStatus: async (key, operations, options) => {
       check();
       return cluster.patchStatus(key, operations, options);
@@ -31,7 +34,7 @@ export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined)
   };
 }
 
-/** The same for Secrets. */
+/** Wraps a Secrets client like {@linkcode fencedCluster}. */
 export function fencedSecrets(
   secrets: Secrets | undefined,
   fence: (() => void) | undefined,
@@ -42,17 +45,17 @@ export function fencedSecrets(
     get: (key, options) => secrets.get(key, options),
     list: (request) => secrets.list(request),
     watch: (request) => secrets.watch(request),
-    // deno-lint-ignore require-await -- as above
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
     create: async (secret, options) => {
       check();
       return secrets.create(secret, options);
     },
-    // deno-lint-ignore require-await -- as above
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
     patch: async (key, operations, options) => {
       check();
       return secrets.patch(key, operations, options);
     },
-    // deno-lint-ignore require-await -- as above
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
     delete: async (key, uid, options) => {
       check();
       return secrets.delete(key, uid, options);

@@ -1,10 +1,9 @@
 /**
- * One process's time as the operator: it waits for the lease where there is one, works under it, and ends in order.
+ * Runs the operator under leader election and shuts it down gracefully.
  *
- * Promised at the end, in this order: no new work; calls in flight get their answers, within a bound; the lease is
- * released, but only with no mutation in flight (rule 21), else left to expire. A process that loses the lease ends
- * too: one that was frozen past its lease is not to go on, but to begin anew (H1). `start`, `demo` and the simulation
- * run this same code.
+ * Shutdown stops new work, waits a limited time for calls in flight, and releases the lease. If a mutation is
+ * still in flight, the lease is left to expire instead. A process that loses the lease also shuts down,
+ * because its state may be stale.
  *
  * @module
  */
@@ -13,40 +12,48 @@ import type { Logger } from "../telemetry/log.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { aborted } from "../util/wait.ts";
-import { LeaderElector } from "../kube/lease.ts";
-import type { LeasePort } from "../kube/lease_port.ts";
+import { LeaderElector } from "../kube/leader_election.ts";
+import type { LeasePort } from "../kube/client/lease.ts";
 
-/** What a process is doing. */
+/** This process was the leader and lost its lease. */
+export class LeaseLostError extends Error {
+  override readonly name = "LeaseLostError";
+}
+
+/** The lifecycle phase of the process. */
 export type Phase = "standby" | "working" | "stopping";
 
-/** What {@linkcode LeaderRunner} asks of an operator. */
+/** The part of the operator that {@linkcode LeaderRunner} uses. */
 export interface Runnable {
   run(signal: AbortSignal): Promise<void>;
   drain(graceMs: number): Promise<void>;
-  readonly gateway: { readonly mutationsInFlight: number };
+  readonly mutationsInFlight: number;
 }
 
-/** What a {@linkcode LeaderRunner} takes. Times are in milliseconds. */
+/** Options for a {@linkcode LeaderRunner}. */
 export interface LeaderRunnerOptions<O extends Runnable> {
-  /** Makes the operator; `fence` throws in the tick in which a mutation must not be sent, and is absent without a lease. */
+  /**
+   * Creates the operator. `fence` throws unless this process is the leader, and is undefined without leader
+   * election.
+   */
   readonly operator: (fence: (() => void) | undefined) => O;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Holder of the lease, unique to this process. */
+  /** The lease holder identity, unique to this process. */
   readonly identity: string;
-  /** Absent: no election. */
+  /** If omitted, leader election is disabled. */
   readonly lease?: LeasePort | undefined;
-  /** How long one call to the provider may take. */
+  /** Timeout of one provider call, in milliseconds. */
   readonly callTimeoutMs: number;
 }
 
-/** Time beyond one call's own limit for recording its answer, in milliseconds. */
+/** Extra shutdown time for recording the result of the last call, in milliseconds. */
 const DRAIN_EXTRA_MS = 5_000;
-/** The longest drain, in milliseconds: a pod's grace period in `deploy/` is 60 s. */
+/** Maximum shutdown time in milliseconds. It must fit in the pod's 60-second termination grace period. */
 const DRAIN_CAP_MS = 50_000;
 
-/** An operator under its lease. */
+/** Runs an operator while this process is the leader. */
 export class LeaderRunner<O extends Runnable> {
   readonly operator: O;
   readonly elector: LeaderElector | undefined;
@@ -62,12 +69,12 @@ export class LeaderRunner<O extends Runnable> {
     this.#phase = elector === undefined ? "working" : "standby";
   }
 
-  /** What it is doing now. */
+  /** The current phase. */
   get phase(): Phase {
     return this.#phase;
   }
 
-  /** Works until the signal aborts, then ends in order and resolves. Rejects, after the same end, when the lease was lost. */
+  /** Runs until the signal aborts, then shuts down. If the lease is lost, shuts down and rejects. */
   async run(signal: AbortSignal): Promise<void> {
     try {
       if (this.elector === undefined) await this.operator.run(signal);
@@ -81,11 +88,12 @@ export class LeaderRunner<O extends Runnable> {
     const { log } = this.#o;
     const leading = Promise.withResolvers<void>();
     const lost = Promise.withResolvers<never>();
-    lost.promise.catch(() => {}); // raced below; after the end of the race nobody listens
-    // Not under `signal`: the lease is kept while calls in flight end. `release` ends the renewals.
+    lost.promise.catch(() => {}); // avoids an unhandled rejection after the races below
+    // Use a separate signal so that renewals continue during shutdown, until `release` stops them.
     elector.run(new AbortController().signal, {
       onStartedLeading: () => leading.resolve(),
-      onStoppedLeading: (reason) => lost.reject(new Error(`The lease was lost: ${reason}`)),
+      onStoppedLeading: (reason) =>
+        lost.reject(new LeaseLostError(`Lost the leader election lease: ${reason}`)),
     }).catch((error: unknown) => lost.reject(error));
     await Promise.race([leading.promise, lost.promise, aborted(signal)]);
     if (signal.aborted) return;
@@ -102,11 +110,13 @@ export class LeaderRunner<O extends Runnable> {
     this.#phase = "stopping";
     log.log("info", "The operator is stopping", { code: "OperatorStopping" });
     await this.operator.drain(Math.min(callTimeoutMs + DRAIN_EXTRA_MS, DRAIN_CAP_MS));
-    const open = this.operator.gateway.mutationsInFlight;
+    const open = this.operator.mutationsInFlight;
     if (open === 0) await this.elector?.release(new AbortController().signal);
-    else {log.log("warn", "Calls to the cloud did not end in time; the lease is left to expire", {
+    else {
+      log.log("warn", "Provider calls did not finish before shutdown; leaving the lease to expire", {
         code: "DrainTimedOut",
         open,
-      });}
+      });
+    }
   }
 }

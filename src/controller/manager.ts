@@ -1,15 +1,15 @@
 /**
- * The operator as one object: reflector, supervisor, actors, observer, scheduler, wired over ports.
+ * Wires the reflectors, supervisor, classes and provider accounts into one operator.
  *
- * Everything that touches time, randomness, the network or the cluster comes in through {@linkcode OperatorDeps};
- * `start`, `demo`, the tests and the simulation all run this same wiring.
+ * Time, randomness and all I/O are injected through {@linkcode OperatorDeps}, so production, the demo and the
+ * tests run the same code.
  *
  * @module
  */
 import { systemEntropy } from "../util/passwords.ts";
 import { aborted } from "../util/wait.ts";
-import type { ReflectorTimes } from "../kube/reflector_parts.ts";
-import { Reflector } from "../kube/reflector.ts";
+import type { ReflectorTimes } from "../kube/reflector/options.ts";
+import { Reflector } from "../kube/reflector/reflector.ts";
 import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -17,15 +17,15 @@ import type { View } from "../statechart/view.ts";
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
-import type { EffectEnv, SiteEnv } from "../actor/operations/env.ts";
+import type { AccountEnv, OperationEnv } from "../actor/operations/env.ts";
 import { operatorMachine, type OperatorWorld } from "../actor/operations/mod.ts";
 import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
-import { classedCluster } from "./classes/defaulting_cluster.ts";
+import { defaultingCluster } from "./classes/defaulting_cluster.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
 import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
-import { ProviderAccount, type SiteFleet, type SiteTuning } from "../account/account.ts";
+import { type AccountResources, type AccountSettings, ProviderAccount } from "../account/account.ts";
 import { Supervisor } from "./supervisor.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
 
@@ -33,40 +33,43 @@ export type { OperatorDeps } from "./deps.ts";
 
 const MINUTES = 60_000;
 
-/** A running operator. */
+/** Reconciles ExternalDatabase resources. */
 export class Operator {
   readonly reflector: Reflector;
   readonly supervisor: Supervisor;
-  /** The connection Secrets. */
-  readonly bindings: SecretInformer;
-  /** The site of the flags. */
-  readonly site: ProviderAccount;
+  /** Watches the connection Secrets. */
+  readonly secretInformer: SecretInformer;
+  /** The account configured by flags. */
+  readonly flagAccount: ProviderAccount;
   readonly classes: ClassRegistry;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
   readonly #identity: ClusterIdentity;
-  /** Process start or the taking of the lease (rule 5). */
-  #settleSince: number;
+  /**
+   * When this process became the leader. Creates sent by the previous leader may be invisible for one
+   * consistency window.
+   */
+  #leaderSince: number;
   #draining = false;
   #background: Promise<unknown> = Promise.resolve();
 
   constructor(deps: OperatorDeps) {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
-    const passes = deps.tracing?.on === true ? new ReconcileTracer(deps.tracing) : undefined;
-    const cluster = fencedCluster(recordedCluster(deps.cluster, history?.book), deps.fence);
+    const tracer = deps.tracing?.enabled === true ? new ReconcileTracer(deps.tracing) : undefined;
+    const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), deps.fence);
     this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
-    this.#settleSince = clock.monotonic();
-    const tuning: SiteTuning = {
+    this.#leaderSince = clock.monotonic();
+    const settings: AccountSettings = {
       periodMs: deps.pollIntervalMs ?? 5 * MINUTES,
       concurrency: deps.concurrency ?? 64,
       ratePerSecond: deps.ratePerSecond ?? 0,
     };
     const callTimeoutMs = deps.callTimeoutMs ?? 30_000;
-    const fleet = this.#fleet();
-    const makeSite = (name: string, provider: DatabaseProvider): ProviderAccount =>
+    const resources = this.#accountResources();
+    const createAccount = (name: string, provider: DatabaseProvider): ProviderAccount =>
       new ProviderAccount({
-        ...tuning,
+        ...settings,
         name,
         provider,
         cluster,
@@ -77,17 +80,17 @@ export class Operator {
         callTimeoutMs,
         clusterId: () => this.clusterId,
         fence: () => this.#fence(),
-        fleet,
+        resources,
         stopped: this.#stop.signal,
-        history: deps.history,
+        onCall: history && ((call) => history.cloudCall(name, call)),
         tracing: deps.tracing,
       });
-    this.site = makeSite("", deps.provider);
+    this.flagAccount = createAccount("", deps.provider);
     this.classes = new ClassRegistry({
       classes: deps.classes,
-      flags: this.site,
-      makeSite,
-      tuning,
+      flagAccount: this.flagAccount,
+      createAccount,
+      settings,
       callTimeoutMs,
       clock,
       random,
@@ -95,32 +98,32 @@ export class Operator {
       metrics,
       reflector: deps.reflector,
       fence: () => this.#fence(),
-      isUsed: (site) => this.supervisor.isUsed(site),
-      onChange: (site) => this.supervisor.onWorldChanged(site, true),
+      isUsed: (account) => this.supervisor.isUsed(account),
+      onChange: (account) => this.supervisor.onAccountChanged(account, true),
     });
-    const common: Omit<EffectEnv, keyof SiteEnv> = {
-      cluster: classedCluster(cluster, (object) => this.view(object)),
-      secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.book), deps.fence),
+    const common: Omit<OperationEnv, keyof AccountEnv> = {
+      cluster: defaultingCluster(cluster, (object) => this.view(object)),
+      secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), deps.fence),
       entropy: deps.entropy ?? systemEntropy,
       crd: new CrdStateCache(cluster, clock, this.#stop.signal),
       recorder: deps.recorder,
       clock,
       log,
       metrics,
-      passes,
+      tracer,
       clusterId: () => this.clusterId,
       requestRelist: () => this.reflector.relist(),
       history,
       classOf: (object) => this.classes.view(object)?.name ?? "",
     };
-    const envs = new WeakMap<ProviderAccount, EffectEnv>();
+    const envs = new WeakMap<ProviderAccount, OperationEnv>();
     const world: OperatorWorld = {
       view: (object) => this.view(object),
       random,
       envOf: (object) => {
-        const site = this.siteOf(object);
-        const env = envs.get(site) ?? { ...common, ...this.#siteEnv(site) };
-        envs.set(site, env);
+        const account = this.accountOf(object);
+        const env = envs.get(account) ?? { ...common, ...this.#accountEnv(account) };
+        envs.set(account, env);
         return env;
       },
     };
@@ -132,18 +135,18 @@ export class Operator {
       cluster,
       log,
       metrics,
-      siteOf: (object) => this.siteOf(object),
-      settled: (uid) => {
-        for (const site of this.sites()) site.absences.settled(uid);
+      accountOf: (object) => this.accountOf(object),
+      clearMissing: (uid) => {
+        for (const account of this.accounts()) account.breaker.forget(uid);
       },
-      forgotten: (uid) => this.classes.forget(uid),
-      inspect: inspectors(inspectors(history?.inspect, passes?.inspect), deps.inspect),
-      passes,
-      onlooker: history,
+      onRemoved: (uid) => this.classes.forget(uid),
+      inspect: inspectors(inspectors(history?.inspect, tracer?.inspect), deps.inspect),
+      tracer,
+      history,
       ...(deps.onTransition === undefined ? {} : { onTransition: deps.onTransition }),
       ...(deps.hibernateAfterMs === undefined ? {} : { hibernateAfterMs: deps.hibernateAfterMs }),
     });
-    this.bindings = new SecretInformer({
+    this.secretInformer = new SecretInformer({
       ...reflectorTimes(deps.reflector),
       secrets: deps.secrets,
       clock,
@@ -151,9 +154,9 @@ export class Operator {
       log,
       metrics,
       namespaces: deps.namespaces,
-      onChange: (owner, event) => this.supervisor.onBinding(owner, event),
+      onChange: (owner, event) => this.supervisor.onSecretChanged(owner, event),
       onListed: (namespace) =>
-        this.supervisor.onBindingsListed((owner) => this.bindings.of(owner), namespace),
+        this.supervisor.onSecretsListed((owner) => this.secretInformer.of(owner), namespace),
     });
     this.reflector = new Reflector({
       ...deps.reflector,
@@ -163,17 +166,17 @@ export class Operator {
       log,
       metrics,
       namespaces: deps.namespaces,
-      held: (uid) => this.supervisor.held(uid),
-      released: (object) => this.supervisor.released(object),
+      latest: (uid) => this.supervisor.latest(uid),
+      predatesFinalization: (object) => this.supervisor.predatesFinalization(object),
       handler: {
         onUpsert: (object, lost) => {
-          if (mayBind(object)) this.bindings.ask();
+          if (usesSecret(object)) this.secretInformer.enable();
           this.supervisor.onUpsert(object, lost);
         },
         onGone: (object) => this.supervisor.onGone(object),
         onListed: () => this.supervisor.onListed((uid) => this.reflector.get(uid) !== undefined),
         onSynced: () =>
-          log.log("info", "The resources are listed", {
+          log.log("info", "Synced the ExternalDatabase cache", {
             code: "ResourcesListed",
             count: this.reflector.size,
           }),
@@ -181,111 +184,111 @@ export class Operator {
     });
   }
 
-  /** The account of the flags. */
-  get account(): ProviderAccount["account"] {
-    return this.site.account;
+  /** The identity of the account configured by flags. */
+  get identity(): ProviderAccount["identity"] {
+    return this.flagAccount.identity;
   }
 
-  /** What turned absent together in the account of the flags. */
-  get absences(): ProviderAccount["absences"] {
-    return this.site.absences;
+  /** The circuit breaker of the account configured by flags. */
+  get breaker(): ProviderAccount["breaker"] {
+    return this.flagAccount.breaker;
   }
 
-  /** The observer of the account of the flags. */
-  get observer(): ProviderAccount["observer"] {
-    return this.site.observer;
+  /** The poller of the account configured by flags. */
+  get poller(): ProviderAccount["poller"] {
+    return this.flagAccount.poller;
   }
 
-  /** The scheduler of the account of the flags. */
-  get scheduler(): ProviderAccount["scheduler"] {
-    return this.site.scheduler;
+  /** The rate limiter of the account configured by flags. */
+  get limiter(): ProviderAccount["limiter"] {
+    return this.flagAccount.limiter;
   }
 
-  /** The site of the flags, and those of all classes. */
-  *sites(): Iterable<ProviderAccount> {
-    yield this.site;
-    yield* this.classes.sites();
+  /** Yields the account configured by flags, then the account of each class. */
+  *accounts(): Iterable<ProviderAccount> {
+    yield this.flagAccount;
+    yield* this.classes.accounts();
   }
 
-  /** The databases without resource of all accounts. */
+  /** The orphaned databases of all accounts. */
   get orphans(): { readonly orphans: readonly Database[] } {
-    return { orphans: [...this.sites()].flatMap((site) => site.orphans.orphans) };
+    return { orphans: [...this.accounts()].flatMap((account) => account.orphans.orphans) };
   }
 
-  /** Mutating calls under way at all accounts: while there is one the lease is not released (rule 21). */
-  get gateway(): { readonly mutationsInFlight: number } {
-    return { mutationsInFlight: sum(this.sites(), (site) => site.gateway.mutationsInFlight) };
+  /** Number of mutations in flight in all accounts. The lease is released only when this is zero. */
+  get mutationsInFlight(): number {
+    return sum(this.accounts(), (account) => account.client.mutationsInFlight);
   }
 
-  /** The cluster's identity, as tags have it (S3). */
+  /** The cluster ID that databases are tagged with. */
   get clusterId(): string {
     return this.#identity.id;
   }
 
-  /** Why the cluster's identity could not be read last, until it is known. */
+  /** The error message, if the cluster ID could not be read. */
   get identityError(): string | undefined {
     return this.#identity.error;
   }
 
-  /** The site that a resource's database is, or is to be, at. */
-  siteOf(object: ExternalDatabase): ProviderAccount {
-    return this.classes.siteOf(object);
+  /** Returns the account that holds, or will hold, the resource's database. */
+  accountOf(object: ExternalDatabase): ProviderAccount {
+    return this.classes.accountOf(object);
   }
 
-  /** What a decision about one CR may read now. */
+  /** Returns the shared state that the statechart needs for one resource. */
   view(object: ExternalDatabase): View {
-    return this.#viewOf(object.metadata.uid, object, this.siteOf(object));
+    return this.#viewOf(object.metadata.uid, object, this.accountOf(object));
   }
 
-  #viewOf(uid: string, object: ExternalDatabase | undefined, site: ProviderAccount): View {
+  #viewOf(uid: string, object: ExternalDatabase | undefined, account: ProviderAccount): View {
     const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     return {
-      ...site.view(uid),
+      ...account.view(uid),
       now: clock.monotonic(),
       wallNow: clock.now(),
-      settleSince: this.#settleSince,
+      settleSince: this.#leaderSince,
       clusterId: this.clusterId,
       cacheTtlMs,
       missingGraceMs,
       allowAdoption,
-      predecessors: object !== undefined && site.listed
-        ? site.inventory.predecessors(object.metadata)
+      predecessors: object !== undefined && account.listed
+        ? account.inventory.predecessors(object.metadata)
         : undefined,
-      secrets: object === undefined ? [] : this.bindings.of(object.metadata),
-      secretsListed: this.bindings.listed,
+      secrets: object === undefined ? [] : this.secretInformer.of(object.metadata),
+      secretsListed: this.secretInformer.listed,
       ...(of === undefined ? {} : { class: of }),
     };
   }
 
-  #siteEnv(site: ProviderAccount): SiteEnv {
+  #accountEnv(account: ProviderAccount): AccountEnv {
     return {
-      gateway: site.gateway,
-      view: (uid) => this.#viewOf(uid, this.supervisor.held(uid), site),
-      requestRound: () => site.observer.requestRound(),
-      requestAccount: () => site.account.requestRefresh(),
-      accountHeard: (since, signal) => site.account.heard(since, signal),
-      noteAbsent: (uid) => site.absences.absent(uid),
-      notePresent: (uid) => site.absences.present(uid),
-      noteDeleted: (id) => site.inventory.update(id, undefined, this.#deps.clock.monotonic()),
+      client: account.client,
+      view: (uid) => this.#viewOf(uid, this.supervisor.latest(uid), account),
+      requestPoll: () => account.poller.requestPoll(),
+      requestAccountCheck: () => account.identity.requestRefresh(),
+      awaitAccountCheck: (since, signal) => account.identity.confirmSince(since, signal),
+      noteAbsent: (uid) => account.breaker.recordMissing(uid),
+      notePresent: (uid) => account.breaker.recordPresent(uid),
+      noteDeleted: (id) => account.inventory.update(id, undefined, this.#deps.clock.monotonic()),
       recordedBy: (id) =>
-        [...this.supervisor.keepers].map((keeper) => keeper.newest).filter((object) =>
-          hasRecorded(object, id, site.account.info?.account)
+        [...this.supervisor.runners].map((runner) => runner.newest).filter((object) =>
+          hasRecorded(object, id, account.identity.info?.account)
         ),
     };
   }
 
-  #fleet(): SiteFleet {
+  #accountResources(): AccountResources {
     const { namespaces } = this.#deps;
     const synced = () => this.reflector.synced && this.supervisor.backlog === 0;
     return {
-      known: (site) => this.supervisor.known(site),
-      isCrowded: (site) => this.supervisor.isCrowded(site),
-      onRound: (round, site) => this.supervisor.onRound(round, site),
-      onUnreadable: (error, site, once) => this.supervisor.onUnreadable(error, site, once),
-      onWorldChanged: (site, everyone) => {
-        if (site.account.info?.passwords === "always") this.bindings.ask();
-        this.supervisor.onWorldChanged(site, everyone);
+      expectedCount: (account) => this.supervisor.expectedCount(account),
+      prefersList: (account) => this.supervisor.prefersList(account),
+      onList: (list, account) => this.supervisor.onList(list, account),
+      onUnreadable: (error, account, once) => this.supervisor.onUnreadable(error, account, once),
+      onAccountChanged: (account, all) => {
+        if (account.identity.info?.passwords === "always") this.secretInformer.enable();
+        this.supervisor.onAccountChanged(account, all);
       },
       get synced() {
         return synced();
@@ -296,20 +299,20 @@ export class Operator {
   }
 
   /**
-   * Runs until the signal aborts, then resolves at once; {@linkcode drain} ends what is in flight. Called when the
-   * lease is held, or at the start where there is none.
+   * Reconciles until the signal aborts. Call {@linkcode drain} afterward to finish calls in flight. With
+   * leader election, call this only after acquiring the lease.
    */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#deps;
-    this.#settleSince = clock.monotonic();
+    this.#leaderSince = clock.monotonic();
     const running = AbortSignal.any([signal, this.#stop.signal]);
     if (!(await this.#identity.read(running))) return;
-    const hasAccount = this.site.gateway.name !== NO_PROVIDER;
+    const hasAccount = this.flagAccount.client.name !== NO_PROVIDER;
     const parts = [
-      ...(hasAccount ? [this.site.account.run(running)] : []),
+      ...(hasAccount ? [this.flagAccount.identity.run(running)] : []),
       this.reflector.run(running),
-      this.bindings.run(running),
-      ...(hasAccount ? [this.site.observer.run(running)] : []),
+      this.secretInformer.run(running),
+      ...(hasAccount ? [this.flagAccount.poller.run(running)] : []),
       ...(this.#deps.classes === undefined ? [] : [this.classes.run(running)]),
       this.supervisor.sweep(running),
     ];
@@ -317,7 +320,7 @@ export class Operator {
     await Promise.race([Promise.all(parts), aborted(running)]);
   }
 
-  /** Takes no new work, lets mutating calls in flight end within `graceMs`, and stops everything. */
+  /** Stops accepting work, waits up to `graceMs` for mutations in flight, then stops all components. */
   async drain(graceMs: number): Promise<void> {
     this.#draining = true;
     await this.supervisor.drain(graceMs);
@@ -326,18 +329,18 @@ export class Operator {
   }
 
   #fence(): void {
-    if (this.#draining) throw new Error("The operator is stopping and sends nothing more");
+    if (this.#draining) throw new Error("The request was not sent because the operator is stopping");
     this.#deps.fence?.();
   }
 }
 
-/** Whether a resource has, or asks for, a connection Secret, whatever its provider says. */
-function mayBind({ spec, status }: ExternalDatabase): boolean {
+/** Returns whether a resource has or explicitly requests a connection Secret. */
+function usesSecret({ spec, status }: ExternalDatabase): boolean {
   return status?.binding !== undefined ||
     (spec as typeof spec | undefined)?.connectionSecretRef !== undefined;
 }
 
-/** One inspector for both. */
+/** Combines two XState inspectors. */
 function inspectors(
   first: OperatorDeps["inspect"],
   second: OperatorDeps["inspect"],
@@ -349,13 +352,13 @@ function inspectors(
   };
 }
 
-/** What a second reflector can share of the first one's options. */
+/** Extracts the reflector options that do not depend on the kind of object. */
 function reflectorTimes(options: OperatorDeps["reflector"] = {}): Partial<ReflectorTimes> {
   const {
     cluster: _c,
     handler: _h,
-    held: _u,
-    what: _w,
+    latest: _u,
+    description: _w,
     log: _l,
     metrics: _m,
     clock: _k,
@@ -371,7 +374,7 @@ function sum<T>(items: Iterable<T>, of: (item: T) => number): number {
   return total;
 }
 
-/** Makes an operator; nothing runs until {@linkcode Operator.run}. */
+/** Creates an operator. Nothing runs until {@linkcode Operator.run} is called. */
 export function createOperator(deps: OperatorDeps): Operator {
   return new Operator(deps);
 }

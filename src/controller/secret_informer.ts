@@ -1,53 +1,54 @@
 /**
- * Follows the connection Secrets of all resources, and tells their actors what changed. What a Secret holds is reduced
- * to what an actor may know as it arrives: no password is kept.
+ * Watches connection Secrets and notifies the actors of changes. Each Secret is reduced to a summary on
+ * arrival, so the cache holds no passwords.
  *
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import { ownerUid, seenOf } from "../actor/connection_secret/secret.ts";
-import type { SecretSeen } from "../statechart/model/connection_secret.ts";
+import { ownerUid, summarizeSecret } from "../actor/connection_secret/secret.ts";
+import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import type { Source, Watched, WatchEvent } from "../kube/port.ts";
-import { Reflector, type ReflectorOptions } from "../kube/reflector.ts";
+import { Reflector, type ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets, StoredSecret } from "../kube/secrets_port.ts";
 import type { DatabaseEvent } from "../statechart/events.ts";
+import { aborted } from "../util/wait.ts";
 
 /**
- * The resource that a Secret is for. An owner is of the Secret's own namespace: what a copy elsewhere says of its owner,
- * which it has from the Secret that it was copied from, is for nobody.
+ * Identifies the resource that owns a Secret. The namespace is included so that a copy of the Secret in
+ * another namespace matches no resource.
  */
-export type BindingOwner = Pick<ExternalDatabase["metadata"], "namespace" | "uid">;
+export type SecretOwner = Pick<ExternalDatabase["metadata"], "namespace" | "uid">;
 
-/** A Secret without what it holds. */
+/** A Secret without its password. */
 interface Summary extends Watched {
   readonly spec: {
     readonly owner: string | undefined;
-    readonly seen: SecretSeen & { readonly kind: "ours" };
+    readonly seen: ObservedSecret & { readonly kind: "ours" };
   };
 }
 
 /** An event about the connection Secret of a resource. */
-export type BindingEvent = DatabaseEvent & { readonly type: "binding.changed" };
+export type SecretEvent = DatabaseEvent & { readonly type: "binding.changed" };
 
-/** What a {@linkcode SecretInformer} takes. */
+/** Options for a {@linkcode SecretInformer}. */
 export interface SecretInformerOptions
-  extends Omit<ReflectorOptions<Summary>, "cluster" | "handler" | "held" | "what"> {
-  /** Absent: this operator was given no way to Secrets. */
+  extends Omit<ReflectorOptions<Summary>, "cluster" | "handler" | "latest" | "description"> {
+  /** If undefined, the informer does nothing. */
   readonly secrets: Secrets | undefined;
-  /** A Secret of this resource changed. */
-  readonly onChange: (owner: BindingOwner, event: BindingEvent) => void;
-  /** Those of a namespace, or all, are listed: those that are not known are not there. */
+  /** Called when a Secret of a resource changes. */
+  readonly onChange: (owner: SecretOwner, event: SecretEvent) => void;
+  /** Called after a complete list of one namespace, or of all namespaces if `namespace` is undefined. */
   readonly onListed: (namespace: string | undefined) => void;
 }
 
-/** Watches once a resource asks for a Secret; a cluster in which none does is spared. */
+/** Caches connection Secrets. The watch starts only when a resource needs a Secret. */
 export class SecretInformer {
-  /** By the key of their owner, then by their UID. */
-  readonly #secrets = new Map<string, Map<string, SecretSeen>>();
-  /** The owner's UID by that of the Secret. */
+  /** Secrets by owner key, then by Secret UID. */
+  readonly #secrets = new Map<string, Map<string, ObservedSecret>>();
+  /** Owner UID by Secret UID. */
   readonly #owners = new Map<string, string>();
   readonly #reflector: Reflector<Summary> | undefined;
-  readonly #asked = Promise.withResolvers<void>();
+  readonly #enabled = Promise.withResolvers<void>();
 
   constructor(options: SecretInformerOptions) {
     const { secrets, onChange, onListed, ...rest } = options;
@@ -55,7 +56,7 @@ export class SecretInformer {
     this.#reflector = new Reflector<Summary>({
       ...rest,
       cluster: summaries(secrets),
-      what: "the connection Secrets",
+      description: "connection Secrets",
       handler: {
         onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }, lost) => {
           const before = this.#owners.get(uid);
@@ -66,12 +67,12 @@ export class SecretInformer {
           if (owner === undefined) return;
           this.#owners.set(uid, owner);
           const key = keyOf({ namespace, uid: owner });
-          const known = this.#secrets.get(key) ?? new Map<string, SecretSeen>();
+          const known = this.#secrets.get(key) ?? new Map<string, ObservedSecret>();
           this.#secrets.set(key, known.set(uid, seen));
           onChange({ namespace, uid: owner }, {
             type: "binding.changed",
             secret: seen,
-            rewound: lost !== undefined,
+            restored: lost !== undefined,
           });
         },
         onGone: ({ metadata: { namespace, uid }, spec: { owner } }) => {
@@ -85,33 +86,28 @@ export class SecretInformer {
     });
   }
 
-  /** All Secrets are listed. */
+  /** Whether the Secrets have been listed. */
   get listed(): boolean {
     return this.#reflector?.synced ?? false;
   }
 
-  /** The Secrets of a resource, as last seen. */
-  of(owner: BindingOwner): readonly SecretSeen[] {
+  /** Returns the cached Secrets of a resource. */
+  of(owner: SecretOwner): readonly ObservedSecret[] {
     return [...this.#secrets.get(keyOf(owner))?.values() ?? []];
   }
 
-  /** A resource asks for a Secret, or has one. */
-  ask(): void {
-    this.#asked.resolve();
+  /** Lets the watch start. Call when a resource has or requests a Secret. */
+  enable(): void {
+    this.#enabled.resolve();
   }
 
-  /** Watches from the first {@linkcode ask} until the signal aborts. */
+  /** Waits for {@linkcode enable}, then watches until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const ended = Promise.withResolvers<void>();
-    const onAbort = () => ended.resolve();
-    signal.addEventListener("abort", onAbort, { once: true });
-    if (signal.aborted) onAbort();
-    await Promise.race([this.#asked.promise, ended.promise]);
-    signal.removeEventListener("abort", onAbort);
+    await Promise.race([this.#enabled.promise, aborted(signal)]);
     if (!signal.aborted) await this.#reflector?.run(signal);
   }
 
-  #forget(owner: BindingOwner, uid: string): void {
+  #forget(owner: SecretOwner, uid: string): void {
     this.#owners.delete(uid);
     const key = keyOf(owner);
     const known = this.#secrets.get(key);
@@ -120,11 +116,11 @@ export class SecretInformer {
   }
 }
 
-function keyOf({ namespace, uid }: BindingOwner): string {
+function keyOf({ namespace, uid }: SecretOwner): string {
   return `${namespace}/${uid}`;
 }
 
-/** Secrets as what may be known of them. */
+/** Wraps a Secrets client so that it returns summaries. */
 function summaries(secrets: Secrets): Source<Summary> {
   return {
     get: async (key, options) => summaryOf(await secrets.get(key, options)),
@@ -132,12 +128,17 @@ function summaries(secrets: Secrets): Source<Summary> {
       const { items, ...page } = await secrets.list(request);
       return { ...page, items: items.map(summaryOf) };
     },
-    watch: (request) => summarised(secrets.watch(request)),
+    watch: (request) => summarizeEvents(secrets.watch(request)),
   };
 }
 
-/** By hand: a generator would hold its end back until the event that it waits for has come. */
-function summarised(events: AsyncIterable<WatchEvent<StoredSecret>>): AsyncIterable<WatchEvent<Summary>> {
+/**
+ * Maps watch events to summaries. An async generator would not work, because it cannot be closed while it
+ * awaits an event.
+ */
+function summarizeEvents(
+  events: AsyncIterable<WatchEvent<StoredSecret>>,
+): AsyncIterable<WatchEvent<Summary>> {
   return {
     [Symbol.asyncIterator]() {
       const inner = events[Symbol.asyncIterator]();
@@ -160,6 +161,6 @@ function summaryOf(secret: StoredSecret): Summary {
   const { name, namespace, uid, resourceVersion } = secret.metadata;
   return {
     metadata: { name, namespace, uid, resourceVersion },
-    spec: { owner: ownerUid(secret), seen: seenOf(secret) },
+    spec: { owner: ownerUid(secret), seen: summarizeSecret(secret) },
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The supervisor: a plain map from UID to keeper (design.md 7). It follows the reflector, fans the observer's lists out,
- * and never lets one CR touch another.
+ * Starts and stops one actor per resource, and routes watch events and poll results to the actors. A failure
+ * in one actor does not affect the others.
  *
  * @module
  */
@@ -10,13 +10,13 @@ import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { absenceConfirmed, isObserveOnly, isRemovalAsked } from "../statechart/facts.ts";
+import { absenceConfirmed, isDeleteRequested, isObserveOnly } from "../statechart/facts.ts";
 import { hasFinalizer } from "../statechart/model/resource.ts";
 import type { ProviderError } from "../providers/provider.ts";
-import type { SecretSeen } from "../statechart/model/connection_secret.ts";
-import { tellListed } from "./secret_list.ts";
+import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
+import { notifySecretsListed } from "./secret_list.ts";
 import { isExpected } from "../account/circuit_breaker.ts";
-import type { BindingEvent, BindingOwner } from "./secret_informer.ts";
+import type { SecretEvent, SecretOwner } from "./secret_informer.ts";
 import { reportCrash } from "../actor/crash_report.ts";
 import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
@@ -30,59 +30,64 @@ import { ConsistencyWaiters } from "../actor/consistency_waiters.ts";
 import { TombstoneVerifier } from "./tombstone_verifier.ts";
 import type { ProviderAccount } from "../account/account.ts";
 
-/** What a {@linkcode Supervisor} takes. */
+/** Options for a {@linkcode Supervisor}. */
 export interface SupervisorOptions
   extends Omit<RunnerEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal"> {
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** The site of the account that a resource's database is, or is to be, at. */
-  readonly siteOf: (object: ExternalDatabase) => ProviderAccount;
-  /** An absence was confirmed by a person, or the resource is gone: no site counts it any more (rule 12). */
-  readonly settled: (uid: string) => void;
-  /** A resource has no actor any more. */
-  readonly forgotten: (uid: string) => void;
+  /** Returns the account that holds, or will hold, the resource's database. */
+  readonly accountOf: (object: ExternalDatabase) => ProviderAccount;
+  /**
+   * Removes a resource from the circuit breakers, after it is deleted or a user confirms the loss of its
+   * database.
+   */
+  readonly clearMissing: (uid: string) => void;
+  /** Called after a resource's actor is removed. */
+  readonly onRemoved: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
-  /** The spans that a transition is told in. @default none */
-  readonly passes?: Pick<ReconcileTracer, "within" | "crashed"> | undefined;
-  /** Told of every resource that the cluster brought news of, of every crash of an actor, and of those that went. */
-  readonly onlooker?: Pick<History, "touch" | "crashed" | "retire"> | undefined;
-  /** Idle time after which an actor sleeps, in milliseconds. @default 600_000 */
+  /** Links transition logs to reconcile spans. @default no tracing */
+  readonly tracer?: Pick<ReconcileTracer, "within" | "crashed"> | undefined;
+  /** Records resource updates, actor crashes and deletions. */
+  readonly history?: Pick<History, "touch" | "crashed" | "retire"> | undefined;
+  /** Idle time after which an actor hibernates, in milliseconds. @default 600_000 */
   readonly hibernateAfterMs?: number;
 }
 
-/** CRs that wait for their settle window and make a crowd. */
-const CROWD = 10;
-/** Time between two looks for actors that may sleep, in milliseconds. */
+/**
+ * When this many resources are waiting for the consistency window, one list replaces their individual
+ * lookups.
+ */
+const LIST_THRESHOLD = 10;
+/** Interval between checks for idle actors, in milliseconds. */
 const SWEEP_MS = 60_000;
-/** Time between two looks at what is still in flight while draining, in milliseconds. */
+/** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
 
-/** One keeper per live CR. */
+/** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
   readonly #o: SupervisorOptions;
-  readonly #keepers = new Map<string, ActorRunner>();
-  readonly #inbox: WorkQueue;
+  readonly #runners = new Map<string, ActorRunner>();
+  readonly #queue: WorkQueue;
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
-  readonly #former = new Tombstones();
-  readonly #shownAgain: TombstoneVerifier;
-  /** Those that went by our own release. */
-  readonly #released = new Tombstones();
-  /** Those that wait for their settle window. */
-  readonly #settling = new ConsistencyWaiters();
-  /** Aborts what the supervisor itself has under way. */
+  readonly #tombstones = new Tombstones();
+  readonly #verifier: TombstoneVerifier;
+  /** Resources whose finalizer this operator removed. */
+  readonly #finalized = new Tombstones();
+  readonly #waiters = new ConsistencyWaiters();
+  /** Aborts the supervisor's own requests at shutdown. */
   readonly #stopped = new AbortController();
 
   constructor(options: SupervisorOptions) {
     this.#o = options;
-    this.#shownAgain = new TombstoneVerifier({ ...options, onThere: (object) => this.#bring(object) });
+    this.#verifier = new TombstoneVerifier({ ...options, onExists: (object) => this.#deliver(object) });
     this.#drifts = new DriftMetrics(options.metrics);
-    this.#inbox = new WorkQueue(
+    this.#queue = new WorkQueue(
       options.clock,
       (d) => d.kind === "gone" ? this.#gone(d.object) : this.#upsert(d.object, d.lost),
       (d, error) =>
-        options.log.log("error", "Failed to hand a resource to its actor", {
+        options.log.log("error", "Failed to deliver a resource to its actor", {
           code: "DispatchFailed",
           namespace: d.object.metadata.namespace,
           name: d.object.metadata.name,
@@ -95,246 +100,278 @@ export class Supervisor {
       clock: options.clock,
       random: options.random,
       onTransition: (t) => {
-        const told = () => this.#transition(t);
-        if (options.passes === undefined) told();
-        else options.passes.within(t.object.metadata.uid, told);
+        const report = () => this.#transition(t);
+        if (options.tracer === undefined) report();
+        else options.tracer.within(t.object.metadata.uid, report);
       },
       inspect: options.inspect,
-      onCrash: (keeper, error, crashes) => {
+      onCrash: (runner, error, crashes) => {
         options.metrics.crash();
-        options.onlooker?.crashed(keeper.object.metadata.uid, error);
-        reportCrash(options, keeper.object, error, crashes, this.#stopped.signal);
-        options.passes?.crashed(keeper.object.metadata.uid);
+        options.history?.crashed(runner.object.metadata.uid, error);
+        reportCrash(options, runner.object, error, crashes, this.#stopped.signal);
+        options.tracer?.crashed(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
-      onSettling: (keeper, waits) => this.#settling.follow(keeper, waits, options.siteOf),
-      onFinal: (keeper, snapshot) => this.#final(keeper, snapshot),
+      onSettling: (runner, waits) => this.#waiters.follow(runner, waits, options.accountOf),
+      onFinal: (runner, snapshot) => this.#final(runner, snapshot),
     };
   }
 
-  /** The keepers of all live CRs. */
-  get keepers(): IterableIterator<ActorRunner> {
-    return this.#keepers.values();
+  /** The runners of all resources. */
+  get runners(): IterableIterator<ActorRunner> {
+    return this.#runners.values();
   }
 
-  /** The keeper of the CR of this UID. */
-  keeper(uid: string): ActorRunner | undefined {
-    return this.#keepers.get(uid);
+  /** Returns the runner of the resource with this UID. */
+  runner(uid: string): ActorRunner | undefined {
+    return this.#runners.get(uid);
   }
 
-  /** How many CRs have a keeper. */
+  /** Number of runners. */
   get size(): number {
-    return this.#keepers.size;
+    return this.#runners.size;
   }
 
-  /** Deliveries that wait. */
+  /** Number of items in the work queue. */
   get backlog(): number {
-    return this.#inbox.size;
-  }
-
-  /** So many CRs of a site wait for their settle window that one list for all costs less than a lookup each. */
-  isCrowded(site: ProviderAccount): boolean {
-    return this.#settling.of(site) >= CROWD;
-  }
-
-  /** Whether a CR of this UID is known. */
-  has(uid: string): boolean {
-    return this.#keepers.has(uid);
-  }
-
-  /** The newest copy of a CR that its actor holds, the answers of its own writes among them. */
-  held(uid: string): ExternalDatabase | undefined {
-    return this.#keepers.get(uid)?.newest;
-  }
-
-  /** Whether a copy shows a CR with our finalizer on it though its actor has ended: as it was before the release. */
-  released(object: ExternalDatabase): boolean {
-    return this.#keepers.get(object.metadata.uid)?.finished === true && hasFinalizer(object);
-  }
-
-  /** The reflector's word: an object is new or changed, or stands for a newer copy that is `lost`. */
-  onUpsert(object: ExternalDatabase, lost?: string): void {
-    this.#inbox.push({ kind: "upsert", object, lost });
-  }
-
-  /** The reflector's word: an object is gone. */
-  onGone(object: ExternalDatabase): void {
-    this.#inbox.push({ kind: "gone", object });
+    return this.#queue.size;
   }
 
   /**
-   * The reflector took in a whole list, and knows the UIDs that `isThere` says: a released CR beside them will not be
-   * told to be gone, as it was once before a restored cluster had it again.
+   * Returns whether so many resources are waiting for the consistency window that one list is cheaper than a
+   * lookup each.
    */
-  onListed(isThere: (uid: string) => boolean): void {
-    for (const keeper of [...this.#keepers.values()]) {
-      if (!isThere(keeper.object.metadata.uid)) this.#gone(keeper.object);
+  prefersList(account: ProviderAccount): boolean {
+    return this.#waiters.of(account) >= LIST_THRESHOLD;
+  }
+
+  /** Returns whether the resource with this UID has a runner. */
+  has(uid: string): boolean {
+    return this.#runners.has(uid);
+  }
+
+  /** Returns the actor's latest copy of a resource, which includes the results of its own writes. */
+  latest(uid: string): ExternalDatabase | undefined {
+    return this.#runners.get(uid)?.newest;
+  }
+
+  /** Returns whether this copy still has the finalizer although the resource's actor has finished. */
+  predatesFinalization(object: ExternalDatabase): boolean {
+    return this.#runners.get(object.metadata.uid)?.finished === true && hasFinalizer(object);
+  }
+
+  /**
+   * Queues an added or updated resource. After a cluster restore, `lost` is the resourceVersion that was
+   * rolled back.
+   */
+  onUpsert(object: ExternalDatabase, lost?: string): void {
+    this.#queue.push({ kind: "upsert", object, lost });
+  }
+
+  /** Queues a deleted resource. */
+  onGone(object: ExternalDatabase): void {
+    this.#queue.push({ kind: "gone", object });
+  }
+
+  /**
+   * Stops the actors of resources that no longer exist after a complete list. After a cluster restore, such a
+   * resource may never produce a delete event.
+   */
+  onListed(exists: (uid: string) => boolean): void {
+    for (const runner of [...this.#runners.values()]) {
+      if (!exists(runner.object.metadata.uid)) this.#gone(runner.object);
     }
   }
 
-  /** Whether a CR is of a site. */
-  isUsed(site: ProviderAccount): boolean {
-    for (const _ of this.#of(site)) return true;
+  /** Returns whether any resource uses the account. */
+  isUsed(account: ProviderAccount): boolean {
+    for (const _ of this.#runnersOf(account)) return true;
     return false;
   }
 
-  /** How many databases of a site ought to be there: once available, and not being deleted (rule 12). */
-  known(site: ProviderAccount): number {
+  /** Returns the number of databases that should exist in the account. */
+  expectedCount(account: ProviderAccount): number {
     let n = 0;
-    for (const { object } of this.#of(site)) if (isExpected(object)) n++;
+    for (const { object } of this.#runnersOf(account)) if (isExpected(object)) n++;
     return n;
   }
 
-  /** Tells the actors of a site what its complete list shows and misses, and then that the world changed. */
-  async onRound(round: ListResult, site: ProviderAccount): Promise<void> {
-    await fanOut(round, [...this.#of(site)], site.absences, () => sleep(this.#o.clock, 0));
-    this.onWorldChanged(site);
+  /** Delivers a complete list of an account's databases to its actors. */
+  async onList(list: ListResult, account: ProviderAccount): Promise<void> {
+    await fanOut(list, [...this.#runnersOf(account)], account.breaker, () => sleep(this.#o.clock, 0));
+    this.onAccountChanged(account);
   }
 
-  /** A site's list failed: every actor of it is told (C5). With `once`, not those that know of a failure of its class: another call's words are no news. */
-  onUnreadable(error: ProviderError, site: ProviderAccount, once = false): void {
-    for (const keeper of this.#of(site)) {
-      if (keeper.object.status?.providerId === undefined) continue;
-      const known = keeper.snapshot?.context.knowledge.unreadable?.errorClass;
+  /**
+   * Notifies an account's actors that it cannot be read. With `once`, skips actors that already have an error
+   * of the same class.
+   */
+  onUnreadable(error: ProviderError, account: ProviderAccount, once = false): void {
+    for (const runner of this.#runnersOf(account)) {
+      if (runner.object.status?.providerId === undefined) continue;
+      const known = runner.snapshot?.context.knowledge.unreadable?.errorClass;
       if (once && known === error.errorClass) continue;
-      keeper.send({ type: "external.unreadable", errorClass: error.errorClass, message: error.message });
+      runner.send({ type: "external.unreadable", errorClass: error.errorClass, message: error.message });
     }
   }
 
-  /** Something of a site's account changed: whoever rests there without being in step decides anew; `everyone` includes sleepers. */
-  onWorldChanged(site: ProviderAccount, everyone = false): void {
-    for (const keeper of this.#of(site)) {
-      const decision = keeper.snapshot?.context.decision;
-      if (everyone || (decision !== undefined && decision.synced.status !== "True")) {
-        keeper.send({ type: "world.changed" });
+  /**
+   * Reconciles the account's resources that are not synced. With `all`, also reconciles synced and
+   * hibernating resources.
+   */
+  onAccountChanged(account: ProviderAccount, all = false): void {
+    for (const runner of this.#runnersOf(account)) {
+      const decision = runner.snapshot?.context.decision;
+      if (all || (decision !== undefined && decision.synced.status !== "True")) {
+        runner.send({ type: "world.changed" });
       }
     }
   }
 
-  /** A connection Secret of a CR changed. */
-  onBinding({ namespace, uid }: BindingOwner, event: BindingEvent): void {
-    const keeper = this.#keepers.get(uid);
-    if (keeper?.object.metadata.namespace === namespace) keeper.send(event);
+  /** Forwards a connection Secret event to its owner's actor. */
+  onSecretChanged({ namespace, uid }: SecretOwner, event: SecretEvent): void {
+    const runner = this.#runners.get(uid);
+    if (runner?.object.metadata.namespace === namespace) runner.send(event);
   }
 
-  /** The connection Secrets of a namespace, or all, are listed; `of` finds those of a CR. */
-  onBindingsListed(of: (owner: BindingOwner) => readonly SecretSeen[], namespace: string | undefined): void {
-    for (const keeper of this.#keepers.values()) {
-      const { metadata } = keeper.object;
-      if (namespace === undefined || metadata.namespace === namespace) tellListed(keeper, of(metadata));
+  /**
+   * Checks the actors against a complete list of connection Secrets. `of` returns the Secrets of a resource.
+   */
+  onSecretsListed(
+    of: (owner: SecretOwner) => readonly ObservedSecret[],
+    namespace: string | undefined,
+  ): void {
+    for (const runner of this.#runners.values()) {
+      const { metadata } = runner.object;
+      if (namespace === undefined || metadata.namespace === namespace) {
+        notifySecretsListed(runner, of(metadata));
+      }
     }
   }
 
-  /** Puts idle actors to sleep until the signal aborts. */
+  /** Hibernates idle actors periodically until the signal aborts. */
   async sweep(signal: AbortSignal): Promise<void> {
     const { clock, hibernateAfterMs = 600_000 } = this.#o;
     while (!signal.aborted) {
-      await sleep(clock, SWEEP_MS, signal).catch(() => {}); // the abort itself
+      await sleep(clock, SWEEP_MS, signal).catch(() => {});
       if (!signal.aborted) {
-        for (const keeper of this.#keepers.values()) keeper.hibernate(hibernateAfterMs);
+        for (const runner of this.#runners.values()) runner.hibernate(hibernateAfterMs);
       }
     }
   }
 
-  /** Takes no more work, lets mutating calls and the record of their answers end, at most `graceMs`, and stops all. */
+  /**
+   * Stops accepting work, waits up to `graceMs` for mutations to finish and be recorded, then stops all
+   * actors.
+   */
   async drain(graceMs: number): Promise<void> {
     const { clock } = this.#o;
-    this.#inbox.close();
+    this.#queue.close();
     const until = clock.monotonic() + graceMs;
     while (true) {
-      for (const keeper of this.#keepers.values()) if (!keeper.busy) keeper.stop();
-      const busy = [...this.#keepers.values()].some((k) => k.busy);
+      for (const runner of this.#runners.values()) if (!runner.busy) runner.stop();
+      const busy = [...this.#runners.values()].some((k) => k.busy);
       if (!busy || clock.monotonic() >= until) break;
       await sleep(clock, DRAIN_STEP_MS);
     }
     this.#stopped.abort(new Error("The operator is stopping"));
-    for (const keeper of this.#keepers.values()) keeper.stop();
-    this.#keepers.clear();
+    for (const runner of this.#runners.values()) runner.stop();
+    this.#runners.clear();
   }
 
-  /** The keepers of a site. */
-  *#of(site: ProviderAccount): Iterable<ActorRunner> {
-    for (const keeper of this.#keepers.values()) if (this.#o.siteOf(keeper.newest) === site) yield keeper;
+  *#runnersOf(account: ProviderAccount): Iterable<ActorRunner> {
+    for (const runner of this.#runners.values()) {
+      if (this.#o.accountOf(runner.newest) === account) yield runner;
+    }
   }
 
   #upsert(object: ExternalDatabase, lost: string | undefined): void {
     const { uid } = object.metadata;
-    if (absenceConfirmed(object)) this.#o.settled(uid);
-    if (lost !== undefined) this.#released.delete(uid); // a restored cluster has it again
-    if (lost === undefined && this.#former.has(uid)) void this.#shownAgain.ask(object, this.#stopped.signal);
-    else this.#bring(object, lost);
+    if (absenceConfirmed(object)) this.#o.clearMissing(uid);
+    if (lost !== undefined) this.#finalized.delete(uid); // a cluster restore brought it back
+    if (lost === undefined && this.#tombstones.has(uid)) {
+      void this.#verifier.verify(object, this.#stopped.signal);
+    } else this.#deliver(object, lost);
   }
 
-  #bring(object: ExternalDatabase, lost?: string): void {
+  #deliver(object: ExternalDatabase, lost?: string): void {
     const { uid } = object.metadata;
-    const known = this.#keepers.get(uid);
+    const known = this.#runners.get(uid);
     if (known !== undefined) {
       known.upsert(object, lost);
-      this.#o.onlooker?.touch(uid);
+      this.#o.history?.touch(uid);
       return;
     }
-    const keeper = new ActorRunner(this.#env, object, this.#former.delete(uid) || lost !== undefined);
-    this.#keepers.set(uid, keeper);
-    keeper.start();
+    const runner = new ActorRunner(this.#env, object, this.#tombstones.delete(uid) || lost !== undefined);
+    this.#runners.set(uid, runner);
+    runner.start();
     // An actor with a recorded ID waits for a list. All actors that missed the last list share one more.
     if (object.status?.providerId === undefined) return;
-    const { observer } = this.#o.siteOf(object);
-    if (Number.isFinite(observer.roundAt)) observer.requestRound();
+    const { poller } = this.#o.accountOf(object);
+    if (Number.isFinite(poller.listedAt)) poller.requestPoll();
   }
 
   #gone(object: ExternalDatabase): void {
     const { uid } = object.metadata;
-    this.#o.settled(uid); // whether or not its actor heard of it first
-    const keeper = this.#keepers.get(uid);
-    if (keeper === undefined) return;
-    if (keeper.finished) return this.#forget(keeper);
-    keeper.send({ type: "object.gone" });
-    // A keeper between crash and restart has no actor to end by itself.
-    if (keeper.snapshot === undefined) this.#forget(keeper);
+    this.#o.clearMissing(uid); // even if its actor is already gone
+    const runner = this.#runners.get(uid);
+    if (runner === undefined) return;
+    if (runner.finished) return this.#forget(runner);
+    runner.send({ type: "object.gone" });
+    // A runner that is waiting to restart after a crash has no actor to handle the event.
+    if (runner.snapshot === undefined) this.#forget(runner);
   }
 
-  #forget(keeper: ActorRunner): void {
-    keeper.stop();
-    const { uid } = keeper.object.metadata;
-    this.#keepers.delete(uid);
-    this.#o.settled(uid); // also of what its last effect read after it was told to be gone
-    this.#former.add(uid);
-    this.#o.onlooker?.retire(uid);
-    this.#o.forgotten(uid);
+  #forget(runner: ActorRunner): void {
+    runner.stop();
+    const { uid } = runner.object.metadata;
+    this.#runners.delete(uid);
+    this.#o.clearMissing(uid); // its last operation may have reported a missing database
+    this.#tombstones.add(uid);
+    this.#o.history?.retire(uid);
+    this.#o.onRemoved(uid);
   }
 
-  #final(keeper: ActorRunner, snapshot: DatabaseSnapshot): void {
+  #final(runner: ActorRunner, snapshot: DatabaseSnapshot): void {
     const { knowledge: k, decision } = snapshot.context;
     const { metadata, status } = k.object;
-    const left = decision.database?.id ?? status?.providerId;
-    // S2: what goes without our release may leave a database behind.
-    const unanswered = k.releaseAsked && !k.released;
-    // What only observes has no finalizer, and leaves nothing behind that was its own.
-    const byForce = !unanswered && !isObserveOnly(k.object) && left !== undefined && !k.released &&
-      !isRemovalAsked(k, left) &&
+    const providerId = decision.database?.id ?? status?.providerId;
+    // A resource that disappears before the operator removes its finalizer may leave an orphaned database.
+    const unconfirmed = k.releaseAsked && !k.released;
+    // An observe-only resource has no finalizer and owns no database.
+    const forced = !unconfirmed && !isObserveOnly(k.object) && providerId !== undefined && !k.released &&
+      !isDeleteRequested(k, providerId) &&
       k.observation?.kind !== "absent";
-    // A watch that lags shows what we released as it was before: the actor that comes of it has nothing to tell.
-    const shownAgain = this.#released.delete(metadata.uid);
-    if (k.released || unanswered || shownAgain) this.#released.add(metadata.uid); // it may be shown once more
-    if (byForce && !shownAgain) {
-      this.#o.log.log("error", "A resource is gone while its database may live; see the orphans", {
-        code: "PossibleOrphan",
-        namespace: metadata.namespace,
-        name: metadata.name,
-        uid: metadata.uid,
-        providerId: left,
-      });
+    // A lagging watch can redeliver a finalized resource. Do not report that as a possible orphan.
+    const redelivered = this.#finalized.delete(metadata.uid);
+    if (k.released || unconfirmed || redelivered) this.#finalized.add(metadata.uid);
+    if (forced && !redelivered) {
+      this.#o.log.log(
+        "error",
+        "The resource was removed before it was finalized; its database may be orphaned",
+        {
+          code: "PossibleOrphan",
+          namespace: metadata.namespace,
+          name: metadata.name,
+          uid: metadata.uid,
+          providerId,
+        },
+      );
     }
-    if (unanswered) {
-      this.#o.log.log("warn", "A resource was released, though the API server did not answer", {
-        code: "FinalizerRemovalUnconfirmed",
-        namespace: metadata.namespace,
-        name: metadata.name,
-        uid: metadata.uid,
-        providerId: left,
-      });
+    if (unconfirmed) {
+      this.#o.log.log(
+        "warn",
+        "The resource is gone, but the API server did not confirm the removal of its finalizer",
+        {
+          code: "FinalizerRemovalUnconfirmed",
+          namespace: metadata.namespace,
+          name: metadata.name,
+          uid: metadata.uid,
+          providerId,
+        },
+      );
     }
-    if (k.gone) this.#forget(keeper);
+    if (k.gone) this.#forget(runner);
   }
 
   #transition(t: Transition): void {

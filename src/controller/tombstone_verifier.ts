@@ -1,6 +1,6 @@
 /**
- * Resources that are shown again after they were gone: as they were, by a watch that goes on from an old version, and
- * then nothing may be done for them; or by a restored cluster, which has them. Only a quorum read can tell.
+ * Checks resources that reappear after deletion. The cause is either a stale watch event, which must be
+ * ignored, or a cluster restore. Only a quorum read can distinguish the two.
  *
  * @module
  */
@@ -12,47 +12,46 @@ import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
-import { readAgain } from "../kube/rewind.ts";
+import { reread } from "../kube/reflector/restore.ts";
 
-/** What a {@linkcode TombstoneVerifier} takes. */
+/** Options for a {@linkcode TombstoneVerifier}. */
 export interface TombstoneVerifierOptions {
   readonly cluster: Cluster;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Told of a resource that is there, as it is now. */
-  readonly onThere: (object: ExternalDatabase) => void;
+  /** Called with the current resource if it exists. */
+  readonly onExists: (object: ExternalDatabase) => void;
 }
 
-/** Waits between reads that failed. */
-const AGAIN = { baseMs: 1_000, capMs: 60_000 };
+const BACKOFF = { baseMs: 1_000, capMs: 60_000 };
 
-/** Asks for them, each once at a time. */
+/** Rereads resources that reappear, with at most one read per UID at a time. */
 export class TombstoneVerifier {
-  readonly #asked = new Set<string>();
+  readonly #pending = new Set<string>();
 
   constructor(private readonly options: TombstoneVerifierOptions) {}
 
-  /** Reads a resource until the API server answers or the signal aborts. Never rejects. */
-  async ask(shown: ExternalDatabase, signal: AbortSignal): Promise<void> {
-    const { cluster, clock, random, log, onThere } = this.options;
-    const { uid, namespace, name } = shown.metadata;
-    if (this.#asked.has(uid)) return;
-    this.#asked.add(uid);
+  /** Reads a resource, retrying until the API server responds or the signal aborts. Never rejects. */
+  async verify(object: ExternalDatabase, signal: AbortSignal): Promise<void> {
+    const { cluster, clock, random, log, onExists } = this.options;
+    const { uid, namespace, name } = object.metadata;
+    if (this.#pending.has(uid)) return;
+    this.#pending.add(uid);
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        const found = await readAgain(cluster, shown, signal);
-        this.#asked.delete(uid);
-        if (found !== undefined) onThere(found);
+        const found = await reread(cluster, object, signal);
+        this.#pending.delete(uid);
+        if (found !== undefined) onExists(found);
         return;
       } catch (error) {
         if (signal.aborted) return;
-        const said = { namespace, name, uid, error: messageOf(error) };
-        log.log("warn", "Failed to read a resource that was gone and is shown again", {
+        const fields = { namespace, name, uid, error: messageOf(error) };
+        log.log("warn", "Failed to verify a resource that reappeared after deletion", {
           code: "TombstoneCheckFailed",
-          ...said,
+          ...fields,
         });
-        await sleep(clock, backoffMs(AGAIN, failures, random), signal).catch(() => {}); // the abort itself
+        await sleep(clock, backoffMs(BACKOFF, failures, random), signal).catch(() => {});
       }
     }
   }

@@ -1,19 +1,19 @@
 /**
- * UIDs of CRs that are gone. No UID ever comes back by itself: one that does was brought back with its cluster, from a
- * backup, and is no new CR whatever it looks like (rule 3).
+ * Remembers the UIDs of deleted resources. Kubernetes never reuses a UID, so a resource that returns was
+ * restored from a backup and may already have a database.
  *
  * @module
  */
 
-/** CRs that are remembered after they are gone. */
+/** Maximum number of UIDs to remember. */
 const MAX = 10_000;
 
-/** The newest of them. */
+/** A bounded set of UIDs that evicts the oldest entry. */
 export class Tombstones {
   /** Oldest first. */
   readonly #uids = new Set<string>();
 
-  /** A CR is gone. */
+  /** Records that a resource was deleted. */
   add(uid: string): void {
     this.#uids.add(uid);
     if (this.#uids.size <= MAX) return;
@@ -23,12 +23,12 @@ export class Tombstones {
     }
   }
 
-  /** Whether a CR of this UID was gone. */
+  /** Returns whether the resource is recorded as deleted. */
   has(uid: string): boolean {
     return this.#uids.has(uid);
   }
 
-  /** A CR is there: whether it had been gone. */
+  /** Removes a UID and returns whether it was present. */
   delete(uid: string): boolean {
     return this.#uids.delete(uid);
   }

@@ -1,57 +1,57 @@
 /**
- * A coalescing queue between the reflector and the actors: the newest object per UID, handed on in slices, so that a
- * relist of thousands neither blocks the event loop nor delivers what is already old.
+ * The queue between the reflector and the actors. It keeps only the latest event per UID and delivers in
+ * batches, so that a large relist does not block the event loop.
  *
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 
-/** What waits for one UID. */
-export type Delivery =
+/** The pending event for one resource. */
+export type WorkItem =
   | {
     readonly kind: "upsert";
     readonly object: ExternalDatabase;
-    /** The cluster went back in time: the resourceVersion of the newer copy that is no more. */
+    /** After a cluster restore, the resourceVersion that was rolled back. */
     readonly lost?: string | undefined;
   }
   | { readonly kind: "gone"; readonly object: ExternalDatabase };
 
-/** Objects handed on before the event loop gets its turn. */
-const SLICE = 100;
+/** Number of items to deliver before yielding to the event loop. */
+const BATCH_SIZE = 100;
 
-/** Bounded by the number of UIDs. */
+/** A queue that holds at most one item per resource. */
 export class WorkQueue {
-  readonly #waiting = new Map<string, Delivery>();
+  readonly #waiting = new Map<string, WorkItem>();
   #timer: TimerId | undefined;
   #closed = false;
 
   constructor(
     private readonly clock: Clock,
-    private readonly deliver: (delivery: Delivery) => void,
-    /** Told when a delivery threw: the others are still delivered (F4). */
-    private readonly onError: (delivery: Delivery, error: unknown) => void,
+    private readonly deliver: (item: WorkItem) => void,
+    /** Called if delivering an item throws. The remaining items are still delivered. */
+    private readonly onError: (item: WorkItem, error: unknown) => void,
   ) {}
 
-  /** Deliveries that wait. */
+  /** Number of queued items. */
   get size(): number {
     return this.#waiting.size;
   }
 
-  /** Queues a delivery; one that waits for the same UID is replaced. */
-  push(delivery: Delivery): void {
+  /** Queues an item, replacing any queued item for the same UID. */
+  push(item: WorkItem): void {
     if (this.#closed) return;
-    const { uid } = delivery.object.metadata;
+    const { uid } = item.object.metadata;
     const before = this.#waiting.get(uid);
-    // What comes after the news that the cluster went back does not take that news away.
-    const lost = before?.kind === "upsert" && delivery.kind === "upsert" && delivery.lost === undefined
+    // Carry `lost` over from the replaced item, so that the actor still detects the restore.
+    const lost = before?.kind === "upsert" && item.kind === "upsert" && item.lost === undefined
       ? before.lost
       : undefined;
-    this.#waiting.set(uid, lost === undefined ? delivery : { ...delivery, lost } as Delivery);
+    this.#waiting.set(uid, lost === undefined ? item : { ...item, lost } as WorkItem);
     this.#timer ??= this.clock.setTimeout(() => this.#drain(), 0);
   }
 
-  /** Drops what waits and takes nothing more. */
+  /** Drops the queued items and ignores new ones. */
   close(): void {
     this.#closed = true;
     this.#waiting.clear();
@@ -61,13 +61,13 @@ export class WorkQueue {
   #drain(): void {
     this.#timer = undefined;
     let n = 0;
-    for (const [uid, delivery] of this.#waiting) {
-      if (n++ >= SLICE) break;
+    for (const [uid, item] of this.#waiting) {
+      if (n++ >= BATCH_SIZE) break;
       this.#waiting.delete(uid);
       try {
-        this.deliver(delivery);
+        this.deliver(item);
       } catch (error) {
-        this.onError(delivery, error);
+        this.onError(item, error);
       }
     }
     if (this.#waiting.size > 0) this.#timer = this.clock.setTimeout(() => this.#drain(), 0);

@@ -1,6 +1,5 @@
 /**
- * The port to the classes of databases, and to the one Secret that each names: what the operator asks of a Kubernetes
- * API for them. `classes.ts` implements it; the simulation over a model.
+ * The interface for accessing ExternalDatabaseClasses and their credentials Secrets.
  *
  * @module
  */
@@ -9,16 +8,19 @@ import type { ObjectKey } from "../api/schema.ts";
 import type { JsonPatchOperation, RequestOptions, Source } from "./port.ts";
 import type { StoredSecret } from "./secrets_port.ts";
 
-/** The requests. Each rejects with a `KubeError` or the signal's reason; no message holds what a Secret holds. */
+/** Requests reject with a `KubeError` or the signal's reason. Errors never include Secret data. */
 export interface ClassesPort {
-  /** The classes, which have no namespace: `metadata.namespace` is empty. */
+  /** Reads and watches classes. They are cluster-scoped, so `metadata.namespace` is empty. */
   readonly classes: Source<ExternalDatabaseClass>;
-  /** JSON patch on the status of the class of this name; every caller tests `/metadata/uid`. */
+  /** Applies a JSON patch to a class's status. The patch must test `/metadata/uid`. */
   patchStatus(
     name: string,
     operations: readonly JsonPatchOperation[],
     options: RequestOptions,
   ): Promise<ExternalDatabaseClass>;
-  /** One Secret and no other: lists and watches select it by name, so that a role may be bound to it. */
+  /**
+   * Returns a source for one Secret. It selects by name, so that RBAC can restrict access with
+   * `resourceNames`.
+   */
   secret(key: ObjectKey): Source<StoredSecret>;
 }

@@ -1,10 +1,8 @@
 /**
- * Records Events (events.k8s.io/v1) about custom resources.
+ * Records Kubernetes Events (events.k8s.io/v1) in the background, through a bounded, rate-limited queue.
  *
- * Promised: never awaited, never throws, never in the way: a bounded queue, one request at a time at a bounded rate;
- * what is repeated within six minutes becomes a series on the first Event, as client-go's recorder does, or on another
- * where that one was deleted. What the API server refuses (a terminating namespace refuses all) is logged at debug and
- * dropped; that the right to write Events is missing is said once at warn.
+ * As in client-go, an Event that repeats within six minutes becomes a series. Events that the API server
+ * rejects are logged and dropped, so recording never blocks reconciliation.
  *
  * @module
  */
@@ -15,26 +13,26 @@ import type { Logger, LogLevel } from "../telemetry/log.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { apiConfiguration, normalised, perCall } from "./client.ts";
+import { apiConfiguration, perCall, withKubeErrors } from "./client/request.ts";
 import { type EventRecord, type EventRecorder, KubeError } from "./port.ts";
-import type { Transport } from "./transport.ts";
+import type { Transport } from "./transport/transport.ts";
 
 /** `reportingController` of all Events. */
 export const REPORTING_CONTROLLER = `my.domain/${OPERATOR_NAME}`;
-/** How long a repetition belongs to its series, in milliseconds (client-go: 6 minutes). */
+/** Maximum gap between occurrences in a series, in milliseconds. This matches client-go. */
 const SERIES_MS = 360_000;
-/** Longest note, in bytes of UTF-8 (the API server's limit). */
+/** The API server's limit on a note, in UTF-8 bytes. */
 const MAX_NOTE = 1_024;
 
-/** One Event to be written or counted. */
+/** The API requests that the recorder uses. */
 export interface EventsPort {
-  /** Creates an Event named `name` in the namespace of what it is about. */
+  /** Creates an Event in the namespace of its resource. */
   create(event: EventRecord, meta: EventMeta, signal: AbortSignal): Promise<void>;
-  /** Makes an Event a series of `count`, last observed at `at` (wall time, milliseconds). */
+  /** Sets an Event's series count and last observed time (wall time in milliseconds). */
   series(namespace: string, name: string, count: number, at: number, signal: AbortSignal): Promise<void>;
 }
 
-/** What the recorder adds to an Event. */
+/** The fields that the recorder adds to an Event. */
 export interface EventMeta {
   readonly name: string;
   /** Wall time in milliseconds. */
@@ -43,23 +41,23 @@ export interface EventMeta {
   readonly reportingInstance: string;
 }
 
-/** What {@linkcode createEventRecorder} takes. */
+/** Options for {@linkcode createEventRecorder}. */
 export interface EventRecorderOptions {
   readonly events: EventsPort;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Pod name or host name; cut to 128 characters, the API server's limit. */
+  /** Pod or host name. It is truncated to the API server's limit of 128 characters. */
   readonly reportingInstance: string;
-  /** Events that wait; more are dropped. @default 1_000 */
+  /** Maximum number of queued Events. Further Events are dropped. @default 1_000 */
   readonly queue?: number;
-  /** Requests a second. @default 20 */
+  /** Maximum requests per second. @default 20 */
   readonly rate?: number;
 }
 
-/** An {@linkcode EventRecorder} that can be emptied at the end. */
+/** An {@linkcode EventRecorder} that can be flushed at shutdown. */
 export interface FlushableEventRecorder extends EventRecorder {
-  /** Resolves when nothing waits, or after `deadlineMs`; what then still waits is dropped. Nothing is recorded afterwards. */
+  /** Stops accepting Events and writes the queued ones. Drops any that remain after `deadlineMs`. */
   flush(deadlineMs: number): Promise<void>;
 }
 
@@ -74,7 +72,7 @@ interface Series {
   queued: boolean;
 }
 
-/** The recorder; its only timer runs while something waits. */
+/** Creates a recorder. It holds no timers while its queue is empty. */
 export function createEventRecorder(options: EventRecorderOptions): FlushableEventRecorder {
   return new Recorder(options);
 }
@@ -86,7 +84,7 @@ class Recorder implements FlushableEventRecorder {
   readonly #stop = new AbortController();
   #working: Promise<void> | undefined;
   #dropped = 0;
-  #toldForbidden = false;
+  #warnedForbidden = false;
   #closed = false;
 
   constructor(options: EventRecorderOptions) {
@@ -103,12 +101,12 @@ class Recorder implements FlushableEventRecorder {
     let series = this.#series.get(key);
     if (series) {
       series.count++;
-      this.#series.delete(key); // to the end: the oldest is the first
+      this.#series.delete(key); // reinserted below to keep the map ordered by time
     } else {
       const suffix = Math.floor(random.next() * 2 ** 48).toString(16).padStart(12, "0");
       series = {
         event,
-        // Cut after a dash or a dot, it would be no DNS name before the dot that follows.
+        // Truncation can leave a trailing dash or dot, which would make the name invalid.
         name: `${name.slice(0, 240).replace(/[-.]+$/, "")}.${suffix}`,
         lastAt: now,
         lastWall: 0,
@@ -120,7 +118,7 @@ class Recorder implements FlushableEventRecorder {
     series.lastAt = now;
     series.lastWall = clock.now();
     this.#series.set(key, series);
-    if (series.queued) return; // its count is written when its turn comes
+    if (series.queued) return; // the queued write uses the latest count
     if (this.#queue.length >= (this.#o.queue ?? 1_000)) {
       this.#dropped++;
       if (series.written === 0) this.#series.delete(key);
@@ -151,14 +149,14 @@ class Recorder implements FlushableEventRecorder {
       series.queued = false;
       const started = clock.monotonic();
       await this.#write(series).catch((error) =>
-        log.log(this.#level(error), "An Event was dropped", {
+        log.log(this.#level(error), "Failed to record an Event", {
           code: "EventDropped",
           reason: series?.event.reason,
           error: messageOf(error),
         })
       );
       if (this.#dropped > 0) {
-        log.log("debug", "Events were dropped because too many waited", {
+        log.log("debug", "Dropped Events because the queue is full", {
           code: "EventQueueFull",
           count: this.#dropped,
         });
@@ -171,12 +169,12 @@ class Recorder implements FlushableEventRecorder {
     }
   }
 
-  /** A right that is missing is told once, for nothing else would; the rest is no news (D3). */
+  /** Warns once about a missing permission. Other failures, such as a terminating namespace, are routine. */
   #level(error: unknown): LogLevel {
     const forbidden = error instanceof KubeError && error.kind === "forbidden" &&
       !/being terminated/.test(error.message);
-    if (!forbidden || this.#toldForbidden) return "debug";
-    this.#toldForbidden = true;
+    if (!forbidden || this.#warnedForbidden) return "debug";
+    this.#warnedForbidden = true;
     return "warn";
   }
 
@@ -184,14 +182,14 @@ class Recorder implements FlushableEventRecorder {
     const { event, name, count, lastWall } = series;
     const signal = this.#stop.signal;
     if (series.written === 0) await this.#create(series, lastWall);
-    // A series has at least two; repetitions that came while the first waited are counted at once.
+    // A single occurrence needs no series. Repeats that arrived while the Event was queued are written now.
     if (count <= series.written) return;
     series.written = count;
     try {
       await this.#o.events.series(event.regarding.metadata.namespace, name, count, lastWall, signal);
     } catch (error) {
       if (!(error instanceof KubeError && error.kind === "notFound")) throw error;
-      // Somebody deleted the Event, or it expired: this repetition is the first of another.
+      // The Event was deleted or expired, so start a new one.
       series.count -= count - 1;
       series.written = 0;
       await this.#create(series, lastWall);
@@ -203,7 +201,7 @@ class Recorder implements FlushableEventRecorder {
     const meta: EventMeta = {
       name,
       at,
-      note: cutNote(event.note),
+      note: truncateNote(event.note),
       reportingInstance: this.#o.reportingInstance.slice(0, 128),
     };
     await this.#o.events.create(event, meta, this.#stop.signal);
@@ -219,8 +217,8 @@ class Recorder implements FlushableEventRecorder {
   }
 }
 
-/** Cuts a note to 1,024 bytes without breaking a character. */
-export function cutNote(note: string): string {
+/** Truncates a note to 1,024 bytes without splitting a character. */
+export function truncateNote(note: string): string {
   const bytes = new TextEncoder().encode(note);
   if (bytes.length <= MAX_NOTE) return note;
   let end = MAX_NOTE - 3; // room for the ellipsis
@@ -228,7 +226,7 @@ export function cutNote(note: string): string {
   return `${new TextDecoder().decode(bytes.subarray(0, end))}…`;
 }
 
-/** Events on a real API server. */
+/** Creates an Events client for a Kubernetes API server. */
 export function createEventsPort(transport: Transport): EventsPort {
   const api = new EventsV1Api(apiConfiguration(transport));
   return {
@@ -251,7 +249,7 @@ export function createEventsPort(transport: Transport): EventsPort {
         reportingController: REPORTING_CONTROLLER,
         reportingInstance: meta.reportingInstance,
       };
-      return normalised(transport, call, async () => {
+      return withKubeErrors(transport, call, async () => {
         await api.createNamespacedEvent(
           { namespace, body, fieldManager: OPERATOR_NAME },
           perCall(transport, call),
@@ -259,9 +257,9 @@ export function createEventsPort(transport: Transport): EventsPort {
       });
     },
     series(namespace, name, count, at, signal) {
-      const call = { signal, verb: "patch", action: `Counting the Event ${namespace}/${name}` };
+      const call = { signal, verb: "patch", action: `Updating the Event ${namespace}/${name}` };
       const body = { series: { count, lastObservedTime: microTime(at) } };
-      return normalised(transport, call, async () => {
+      return withKubeErrors(transport, call, async () => {
         await api.patchNamespacedEvent(
           { namespace, name, body, fieldManager: OPERATOR_NAME },
           perCall(transport, call, "application/merge-patch+json"),
@@ -271,7 +269,7 @@ export function createEventsPort(transport: Transport): EventsPort {
   };
 }
 
-/** MicroTime takes exactly six digits; this type of client-node writes them. */
+/** The API server requires exactly six fractional digits, which `V1MicroTime` produces. */
 function microTime(at: number): V1MicroTime {
   return new V1MicroTime(at);
 }

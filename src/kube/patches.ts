@@ -1,22 +1,23 @@
 /**
- * Builds the JSON patches that the operator sends; pure.
+ * Builds the operator's JSON patches.
  *
- * Promised: every patch tests `/metadata/uid` first, so that it can never land on a namesake (rule 6: the API server
- * does not check a UID in a merge patch). A failed test answers 422, as a bad path does: the caller re-reads and decides.
+ * Every patch tests `/metadata/uid` first, so that it cannot apply to a new resource with the same name. A
+ * failed test returns 422, after which the caller rereads the resource.
  *
  * @module
  */
 import { FINALIZER } from "../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts";
 import type { JsonPatchOperation } from "./port.ts";
+import { equal } from "../util/equal.ts";
 
-/** What identifies an object and its version: an {@linkcode ExternalDatabase}'s metadata. */
+/** The metadata that a finalizer patch needs. */
 type Metadata = Pick<
   ExternalDatabase["metadata"],
   "uid" | "resourceVersion" | "finalizers" | "deletionTimestamp"
 >;
 
-/** The test that every patch begins with. */
+/** Returns the UID test with which every patch starts. */
 export function testUid(uid: string): JsonPatchOperation {
   return { op: "test", path: "/metadata/uid", value: uid };
 }
@@ -95,8 +96,8 @@ export function annotate(
 }
 
 /**
- * Removes our finalizer and no other (D6): by its index, which a test of the value at that index guards, so that a
- * list that changed meanwhile answers 422. `undefined` when it is not there.
+ * Removes the operator's finalizer and keeps all others. The patch fails if the finalizer's index has
+ * changed. Returns `undefined` if the finalizer is absent.
  */
 export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): JsonPatchOperation[] | undefined {
   const index = (metadata.finalizers ?? []).indexOf(finalizer);
@@ -105,7 +106,7 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   const { deletionTimestamp } = metadata;
   return [
     testUid(metadata.uid),
-    // A restored cluster may show it alive again (S4).
+    // A cluster restore can undo the deletion, and a live resource must keep its finalizer.
     ...(deletionTimestamp === undefined
       ? []
       : [{ op: "test" as const, path: "/metadata/deletionTimestamp", value: deletionTimestamp }]),
@@ -114,25 +115,24 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   ];
 }
 
-/** Fields of status to be set; `undefined` removes a field. */
+/** Status fields to set. `undefined` removes a field. */
 export type StatusChange = {
   readonly [K in keyof ExternalDatabaseStatus]?: ExternalDatabaseStatus[K] | undefined;
 };
 
-/** What a status patch is guarded by, beside the UID. */
+/** Preconditions of a status patch, in addition to the UID. */
 export interface StatusGuard {
   /** Test the last seen `providerId`, and all ownership fields if the patch changes it or the incarnation. @default true */
   readonly providerId?: boolean;
-  /** Test the `incarnation` that was last seen, where there was one (rule 6). @default true */
+  /** Test the last seen `incarnation`, if it was set. @default true */
   readonly incarnation?: boolean;
   /** Test the object's `resourceVersion` too. Any other write fails this test, so a retry must not use it. @default false */
   readonly resourceVersion?: boolean;
 }
 
 /**
- * Sets and removes fields of status on the object last seen, for the status subresource; `undefined` when nothing
- * would change (S5). `add` is used for every field that is set: it also replaces, and works on a field that was
- * absent. An object without status works too, for the CRD gives `status` the default `{}`, also after `status: null`.
+ * Returns a patch for the status subresource, or `undefined` if nothing would change. The patch also works on
+ * a new resource, because the CRD defaults `status` to `{}`.
  */
 export function patchStatus(
   object: Resource,
@@ -145,7 +145,7 @@ export function patchStatus(
     const path = `/status/${escapePointer(field)}`;
     if (value === undefined || value === null) {
       if (status[field] !== undefined) writes.push({ op: "remove", path });
-    } else if (!sameJson(status[field], value)) {
+    } else if (!equal(status[field], value)) {
       writes.push({ op: "add", path, value });
     }
   }
@@ -163,16 +163,15 @@ export function patchStatus(
 }
 
 /**
- * Whether a `test` of this value can succeed. The API server compares bytes, not values: Go writes `&`, `<`, `>`,
- * U+2028 and U+2029 as escapes and the patch brings them plain, so they never match (measured on a kube-apiserver).
- * Control characters are left out too, as there are several ways to write them.
+ * Returns whether a `test` of this value can succeed. The API server compares encoded bytes, and Go escapes
+ * `&`, `<`, `>`, U+2028 and U+2029 while JavaScript does not. Control characters also have several encodings.
  */
 function isTestable(value: unknown): boolean {
   if (typeof value === "object" && value !== null) return Object.values(value).every(isTestable);
   return typeof value !== "string" || !/[&<>\u2028\u2029\p{C}]/u.test(value);
 }
 
-/** The test that nothing at all has changed meanwhile. */
+/** Returns a test that fails if the object has changed in any way. */
 export function testVersion(resourceVersion: string): JsonPatchOperation {
   return { op: "test", path: "/metadata/resourceVersion", value: resourceVersion };
 }
@@ -180,15 +179,4 @@ export function testVersion(resourceVersion: string): JsonPatchOperation {
 /** Escapes one member name for a JSON pointer (RFC 6901). */
 export function escapePointer(name: string): string {
   return name.replaceAll("~", "~0").replaceAll("/", "~1");
-}
-
-/** Whether two JSON values are equal, whatever the order of members; a member that is `undefined` is absent. */
-export function sameJson(a: unknown, b: unknown): boolean {
-  if (a === b) return true;
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Array.isArray(a) !== Array.isArray(b)) return false;
-  const left = a as Record<string, unknown>, right = b as Record<string, unknown>;
-  const keys = new Set([...Object.keys(left), ...Object.keys(right)]);
-  for (const key of keys) if (!sameJson(left[key], right[key])) return false;
-  return true;
 }

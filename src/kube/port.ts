@@ -1,6 +1,6 @@
 /**
- * The port to the cluster: the few requests that the operator makes of a Kubernetes API, and the one error they
- * fail with. `client.ts` implements it over `@kubernetes/client-node`; the simulation over a model.
+ * The interface to the Kubernetes API and its error type. `client/` implements it for a real API server, and
+ * tests implement it in memory.
  *
  * @module
  */
@@ -11,14 +11,14 @@ export type JsonPatchOperation =
   | { readonly op: "test" | "add" | "replace"; readonly path: string; readonly value: unknown }
   | { readonly op: "remove"; readonly path: string };
 
-/** What every request takes. */
+/** Options common to all requests. */
 export interface RequestOptions {
   readonly signal: AbortSignal;
 }
 
-/** What a list takes. */
+/** Parameters of a list request. */
 export interface ListRequest extends RequestOptions {
-  /** Absent: all namespaces. */
+  /** Omit to list all namespaces. */
   readonly namespace?: string | undefined;
   readonly limit?: number;
   readonly continueToken?: string | undefined;
@@ -31,7 +31,7 @@ export interface ListPage<T = ExternalDatabase> {
   readonly continueToken?: string | undefined;
 }
 
-/** What a watch takes. */
+/** Parameters of a watch request. */
 export interface WatchRequest extends RequestOptions {
   readonly namespace?: string | undefined;
   readonly resourceVersion: string;
@@ -46,7 +46,7 @@ export type WatchEvent<T = ExternalDatabase> =
   | { readonly type: "ADDED" | "MODIFIED" | "DELETED"; readonly object: T }
   | { readonly type: "BOOKMARK"; readonly resourceVersion: string };
 
-/** An object that can be followed: what a reflector reads of it. */
+/** The fields that a reflector needs from an object. */
 export interface Watched {
   readonly metadata: Pick<ExternalDatabase["metadata"], "name" | "namespace" | "uid" | "resourceVersion"> & {
     readonly generation?: number;
@@ -58,27 +58,27 @@ export interface Watched {
   readonly status?: unknown;
 }
 
-/** What a reflector follows one kind of object by. */
+/** Gets, lists and watches one kind of object. */
 export interface Source<T extends Watched = ExternalDatabase> {
-  /** Quorum read of one; kind `notFound` when it is gone. */
+  /** Performs a quorum read. Rejects with `notFound` if the object does not exist. */
   get(key: ObjectKey, options: RequestOptions): Promise<T>;
   list(request: ListRequest): Promise<ListPage<T>>;
   /** Opens a watch with bookmarks. The iterable ends when the server ends it and throws when the stream breaks. */
   watch(request: WatchRequest): AsyncIterable<WatchEvent<T>>;
 }
 
-/** What the operator knows of its own CRD (rule 13). */
+/** The state of the ExternalDatabase CRD. */
 export type CrdState = "established" | "terminating" | "missing";
 
-/** An Event to be recorded about a CR (events.k8s.io/v1). */
+/** An Event about a resource (events.k8s.io/v1). */
 export interface EventRecord {
   readonly regarding: ExternalDatabase;
   readonly type: "Normal" | "Warning";
-  /** CamelCase, for machines. */
+  /** Machine-readable reason, in CamelCase. */
   readonly reason: string;
-  /** What was done or tried, CamelCase. */
+  /** The action taken or attempted, in CamelCase. */
   readonly action: string;
-  /** For people; cut to 1,024 bytes. */
+  /** Human-readable message, truncated to 1,024 bytes. */
   readonly note: string;
 }
 
@@ -90,7 +90,7 @@ export interface NamespaceInfo {
 
 /** The requests that the operator makes. Each rejects with {@linkcode KubeError} only, or the signal's reason. */
 export interface Cluster extends Source {
-  /** JSON patch on the object. Every caller tests `/metadata/uid` (rule 6). */
+  /** Applies a JSON patch. The patch must test `/metadata/uid`, because names can be reused. */
   patch(
     key: ObjectKey,
     operations: readonly JsonPatchOperation[],
@@ -104,7 +104,7 @@ export interface Cluster extends Source {
   ): Promise<ExternalDatabase>;
   /** Reads the operator's own CRD. */
   crdState(options: RequestOptions): Promise<CrdState>;
-  /** UID of the namespace kube-system, the cluster's identity (S3). */
+  /** Returns the UID of the kube-system namespace, which identifies the cluster. */
   clusterId(options: RequestOptions): Promise<string>;
   /** Reads a namespace. */
   namespace(name: string, options: RequestOptions): Promise<NamespaceInfo>;
@@ -115,7 +115,7 @@ export interface EventRecorder {
   record(event: EventRecord): void;
 }
 
-/** What a failed request means. */
+/** The category of a failed request. */
 export type KubeErrorKind =
   | "notFound"
   | "conflict"
@@ -131,27 +131,24 @@ export type KubeErrorKind =
   | "network"
   | "timeout";
 
-/** Kinds after which nobody knows whether a write took effect. */
-export const UNANSWERED: ReadonlySet<string | undefined> = new Set<KubeErrorKind>([
+/** Error kinds after which a write may or may not have taken effect. */
+export const UNKNOWN_OUTCOME_KINDS: ReadonlySet<string | undefined> = new Set<KubeErrorKind>([
   "server",
   "unavailable",
   "network",
   "timeout",
 ]);
 
-/**
- * The one error of the Kubernetes port, made at the boundary. Its message is readable and holds no header and no
- * token. After `server`, `unavailable`, `network` and `timeout` a write may or may not have taken effect.
- */
+/** A failed Kubernetes request. The message never includes headers or tokens. */
 export class KubeError extends Error {
   override readonly name = "KubeError";
   constructor(
     readonly kind: KubeErrorKind,
     message: string,
     options: {
-      /** HTTP status, where there was an answer. */
+      /** HTTP status, if there was a response. */
       readonly status?: number;
-      /** `Status.reason` of the answer. */
+      /** `Status.reason` of the response. */
       readonly reason?: string;
       readonly retryAfterMs?: number;
       readonly cause?: unknown;

@@ -1,5 +1,5 @@
 /**
- * The port to the cluster's Secrets, of which the operator reads and writes its own connection Secrets alone.
+ * The interface for accessing connection Secrets.
  *
  * @module
  */
@@ -15,7 +15,7 @@ export interface OwnerReference {
   readonly controller?: boolean | undefined;
 }
 
-/** A Secret as the API server holds it; `data` is base64. */
+/** A stored Secret. The values in `data` are base64-encoded. */
 export interface StoredSecret {
   readonly metadata: ObjectKey & {
     readonly uid: string;
@@ -26,12 +26,12 @@ export interface StoredSecret {
     readonly ownerReferences?: readonly OwnerReference[] | undefined;
   };
   readonly type?: string | undefined;
-  /** The API server takes no change of what it holds, only its end. */
+  /** If true, the Secret can be deleted but its data cannot change. */
   readonly immutable?: boolean | undefined;
   readonly data?: Readonly<Record<string, string>> | undefined;
 }
 
-/** A Secret that is to be created. */
+/** A Secret to create. */
 export interface NewSecret {
   readonly metadata: ObjectKey & Pick<StoredSecret["metadata"], "labels" | "annotations" | "ownerReferences">;
   readonly type: string;
@@ -39,23 +39,26 @@ export interface NewSecret {
 }
 
 /**
- * The requests. Each rejects with a `KubeError` or the signal's reason; no message holds what a Secret holds. Lists and
- * watches bring only what is labelled as managed by this operator.
+ * Requests reject with a `KubeError` or the signal's reason, and errors never include Secret data. Lists and
+ * watches return only Secrets labeled as managed by this operator.
  */
 export interface Secrets extends Source<StoredSecret> {
-  /** Kind `conflict` where one of that name exists. */
+  /** Creates a Secret. Rejects with `conflict` if the name is taken. */
   create(secret: NewSecret, options: RequestOptions): Promise<StoredSecret>;
-  /** JSON patch; every caller tests `/metadata/uid` and `/metadata/resourceVersion`. */
+  /** Applies a JSON patch. The patch must test `/metadata/uid` and `/metadata/resourceVersion`. */
   patch(
     key: ObjectKey,
     operations: readonly JsonPatchOperation[],
     options: RequestOptions,
   ): Promise<StoredSecret>;
-  /** Deletes the object of this UID and no namesake. */
+  /** Deletes a Secret only if it has this UID. */
   delete(key: ObjectKey, uid: string, options: RequestOptions): Promise<void>;
 }
 
-/** What a Secret holds, as texts: what is no UTF-8 shows as U+FFFD, and is no credential. Throws on what is no base64. */
+/**
+ * Decodes Secret data as UTF-8, replacing invalid bytes with U+FFFD.
+ * @throws If a value is not base64.
+ */
 export function secretTexts(data: StoredSecret["data"]): Readonly<Record<string, string>> {
   const text = (value: string) =>
     new TextDecoder().decode(Uint8Array.from(atob(value), (c) => c.charCodeAt(0)));

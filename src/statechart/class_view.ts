@@ -4,7 +4,6 @@
  * @module
  */
 import { ANNOTATION, PINNED_CLASS } from "../api/constants.ts";
-import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
 import { isSameEngine } from "../api/engines.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type ConditionValue, type Decision, isOperation } from "./decision.ts";
@@ -15,25 +14,6 @@ import { hasFinalizer, isBlockedBeforeStart, isNew } from "./model/resource.ts";
 import { no, unknown } from "./conditions.ts";
 import type { View } from "./view.ts";
 import { equal } from "../util/equal.ts";
-
-/** The current settings of a resource's class. */
-export interface ClassView {
-  /** The class name, or "" for the account configured by flags. */
-  readonly name: string;
-  /** Why the class cannot be used, if it is missing or invalid. */
-  readonly missing?: string | undefined;
-  /** Classes have not been listed yet. The actor waits without writing a status. */
-  readonly loading?: boolean | undefined;
-  readonly allowed?: ClassBounds | undefined;
-  readonly defaults?: ClassDefaults | undefined;
-  readonly adoption?: readonly AdoptionGrant[] | undefined;
-  /** When its spec last changed, in monotonic milliseconds. */
-  readonly changedAt?: number | undefined;
-  /** The account configured by flags accepts no new databases, because that would bypass the default class. */
-  readonly closed?: boolean | undefined;
-  /** When the class's credentials last changed, in monotonic milliseconds. */
-  readonly credentialsAt?: number | undefined;
-}
 
 /**
  * Returns the name of a resource's class, or "" for the account configured by flags.

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { beginningOf, withoutUnsafe } from "../util/text.ts";
+import { truncateText, withoutUnsafe } from "../util/text.ts";
 import type { ConditionValue } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { mayBeShown, pollMs, presentDatabase } from "./facts.ts";
@@ -216,7 +216,7 @@ export function failureCondition(failure: Failure): ConditionValue {
   // Truncate the error so that the advice always fits.
   const rest = `${hintOf(failure)} (${describeBackoff(failure)})`;
   const begin = `${what} failed: `;
-  const message = `${begin}${beginningOf(why, MAX_LINE - begin.length - rest.length)}${rest}`;
+  const message = `${begin}${truncateText(why, MAX_LINE - begin.length - rest.length)}${rest}`;
   const read = failure.effect === "lookup" || failure.effect === "observe" || failure.effect === "confirm";
   const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"
     ? unknown(reason, message)
@@ -239,7 +239,7 @@ const MAX_LINE = 512;
 
 /** Removes control characters from a message and truncates it. */
 export function oneLine(message: string): string {
-  return beginningOf(withoutUnsafe(message), MAX_LINE);
+  return truncateText(withoutUnsafe(message), MAX_LINE);
 }
 
 /**

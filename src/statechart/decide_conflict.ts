@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
+import { type BackoffPolicy, exponentialMs } from "../util/backoff.ts";
 import type { Decision } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { ownership, presentDatabase } from "./facts.ts";
@@ -24,7 +24,7 @@ export function strayOf(k: Knowledge, view: View): ExternalState | undefined {
 
 /** Wait after a read until the next, in milliseconds: it may be gone or have its tags back, and no list may say so. */
 export function strayRereadMs(k: Knowledge): number {
-  return growingMs(REREAD, Math.max(0, (k.strayReads ?? 1) - 1));
+  return exponentialMs(REREAD, Math.max(0, (k.strayReads ?? 1) - 1));
 }
 
 /** Reports the conflict, or adopts the database if the spec asks for that. */

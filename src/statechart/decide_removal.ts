@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { type BackoffPolicy, growingMs } from "../util/backoff.ts";
+import { type BackoffPolicy, exponentialMs } from "../util/backoff.ts";
 import type { Decision } from "./decision.ts";
 import { quote } from "./model/drift.ts";
 import { isDeleteRequested, POLL_CAP_MS, specOf, transitionalPollMs } from "./facts.ts";
@@ -129,7 +129,7 @@ export function afterFutile(
   const tries = k.removalTries[database.id] ?? 0;
   const askedAt = k.removals[database.id];
   if (tries === 0 || askedAt === undefined) return undefined;
-  const waitMs = growingMs(FUTILE, tries - 1);
+  const waitMs = exponentialMs(FUTILE, tries - 1);
   if (view.now >= askedAt + waitMs) return undefined;
   const verdict = tries < FUTILE_TOLD ? said.synced : no(
     "DeleteFailed",

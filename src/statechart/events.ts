@@ -12,7 +12,7 @@ export type DatabaseEvent =
   /**
    * The resource changed. After a cluster restore, the event also carries the resourceVersion that was lost.
    */
-  | { readonly type: "object.changed"; readonly object: ExternalDatabase; readonly rewound?: string }
+  | { readonly type: "object.changed"; readonly object: ExternalDatabase; readonly lostVersion?: string }
   /** The resource was deleted, or replaced by one with the same name. */
   | { readonly type: "object.gone" }
   /** A poll returned the database. `copies` lists the other databases with the same UID tag. */
@@ -35,7 +35,7 @@ export type DatabaseEvent =
   | {
     readonly type: "binding.changed";
     readonly secret?: ObservedSecret;
-    readonly rewound?: boolean;
+    readonly restored?: boolean;
     readonly gone?: string;
   }
   /** A poll finished, or the account or its circuit breaker changed. */

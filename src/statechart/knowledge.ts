@@ -8,7 +8,7 @@
  * @module
  */
 import type { ObservedSecret } from "./model/connection_secret.ts";
-import type { ExternalDatabase, Repair } from "../api/schema.ts";
+import type { ExternalDatabase, UpdateAttempt } from "../api/schema.ts";
 import { isNew, reconcileDue } from "./model/resource.ts";
 import type { Operation, TopState } from "./vocabulary.ts";
 
@@ -183,7 +183,7 @@ export interface Knowledge {
   /** Failures in a row by effect. */
   readonly attempts: Readonly<Partial<Record<Operation, number>>>;
   /** Repairs without effect, by field (R6); starts from `status.updateAttempts`. */
-  readonly repair: readonly Repair[];
+  readonly repair: readonly UpdateAttempt[];
   /** Changes that were accepted since the last stimulus: it lets so many through, whatever was counted before (S5). */
   readonly repairsSince?: number | undefined;
   /** Monotonic time of the last successful read or mutation answer; entry time at first. */

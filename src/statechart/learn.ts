@@ -18,7 +18,7 @@ const STIMULATING = Object.values(ANNOTATION);
 
 /** Applies facts; `now` is the monotonic time in milliseconds. */
 export function learn(k: Knowledge, facts: OperationResult, now: number): Knowledge {
-  const back = facts.rewound === undefined ? undefined : restored(k, facts.object, facts.rewound);
+  const back = facts.lostVersion === undefined ? undefined : restored(k, facts.object, facts.lostVersion);
   const next: Draft = back === undefined ? { ...k } : afterRewind(k, back, now);
   if (facts.object !== undefined) learnObject(next, facts.object, now, facts.fromWatch);
   if (back !== undefined) next.goneRead = false;

@@ -62,7 +62,7 @@ function learnAnswer(next: Draft, secret: ObservedSecret, sentAt: number | undef
 /** Whether the watch's word of a Secret is newer than what is known. */
 function isNews(
   { secret: known, object }: Draft,
-  { secret, rewound = false }: NonNullable<OperationResult["watchedSecret"]>,
+  { secret, restored: rewound = false }: NonNullable<OperationResult["watchedSecret"]>,
 ): boolean {
   if (secret.kind !== "ours" || known?.kind === "unasked") return false;
   if (known?.kind !== "ours") return secret.name === secretName(object);

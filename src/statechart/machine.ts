@@ -22,7 +22,12 @@ import type { DatabaseEvent } from "./events.ts";
 import { initialKnowledge, type Knowledge } from "./knowledge.ts";
 import type { OperationResult } from "./operation_result.ts";
 import { fail, learn, succeed } from "./learn.ts";
-import { OPERATION_MEANINGS, PASSIVE_MEANINGS, type PassiveState, STATE_MEANINGS } from "./descriptions.ts";
+import {
+  OPERATION_MEANINGS,
+  PASSIVE_MEANINGS,
+  type PassiveState,
+  STATE_MEANINGS,
+} from "./state_descriptions.ts";
 import { OperationError, retryDelayMs } from "./operation_error.ts";
 import { MUTATING, type Operation, OPERATIONS, type TopState } from "./vocabulary.ts";
 
@@ -32,9 +37,9 @@ const SPIN_WINDOW_MS = 1_000;
 
 type OperationLogic = ReturnType<typeof notProvided>;
 
-function notProvided(effect: Operation) {
+function notProvided(operation: Operation) {
   return fromPromise<OperationResult, OperationInput>(() =>
-    Promise.reject(new Error(`The operation "${effect}" was not provided`))
+    Promise.reject(new Error(`The operation "${operation}" was not provided`))
   );
 }
 
@@ -48,11 +53,11 @@ const setUp = setup({
   actions: {
     decide: assign(({ context, event }) => ({ ...chooseStep(context), decidedOn: event.type })),
     learn: assign(({ context, event }) => ({ knowledge: learnEvent(context, event) })),
-    succeed: assign(({ context, event }, { effect }: { effect: Operation }) => ({
-      knowledge: learnDone(context, effect, (event as unknown as DoneActorEvent<OperationResult>).output),
+    succeed: assign(({ context, event }, { operation }: { operation: Operation }) => ({
+      knowledge: learnDone(context, operation, (event as unknown as DoneActorEvent<OperationResult>).output),
     })),
-    fail: assign(({ context, event }, { effect }: { effect: Operation }) => ({
-      knowledge: learnError(context, effect, (event as unknown as ErrorActorEvent).error),
+    fail: assign(({ context, event }, { operation }: { operation: Operation }) => ({
+      knowledge: learnError(context, operation, (event as unknown as ErrorActorEvent).error),
     })),
   },
   guards: {
@@ -90,9 +95,9 @@ function chooseStep(context: DatabaseContext): Partial<DatabaseContext> {
   });
   if (!isOperation(decision.step)) return rest(decision);
   const { spin } = context;
-  const effect = { knowledge, decision, begunAt, rest: undefined };
-  if (view.now - spin.since > SPIN_WINDOW_MS) return { ...effect, spin: { count: 1, since: view.now } };
-  if (spin.count < SPIN_LIMIT) return { ...effect, spin: { ...spin, count: spin.count + 1 } };
+  const operation = { knowledge, decision, begunAt, rest: undefined };
+  if (view.now - spin.since > SPIN_WINDOW_MS) return { ...operation, spin: { count: 1, since: view.now } };
+  if (spin.count < SPIN_LIMIT) return { ...operation, spin: { ...spin, count: spin.count + 1 } };
   return rest({ ...decision, step: "wait", waitMs: SPIN_WINDOW_MS });
 }
 
@@ -120,7 +125,7 @@ function learnEvent(context: DatabaseContext, event: DatabaseEvent): Knowledge {
 function factsOf(event: DatabaseEvent, at: number): OperationResult {
   switch (event.type) {
     case "object.changed":
-      return { object: event.object, rewound: event.rewound, fromWatch: true };
+      return { object: event.object, lostVersion: event.lostVersion, fromWatch: true };
     case "object.gone":
       return { gone: true, goneFromWatch: true };
     case "external.listed":
@@ -137,7 +142,7 @@ function factsOf(event: DatabaseEvent, at: number): OperationResult {
       return { unreadable: { errorClass: event.errorClass, message: event.message } };
     case "binding.changed":
       return {
-        watchedSecret: event.secret && { secret: event.secret, rewound: event.rewound },
+        watchedSecret: event.secret && { secret: event.secret, restored: event.restored },
         secretGone: event.gone,
       };
     case "world.changed":
@@ -145,27 +150,27 @@ function factsOf(event: DatabaseEvent, at: number): OperationResult {
   }
 }
 
-function learnDone(context: DatabaseContext, effect: Operation, facts: OperationResult): Knowledge {
-  return succeed(learn(context.knowledge, facts, now(context)), effect);
+function learnDone(context: DatabaseContext, operation: Operation, facts: OperationResult): Knowledge {
+  return succeed(learn(context.knowledge, facts, now(context)), operation);
 }
 
-function learnError(context: DatabaseContext, effect: Operation, error: unknown): Knowledge {
+function learnError(context: DatabaseContext, operation: Operation, error: unknown): Knowledge {
   const step = error instanceof OperationError
     ? error
     : new OperationError("bug", messageOf(error), { cause: error });
   const known = learn(context.knowledge, step.result, now(context));
-  const attempt = (known.attempts[effect] ?? 0) + 1;
-  // Rule 23: what a person changed while the effect ran is tried at once, whatever the old state of things met.
+  const attempt = (known.attempts[operation] ?? 0) + 1;
+  // If the user changed the resource during the operation, retry immediately.
   const backoffReset = context.knowledge.stimuli !== context.begunAt;
   return fail(known, {
-    effect,
+    effect: operation,
     state: context.decision.state,
     errorClass: step.errorClass,
     code: step.code,
     message: step.message,
     delayMs: backoffReset
       ? 0
-      : retryDelayMs(effect, step.errorClass, attempt, step.retryAfterMs, context.world.random),
+      : retryDelayMs(operation, step.errorClass, attempt, step.retryAfterMs, context.world.random),
     ...(step.retryAfterMs === undefined ? {} : { asked: true as const }),
   }, now(context));
 }
@@ -209,22 +214,22 @@ const onRead = {
 
 const READS: ReadonlySet<Operation> = new Set<Operation>(["lookup", "observe", "confirm"]);
 
-function working<E extends Operation>(effect: E) {
+function working<E extends Operation>(operation: E) {
   return setUp.createStateConfig({
-    description: OPERATION_MEANINGS[effect],
-    tags: MUTATING.has(effect) ? ["working", "mutating"] : ["working"],
+    description: OPERATION_MEANINGS[operation],
+    tags: MUTATING.has(operation) ? ["working", "mutating"] : ["working"],
     invoke: {
-      src: effect,
+      src: operation,
       input: ({ context, self }): OperationInput => ({
         knowledge: context.knowledge,
         decision: context.decision,
         world: context.world,
         latest: () => (self.getSnapshot() as { context: DatabaseContext }).context.knowledge,
       }),
-      onDone: { target: "deciding", actions: { type: "succeed", params: { effect } } },
-      onError: { target: "deciding", actions: { type: "fail", params: { effect } } },
+      onDone: { target: "deciding", actions: { type: "succeed", params: { operation } } },
+      onError: { target: "deciding", actions: { type: "fail", params: { operation } } },
     },
-    on: READS.has(effect) ? onRead : onWork,
+    on: READS.has(operation) ? onRead : onWork,
   });
 }
 
@@ -285,9 +290,9 @@ function topState<const E extends Operation>(
             guard: { type: "belongsTo" as const, params: { state: to } },
             target: `#database.${to}`,
           })),
-          ...operations.map((effect) => ({
-            guard: { type: "chose" as const, params: { step: effect } },
-            target: effect,
+          ...operations.map((operation) => ({
+            guard: { type: "chose" as const, params: { step: operation } },
+            target: operation,
           })),
           { guard: { type: "chose" as const, params: { step: "wait" as const } }, target: "waiting" },
           { guard: { type: "chose" as const, params: { step: "backOff" as const } }, target: "backingOff" },
@@ -297,7 +302,7 @@ function topState<const E extends Operation>(
       idle: resting("idle"),
       waiting: resting("waiting"),
       backingOff: resting("backingOff"),
-      ...(Object.fromEntries(operations.map((effect) => [effect, working(effect)])) as Record<
+      ...(Object.fromEntries(operations.map((operation) => [operation, working(operation)])) as Record<
         E,
         ReturnType<typeof working<E>>
       >),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { backoffMs, type BackoffPolicy, growingMs } from "../util/backoff.ts";
+import { backoffMs, type BackoffPolicy, exponentialMs } from "../util/backoff.ts";
 import type { Random } from "../util/random.ts";
 import type { OperationResult } from "./operation_result.ts";
 import type { Operation } from "./vocabulary.ts";
@@ -125,7 +125,7 @@ export function longestDelayMs(
     return undefined;
   }
   const { baseMs, capMs } = policy(operation, errorClass as OperationErrorClass);
-  return attempt >= LAST_STEP ? capMs : growingMs({ baseMs, capMs }, attempt - 1);
+  return attempt >= LAST_STEP ? capMs : exponentialMs({ baseMs, capMs }, attempt - 1);
 }
 
 function policy(operation: Operation, errorClass: OperationErrorClass): BackoffPolicy {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ExternalDatabase, Repair } from "../api/schema.ts";
+import type { ExternalDatabase, UpdateAttempt } from "../api/schema.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { Lookup, Observation, PasswordSet } from "./knowledge.ts";
 
@@ -14,7 +14,7 @@ export interface OperationResult {
    * The resourceVersion lost in a cluster restore. If set, `object` is current even though its version is
    * older.
    */
-  readonly rewound?: string | undefined;
+  readonly lostVersion?: string | undefined;
   readonly gone?: true | undefined;
   /** The resource's removal was reported by a watch or list, not by a live read. */
   readonly goneFromWatch?: true | undefined;
@@ -43,13 +43,13 @@ export interface OperationResult {
   readonly tagged?: { readonly id: string; readonly at: number } | undefined;
   /** The outcome and end time of an update request. */
   readonly modify?: { readonly outcome: "answered" | "unknown"; readonly at: number } | undefined;
-  readonly repair?: readonly Repair[] | undefined;
+  readonly repair?: readonly UpdateAttempt[] | undefined;
   readonly secret?: ObservedSecret | undefined;
   /** When the first request for `secret` was sent. Later watch events can supersede the response. */
   readonly secretAt?: number | undefined;
   /** A Secret delivered by the watch. Older versions are ignored, except after a cluster restore. */
   readonly watchedSecret?:
-    | { readonly secret: ObservedSecret; readonly rewound?: boolean | undefined }
+    | { readonly secret: ObservedSecret; readonly restored?: boolean | undefined }
     | undefined;
   readonly secretsRemoved?: readonly string[] | undefined;
   /** UID of a deleted Secret. */

@@ -25,7 +25,7 @@ import { pendingAttempts } from "./model/update_attempts.ts";
 import { quotaCondition } from "./model/quota.ts";
 import { oneLine } from "./conditions.ts";
 import { CONDITION_TYPES, type ConditionType } from "./vocabulary.ts";
-import { isSameMessage } from "./wording.ts";
+import { isSameMessage } from "./provider_messages.ts";
 
 /** A condition without `lastTransitionTime`. */
 export type TimelessCondition = Omit<Condition, "lastTransitionTime">;

@@ -5,7 +5,26 @@
  */
 
 import type { ObservedSecret } from "./model/connection_secret.ts";
-import type { ClassView } from "./class_view.ts";
+import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
+
+/** The current settings of a resource's class. */
+export interface ClassView {
+  /** The class name, or "" for the account configured by flags. */
+  readonly name: string;
+  /** Why the class cannot be used, if it is missing or invalid. */
+  readonly missing?: string | undefined;
+  /** Classes have not been listed yet. The actor waits without writing a status. */
+  readonly loading?: boolean | undefined;
+  readonly allowed?: ClassBounds | undefined;
+  readonly defaults?: ClassDefaults | undefined;
+  readonly adoption?: readonly AdoptionGrant[] | undefined;
+  /** When its spec last changed, in monotonic milliseconds. */
+  readonly changedAt?: number | undefined;
+  /** The account configured by flags accepts no new databases, because that would bypass the default class. */
+  readonly closed?: boolean | undefined;
+  /** When the class's credentials last changed, in monotonic milliseconds. */
+  readonly credentialsAt?: number | undefined;
+}
 
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
@@ -21,8 +40,8 @@ export interface View {
     /** The provider name written to connection Secrets. */
     readonly name?: string | undefined;
     /**
-     * Whether its databases are of no use without a password, or take one where a resource asks for one. `unknown`: they
-     * are taken to, but nobody said that none is to be there.
+     * Whether databases always need a password or accept one on request. If `unknown`, the provider did not
+     * specify, so existing Secrets are kept.
      */
     readonly passwords?: "always" | "asked" | "unknown" | undefined;
     /** Whether the provider supports final snapshots. */

@@ -1,35 +1,34 @@
 /**
- * Time as the operator sees it: one injected object, so that a simulation can own every wait.
- *
- * Nothing outside this module and `main.ts` reads the ambient clock or sets an ambient timer.
+ * The injectable clock. The operator reads time and sets timers through it, so that tests can run in virtual
+ * time.
  *
  * @module
  */
 
-/** A pending timer; its content belongs to the clock that made it. */
+/** An opaque timer handle. */
 export type TimerId = unknown;
 
 /** Wall time, monotonic time and timers. XState takes the same object as its actor clock. */
 export interface Clock {
-  /** Wall time in milliseconds since the Unix epoch; may jump. Only for what people and other programs read. */
+  /** Returns milliseconds since the Unix epoch. Wall time can jump, so do not measure durations with it. */
   now(): number;
-  /** Monotonic time in milliseconds from an arbitrary origin; never jumps back. Every duration is measured with it. */
+  /** Returns milliseconds since an arbitrary origin. The value never decreases. */
   monotonic(): number;
-  /** Calls `fn` once after `ms` milliseconds. Longer waits than 2^31−1 ms are cut to that (they would fire at once). */
+  /** Calls `fn` once after `ms` milliseconds, capped at {@linkcode MAX_TIMER_MS}. */
   setTimeout(fn: () => void, ms: number): TimerId;
   /** Cancels a timer; unknown and fired timers are ignored. */
   clearTimeout(id: TimerId): void;
 }
 
-/** The longest timer that platforms take, in milliseconds: above it `setTimeout` fires at once. */
+/** Maximum timer delay in milliseconds. With a longer delay, `setTimeout` fires immediately. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** Wall time `ms` as `metav1.Time` writes it: RFC 3339 in UTC, to the second. */
+/** Formats a wall time like `metav1.Time`: RFC 3339 in UTC, with whole seconds. */
 export function rfc3339(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d{3}Z$/, "Z");
 }
 
-/** The machine's own clock. */
+/** The real clock. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),

@@ -1,10 +1,10 @@
 /**
- * Whether two plain values say the same.
+ * Deep equality for JSON values.
  *
  * @module
  */
 
-/** Compares plain data (as JSON holds it): the order of an object's keys is no matter, nor are keys whose value is `undefined`. */
+/** Compares two JSON values, ignoring key order and keys whose value is `undefined`. */
 export function equal(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

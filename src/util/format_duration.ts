@@ -1,11 +1,11 @@
 /**
- * Durations for people.
+ * Human-readable durations.
  *
  * @module
  */
 
-/** A duration as kubectl prints ages: its largest unit or two. */
-export function spell(ms: number): string {
+/** Formats a duration like the AGE column of kubectl, for example `45s`, `3m20s` or `2d`. */
+export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds < 120) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);

@@ -1,10 +1,12 @@
 /**
- * Work that is done for whoever asks first, and kept for all who ask after.
+ * Lazy asynchronous initialization.
  *
  * @module
  */
 
-/** `make`, done at the first call and kept; one that failed is done anew at the next call. */
+/**
+ * Returns a function that calls `make` once and caches the result. After a failure, the next call retries.
+ */
 export function once<T>(make: () => Promise<T>): () => Promise<T> {
   let made: Promise<T> | undefined;
   return () =>

@@ -1,5 +1,5 @@
 /**
- * Randomness as the operator sees it: injected, so that a run can be replayed from a seed.
+ * Injectable random numbers, so that a simulation can be replayed from a seed.
  *
  * @module
  */

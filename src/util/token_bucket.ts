@@ -1,14 +1,14 @@
 /**
- * A limit of so many a second, of which some may come at once.
+ * A rate limit that allows bursts.
  *
  * @module
  */
 
-/** The limit; it may change while it holds. */
+/** The settings of a bucket. They can change while the bucket is in use. */
 export interface Rate {
-  /** How many a second; 0 or less means no limit. */
+  /** Tokens added per second. Zero or less disables the limit. */
   readonly ratePerSecond: number;
-  /** How many at once after a time without any. */
+  /** Capacity of the bucket. */
   readonly burst: number;
 }
 
@@ -17,13 +17,13 @@ export class TokenBucket {
   #tokens: number;
   #at: number;
 
-  /** `monotonic`: milliseconds that never run backwards. */
+  /** `monotonic` returns the monotonic time in milliseconds. */
   constructor(private readonly rate: Rate, private readonly monotonic: () => number) {
     this.#tokens = rate.burst;
     this.#at = monotonic();
   }
 
-  /** Takes one: `undefined` when it may pass, else the whole seconds after which one may. */
+  /** Takes a token. Returns `undefined` on success, or the number of seconds until a token is available. */
   take(): number | undefined {
     const { ratePerSecond: rate, burst } = this.rate;
     if (rate <= 0) return undefined;

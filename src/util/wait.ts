@@ -1,16 +1,17 @@
 /**
- * Waits that end: every promise the operator awaits has a deadline and a signal.
+ * Cancelable delays and deadlines on the injected clock. `@std/async` has equivalents for code that uses real
+ * time.
  *
  * @module
  */
 import type { Clock } from "./clock.ts";
 
-/** A wait went past its deadline. The work may still go on and take effect. */
+/** An action exceeded its deadline. It may still be running and take effect. */
 export class DeadlineError extends Error {
   override readonly name = "DeadlineError";
-  /** `action` names what was waited for; `ms` is the deadline in milliseconds. */
+  /** `action` describes what timed out, and `ms` is the timeout in milliseconds. */
   constructor(readonly action: string, readonly ms: number) {
-    super(`${action}: no answer within ${ms} ms`);
+    super(`${action}: timed out after ${ms} ms`);
   }
 }
 
@@ -38,12 +39,12 @@ export function aborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** What {@linkcode withDeadline} needs. */
+/** Options for {@linkcode withDeadline}. */
 export interface DeadlineOptions {
   readonly clock: Clock;
   /** The deadline in milliseconds. */
   readonly ms: number;
-  /** What is waited for, for the error's text. */
+  /** Describes the action in the error message. */
   readonly action: string;
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined;

@@ -6,7 +6,7 @@
 import type { Clock } from "../../util/clock.ts";
 import { MinuteCount, slotOf } from "./minute.ts";
 
-/** Counts calls; there are a handful of verbs and of error classes. */
+/** Counts the provider calls of one account. */
 export class CallTally {
   readonly #clock: Clock;
   readonly #verbs = new Map<string, MinuteCount>();
@@ -16,7 +16,7 @@ export class CallTally {
     this.#clock = clock;
   }
 
-  /** Counts a call that ended. */
+  /** Counts a completed call. */
   count(verb: string, outcome: string): void {
     const slot = slotOf(this.#clock);
     counter(this.#verbs, verb).count(slot);
@@ -28,7 +28,7 @@ export class CallTally {
     return this.#sums(this.#verbs);
   }
 
-  /** Calls in the last minute that failed, by error class; an absence is an answer. */
+  /** Returns the last minute's failures by error class. "Not found" is not a failure. */
   failures(): Record<string, number> {
     return this.#sums(this.#failures);
   }

@@ -1,8 +1,7 @@
 /**
- * The calls that an actor's effects make, to the cloud and to Kubernetes, as the history keeps them: raw, few, and
- * without a secret.
+ * Records each operation's provider and Kubernetes calls, without credentials.
  *
- * An effect is known by its `AbortSignal`: XState makes one for each, and every call is given it.
+ * Calls are matched to their operation by its `AbortSignal`, which XState creates for each invocation.
  *
  * @module
  */
@@ -11,14 +10,15 @@ import { messageOf } from "../../util/text.ts";
 import { type Cluster, type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
 import type { CreateRequest, ModifyRequest } from "../../providers/provider.ts";
-import type { Failed } from "./failure.ts";
-import { messageKept, shared } from "./intern.ts";
+import type { ErrorHandler } from "./failure.ts";
+import { sanitizeMessage, shared } from "./intern.ts";
+import type { ProviderCall } from "../../account/client.ts";
 
-/** Calls of one effect that are kept; an effect makes a handful. */
+/** Maximum number of calls recorded per operation. */
 export const MAX_CALLS = 12;
 
-/** What a call was about, or what it brought, as facts; words are made of them on request. */
-export type CallFact =
+/** A summary of a call's request or response. */
+export type CallDetail =
   | { readonly kind: "error"; readonly message: string }
   | { readonly kind: "names"; readonly names: readonly string[] }
   | {
@@ -27,7 +27,7 @@ export type CallFact =
     readonly version: string | undefined;
     readonly sizeGb: number | undefined;
     readonly deletionProtection: boolean | undefined;
-    /** That one was sent, never which. */
+    /** Whether the request included a password. */
     readonly password: boolean;
     readonly tags: readonly string[];
   }
@@ -42,57 +42,43 @@ export interface Call {
   readonly outcome: string;
   readonly at: number;
   readonly durationMs: number;
-  readonly fact: CallFact | undefined;
+  readonly fact: CallDetail | undefined;
 }
 
-/** A call as the way to the provider tells of it. Times are monotonic milliseconds. */
-export interface CloudCall {
-  /** Of the effect that made it. */
-  readonly signal: AbortSignal;
-  readonly verb: string;
-  readonly outcome: string;
-  readonly sentAt: number;
-  /** What was asked for, for `create` and `modify`. */
-  readonly request?: CreateRequest | ModifyRequest | undefined;
-  /** What a change was about. */
-  readonly error?: unknown;
-  readonly answer?: unknown;
-}
+/** Collects the calls of running operations. */
+export class CallRecorder {
+  readonly #operations = new WeakMap<AbortSignal, Call[]>();
 
-/** The calls of the effects that run. */
-export class CallBook {
-  readonly #effects = new WeakMap<AbortSignal, Call[]>();
+  /** `failed` receives errors thrown while recording a call. */
+  constructor(private readonly clock: Clock, private readonly failed: ErrorHandler) {}
 
-  /** `failed`: told where a call cannot be noted. */
-  constructor(private readonly clock: Clock, private readonly failed: Failed) {}
-
-  /** An effect begins; its calls come to the list that is returned, also those that end after it. */
+  /** Starts recording an operation. Returns the list that its calls are appended to. */
   begin(signal: AbortSignal): readonly Call[] {
     const calls: Call[] = [];
-    this.#effects.set(signal, calls);
+    this.#operations.set(signal, calls);
     return calls;
   }
 
-  /** Notes a call to the cloud; one that no effect made, such as a list for all, is not kept. */
-  cloud({ signal, verb, outcome, sentAt, request, error, answer }: CloudCall): void {
+  /** Records a provider call. Ignores calls made outside an operation, such as polls. */
+  cloud({ signal, verb, outcome, sentAt, request, error, response: answer }: ProviderCall): void {
     const calls = this.#room(signal);
     if (calls === undefined) return;
     const fact = error === undefined
-      ? request === undefined ? brought(answer) : wanted(request)
-      : { kind: "error" as const, message: messageKept(messageOf(error)) };
+      ? request === undefined ? summarizeResponse(answer) : summarizeRequest(request)
+      : { kind: "error" as const, message: sanitizeMessage(messageOf(error)) };
     calls.push(this.#call("cloud", verb, outcome, sentAt, fact));
   }
 
-  /** Does a request to Kubernetes and notes it. */
+  /** Sends a Kubernetes request and records it. */
   async kubernetes<T>(
     signal: AbortSignal,
     verb: string,
-    fact: CallFact | undefined,
+    fact: CallDetail | undefined,
     request: () => Promise<T>,
   ): Promise<T> {
     if (this.#room(signal) === undefined) return await request();
     const sentAt = this.clock.monotonic();
-    const note = (outcome: string, fact: CallFact | undefined) => {
+    const note = (outcome: string, fact: CallDetail | undefined) => {
       try {
         this.#room(signal)?.push(this.#call("kubernetes", verb, outcome, sentAt, fact));
       } catch (error) {
@@ -104,19 +90,19 @@ export class CallBook {
       answer = await request();
     } catch (error) {
       const outcome = error instanceof KubeError ? error.kind : "failed";
-      note(outcome, { kind: "error", message: messageKept(messageOf(error)) });
+      note(outcome, { kind: "error", message: sanitizeMessage(messageOf(error)) });
       throw error;
     }
-    note("ok", fact); // a call that was done is done, whether or not it can be noted
+    note("ok", fact); // A recording error must not count as a failed request.
     return answer;
   }
 
   #room(signal: AbortSignal): Call[] | undefined {
-    const calls = this.#effects.get(signal);
+    const calls = this.#operations.get(signal);
     return calls === undefined || calls.length >= MAX_CALLS ? undefined : calls;
   }
 
-  #call(to: Call["to"], verb: string, outcome: string, sentAt: number, fact: CallFact | undefined): Call {
+  #call(to: Call["to"], verb: string, outcome: string, sentAt: number, fact: CallDetail | undefined): Call {
     const took = this.clock.monotonic() - sentAt;
     return {
       to,
@@ -131,7 +117,7 @@ export class CallBook {
 
 const NONE: readonly string[] = [];
 
-function wanted(request: CreateRequest | ModifyRequest): CallFact {
+function summarizeRequest(request: CreateRequest | ModifyRequest): CallDetail {
   const { version, sizeGb, tags, password, deletionProtection } = request;
   return {
     kind: "wanted",
@@ -144,29 +130,30 @@ function wanted(request: CreateRequest | ModifyRequest): CallFact {
   };
 }
 
-function brought(answer: unknown): CallFact | undefined {
+function summarizeResponse(answer: unknown): CallDetail | undefined {
   if (typeof answer !== "object" || answer === null) return undefined;
   const { providerState, items } = answer as Readonly<Record<string, unknown>>;
   if (Array.isArray(items)) return { kind: "count", count: items.length };
   return typeof providerState === "string" ? inState(providerState, "") : undefined;
 }
 
-const inState = shared((state): CallFact => ({ kind: "database", state }));
+const inState = shared((state): CallDetail => ({ kind: "database", state }));
 
-/** The cluster whose single reads and writes are noted; lists and watches are nobody's in particular. */
-export function recordedCluster(cluster: Cluster, book: CallBook | undefined): Cluster {
-  if (book === undefined) return cluster;
+/** Wraps a cluster client to record gets and patches of resources. */
+export function recordedCluster(cluster: Cluster, recorder: CallRecorder | undefined): Cluster {
+  if (recorder === undefined) return cluster;
   return {
-    get: (key, options) => book.kubernetes(options.signal, "get", undefined, () => cluster.get(key, options)),
+    get: (key, options) =>
+      recorder.kubernetes(options.signal, "get", undefined, () => cluster.get(key, options)),
     patch: (key, operations, options) =>
-      book.kubernetes(
+      recorder.kubernetes(
         options.signal,
         "patch",
         written(operations),
         () => cluster.patch(key, operations, options),
       ),
     patchStatus: (key, operations, options) =>
-      book.kubernetes(
+      recorder.kubernetes(
         options.signal,
         "patchStatus",
         written(operations),
@@ -180,31 +167,31 @@ export function recordedCluster(cluster: Cluster, book: CallBook | undefined): C
   };
 }
 
-/** The same for Secrets, of which the name alone is kept. */
+/** Wraps a Secret client to record its calls. Only the Secret's name is stored. */
 export function recordedSecrets(
   secrets: Secrets | undefined,
-  book: CallBook | undefined,
+  recorder: CallRecorder | undefined,
 ): Secrets | undefined {
-  if (secrets === undefined || book === undefined) return secrets;
+  if (secrets === undefined || recorder === undefined) return secrets;
   return {
     get: (key, options) =>
-      book.kubernetes(options.signal, "getSecret", named(key.name), () => secrets.get(key, options)),
+      recorder.kubernetes(options.signal, "getSecret", named(key.name), () => secrets.get(key, options)),
     create: (secret, options) =>
-      book.kubernetes(
+      recorder.kubernetes(
         options.signal,
         "createSecret",
         named(secret.metadata.name),
         () => secrets.create(secret, options),
       ),
     patch: (key, operations, options) =>
-      book.kubernetes(
+      recorder.kubernetes(
         options.signal,
         "patchSecret",
         named(key.name),
         () => secrets.patch(key, operations, options),
       ),
     delete: (key, uid, options) =>
-      book.kubernetes(
+      recorder.kubernetes(
         options.signal,
         "deleteSecret",
         named(key.name),
@@ -215,15 +202,15 @@ export function recordedSecrets(
   };
 }
 
-/** The paths that a patch writes; what it tests is no news, and values are not kept. */
-function written(operations: readonly JsonPatchOperation[]): CallFact {
+/** Returns the paths that a patch writes, without their values. */
+function written(operations: readonly JsonPatchOperation[]): CallDetail {
   let paths = "";
   for (const { op, path } of operations) if (op !== "test") paths += paths === "" ? path : ` ${path}`;
   return ofPaths(paths, "");
 }
 
-const ofPaths = shared((paths): CallFact => ({ kind: "names", names: paths.split(" ") }));
+const ofPaths = shared((paths): CallDetail => ({ kind: "names", names: paths.split(" ") }));
 
-function named(name: string): CallFact {
+function named(name: string): CallDetail {
   return { kind: "names", names: [name] };
 }

@@ -1,5 +1,5 @@
 /**
- * What brought a step of an actor, as facts: small, and without a secret. `words.ts` says them.
+ * Summarizes the event that caused a history step. Summaries are small and contain no credentials.
  *
  * @module
  */
@@ -11,40 +11,40 @@ import type { DatabaseEvent } from "../../statechart/events.ts";
 import type { ExternalState, Knowledge } from "../../statechart/knowledge.ts";
 import type { OperationResult } from "../../statechart/operation_result.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
-import type { Effect } from "../../statechart/vocabulary.ts";
-import { cut, messageKept, shared, sharedText } from "./intern.ts";
+import type { Operation } from "../../statechart/vocabulary.ts";
+import { sanitizeMessage, shared, sharedText, truncate } from "./intern.ts";
 
-/** Characters of a value that are kept: an annotation may have a quarter of a million. */
+/** Maximum stored length of a value. An annotation can be as large as 256 KiB. */
 const MAX_VALUE = 100;
 
-/** One field that is another now. */
+/** The old and new values of a changed field. */
 export interface FieldChange {
   readonly field: string;
   readonly from: unknown;
   readonly to: unknown;
 }
 
-/** Why a step was made. */
+/** The cause of a history step. */
 export type Cause =
   | {
     readonly kind: "object";
     readonly resourceVersion: string;
     readonly fields: readonly FieldChange[];
-    /** Its deletion is asked for from now on. */
+    /** This change marked the resource for deletion. */
     readonly deletion: boolean;
-    /** The cluster went back in time: the version that was lost. */
-    readonly rewound: string | undefined;
+    /** The resourceVersion lost in a cluster restore. */
+    readonly lostVersion: string | undefined;
   }
   | { readonly kind: "gone" }
   | {
     readonly kind: "seen";
-    readonly by: "list" | Effect;
-    /** The provider's word for its state; `undefined`: it is not there. */
+    readonly by: "list" | Operation;
+    /** The state that the provider reported, or `undefined` if the database was not found. */
     readonly state: string | undefined;
     readonly fields: readonly FieldChange[];
     readonly copies: number;
   }
-  | { readonly kind: "found"; readonly by: "list" | Effect; readonly count: number }
+  | { readonly kind: "found"; readonly by: "list" | Operation; readonly count: number }
   | { readonly kind: "unlisted" }
   | { readonly kind: "unreadable"; readonly errorClass: string; readonly message: string }
   | { readonly kind: "secret"; readonly what: string; readonly name: string | undefined }
@@ -53,32 +53,32 @@ export type Cause =
   | {
     readonly kind: "start";
     readonly resourceVersion: string;
-    /** What is another than when the actor before it fell asleep or failed: mostly what it was woken for. */
+    /** The fields that changed since the previous actor hibernated or crashed. */
     readonly fields: readonly FieldChange[];
     readonly deletion: boolean;
   }
   | { readonly kind: "sleep" }
-  | { readonly kind: "ended"; readonly effect: Effect; readonly outcome: string | undefined }
+  | { readonly kind: "ended"; readonly operation: Operation; readonly outcome: string | undefined }
   | {
     readonly kind: "failed";
-    readonly effect: Effect;
+    readonly operation: Operation;
     readonly errorClass: string;
     readonly code: string | undefined;
     readonly message: string;
-    /** Failures of it in a row, and the wait before the next try in milliseconds. */
+    /** The number of consecutive failures. */
     readonly attempt: number | undefined;
     readonly delayMs: number | undefined;
   }
   | { readonly kind: "crash"; readonly message: string }
   | { readonly kind: "other"; readonly type: string };
 
-/** What was known before a step: that which causes are told against. */
+/** The resource and database before a step, used to compute what changed. */
 export interface Before {
   readonly object: ExternalDatabase | undefined;
   readonly database: ExternalState | undefined;
 }
 
-/** Any event of the machine, XState's own among them. */
+/** A machine event, including XState's internal events. */
 interface AnyEvent {
   readonly type: string;
   readonly output?: unknown;
@@ -92,7 +92,7 @@ const GONE: Cause = { kind: "gone" };
 const UNLISTED: Cause = { kind: "unlisted" };
 const SLEEP: Cause = { kind: "sleep" };
 
-/** The cause that an event is; `from` is the state that it met, and `after` what was known once it was taken in. */
+/** Summarizes an event that the actor received in the state `from`. */
 export function causeOf(
   event: AnyEvent,
   from: string,
@@ -108,7 +108,7 @@ export function causeOf(
         resourceVersion: e.object.metadata.resourceVersion,
         fields: objectChanges(before.object, e.object),
         deletion: asksDeletion(before.object, e.object),
-        rewound: e.rewound,
+        lostVersion: e.lostVersion,
       };
     case "object.gone":
       return GONE;
@@ -119,7 +119,7 @@ export function causeOf(
     case "external.unlisted":
       return UNLISTED;
     case "external.unreadable":
-      return { kind: "unreadable", errorClass: e.errorClass, message: messageKept(e.message) };
+      return { kind: "unreadable", errorClass: e.errorClass, message: sanitizeMessage(e.message) };
     case "binding.changed":
       return e.gone === undefined
         ? { kind: "secret", what: "changed", name: e.secret?.kind === "ours" ? e.secret.name : undefined }
@@ -148,49 +148,49 @@ function internalCause(
   }
   if (event.type === "xstate.stop") return SLEEP;
   if (event.type.startsWith("xstate.after.")) return TIMER;
-  const effect = from.slice(from.lastIndexOf(".") + 1) as Effect;
-  if (event.type.startsWith("xstate.error.")) return failedCause(effect, event.error, after);
+  const operation = from.slice(from.lastIndexOf(".") + 1) as Operation;
+  if (event.type.startsWith("xstate.error.")) return failedCause(operation, event.error, after);
   if (event.type.startsWith("xstate.done.")) {
-    return endedCause(effect, (event.output ?? {}) as OperationResult, before);
+    return endedCause(operation, (event.output ?? {}) as OperationResult, before);
   }
   return { kind: "other", type: event.type };
 }
 
 function failedCause(
-  effect: Effect,
+  operation: Operation,
   error: unknown,
   { failures }: Pick<Knowledge, "failures">,
 ): Cause {
-  const failure = failures[effect];
+  const failure = failures[operation];
   return {
     kind: "failed",
-    effect,
+    operation,
     errorClass: error instanceof OperationError ? error.errorClass : "bug",
     code: error instanceof OperationError ? error.code : undefined,
-    message: messageKept(messageOf(error)),
+    message: sanitizeMessage(messageOf(error)),
     attempt: failure?.attempt,
     delayMs: failure?.at === undefined ? undefined : Math.max(0, Math.round(failure.until - failure.at)),
   };
 }
 
-function endedCause(effect: Effect, learned: OperationResult, before: Before): Cause {
-  const { observation, lookup, create, modify } = learned;
-  if (learned.gone) return GONE;
+function endedCause(operation: Operation, result: OperationResult, before: Before): Cause {
+  const { observation, lookup, create, modify } = result;
+  if (result.gone) return GONE;
   if (observation?.kind === "absent") {
-    return notThere(effect, "");
+    return notThere(operation, "");
   }
   if (observation?.kind === "present") {
-    return seenCause(effect, observation.database, before, learned.copies?.length ?? 0);
+    return seenCause(operation, observation.database, before, result.copies?.length ?? 0);
   }
-  if (lookup !== undefined) return { kind: "found", by: effect, count: lookup.found.length };
-  return ended(effect, create?.outcome ?? modify?.outcome ?? "");
+  if (lookup !== undefined) return { kind: "found", by: operation, count: lookup.found.length };
+  return ended(operation, create?.outcome ?? modify?.outcome ?? "");
 }
 
 function asksDeletion(before: ExternalDatabase | undefined, after: ExternalDatabase): boolean {
   return after.metadata.deletionTimestamp !== undefined && before?.metadata.deletionTimestamp === undefined;
 }
 
-function seenCause(by: "list" | Effect, database: ExternalState, before: Before, copies: number): Cause {
+function seenCause(by: "list" | Operation, database: ExternalState, before: Before, copies: number): Cause {
   const fields = databaseChanges(before.database, database);
   if (fields.length === 0 && copies === 0) return seenAsBefore(by, database.providerState);
   return { kind: "seen", by, state: sharedText(database.providerState), fields, copies };
@@ -198,27 +198,27 @@ function seenCause(by: "list" | Effect, database: ExternalState, before: Before,
 
 const seenAsBefore = shared((by, state): Cause => ({
   kind: "seen",
-  by: by as "list" | Effect,
+  by: by as "list" | Operation,
   state,
   fields: NONE,
   copies: 0,
 }));
-const notThere = shared((effect): Cause => ({
+const notThere = shared((operation): Cause => ({
   kind: "seen",
-  by: effect as Effect,
+  by: operation as Operation,
   state: undefined,
   fields: NONE,
   copies: 0,
 }));
-const ended = shared((effect, outcome): Cause => ({
+const ended = shared((operation, outcome): Cause => ({
   kind: "ended",
-  effect: effect as Effect,
+  operation: operation as Operation,
   outcome: outcome === "" ? undefined : outcome,
 }));
 
 const ANNOTATIONS = Object.values(ANNOTATION);
 
-/** What is another in a newer copy of a resource, as far as an actor heeds it. */
+/** Returns the changes to the spec and to the operator's annotations. */
 function objectChanges(
   before: ExternalDatabase | undefined,
   after: ExternalDatabase,
@@ -266,17 +266,17 @@ function changeOf(field: string, from: unknown, to: unknown): FieldChange {
 }
 
 function short(value: unknown): unknown {
-  return typeof value === "string" ? cut(value, MAX_VALUE) : value;
+  return typeof value === "string" ? truncate(value, MAX_VALUE) : value;
 }
 
 const fieldName = shared((path, key) => `${path}.${key}`);
 
-/** Whether two causes say the same, so that one may stand for both: versions and times apart. */
+/** Returns whether two causes are similar enough to merge into one history entry. */
 export function sameCause(a: Cause, b: Cause): boolean {
   if (a === b) return true;
   if (a.kind !== b.kind) return false;
   switch (a.kind) {
-    case "object": { // what an actor heeds is always told
+    case "object": { // Relevant changes always get their own entry.
       const other = b as typeof a;
       return isPlain(a) && isPlain(other);
     }
@@ -286,14 +286,15 @@ export function sameCause(a: Cause, b: Cause): boolean {
     }
     case "failed": {
       const other = b as typeof a;
-      return a.effect === other.effect && a.errorClass === other.errorClass && a.code === other.code;
+      return a.operation === other.operation && a.errorClass === other.errorClass && a.code === other.code;
     }
     default:
       return equal(a, b);
   }
 }
 
-/** Nothing that an actor heeds is another: a label, somebody's status. */
+/** Returns whether only irrelevant fields changed, such as labels or the status. */
 function isPlain(cause: Cause & { readonly kind: "object" | "start" }): boolean {
-  return cause.fields.length === 0 && !cause.deletion && !("rewound" in cause && cause.rewound !== undefined);
+  return cause.fields.length === 0 && !cause.deletion &&
+    !("lostVersion" in cause && cause.lostVersion !== undefined);
 }

@@ -1,5 +1,5 @@
 /**
- * What becomes of an error inside of the history: it is the operator's eye, and must never hurt its hand.
+ * Error handlers for the history recorder. A recording error must not interrupt reconciliation.
  *
  * @module
  */
@@ -7,24 +7,24 @@ import type { Logger } from "../../telemetry/log.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
 
-/** Takes an error that came while something was noted. */
-export type Failed = (error: unknown) => void;
+/** Handles an error thrown while recording history. */
+export type ErrorHandler = (error: unknown) => void;
 
-/** Throws it on, into the actor or the call that was noted: for tests and simulations, where it is to be seen. */
-export const thrownOn: Failed = (error) => {
+/** Rethrows the error, so that tests and simulations fail on it. */
+export const rethrow: ErrorHandler = (error) => {
   throw error;
 };
 
-/** Counts each and logs the first; what was to be noted is missing, and nothing else. */
-export function toldOnce(
-  { log, metrics }: { readonly log: Logger; readonly metrics: Pick<Metrics, "noteFailed"> },
-): Failed {
-  let told = false;
+/** Returns a handler that counts every error in a metric and logs only the first. */
+export function logFirstError(
+  { log, metrics }: { readonly log: Logger; readonly metrics: Pick<Metrics, "historyFailed"> },
+): ErrorHandler {
+  let logged = false;
   return (error) => {
-    metrics.noteFailed();
-    if (told) return;
-    told = true;
-    log.log("error", "A step could not be noted in the history; further ones are only counted", {
+    metrics.historyFailed();
+    if (logged) return;
+    logged = true;
+    log.log("error", "Failed to record a history entry. Further failures appear only in metrics", {
       code: "HistoryFailed",
       error: messageOf(error),
     });

@@ -1,12 +1,9 @@
 /**
- * What every actor went through: a bounded ring of steps per resource, made from what XState tells an inspector and from
- * the calls of the effects.
+ * Records the recent steps of every actor, from XState inspection events and operation calls.
  *
- * Promised: facts alone are kept, and words are made on request; a step costs no text. At most {@linkcode MAX_STEPS} steps
- * for each resource, fewer where there are so many that all together would be more than {@linkcode MAX_TOTAL}; a step
- * that repeats the one before, or a pair that repeats the pair before, is counted and not kept. It is kept by UID, so
- * that an actor's restart and sleep are entries in it, and ends with the resource; the last {@linkcode MAX_GONE}
- * resources that went are kept. No secret is in it. What fails in it fails nobody else (`failure.ts`).
+ * Each resource keeps up to {@linkcode MAX_STEPS} steps, or fewer if the total would exceed
+ * {@linkcode MAX_TOTAL}. Repeated steps are merged, and text is formatted only on request. History is keyed
+ * by UID, so it survives actor restarts and hibernation. It contains no credentials.
  *
  * @module
  */
@@ -15,55 +12,69 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import type { DatabaseContext } from "../../statechart/context.ts";
-import { CallBook, type CloudCall } from "./calls.ts";
+import { CallRecorder } from "./calls.ts";
 import { causeOf } from "./cause.ts";
 import { CallTally } from "./call_tally.ts";
-import { type ActorLog, type Draft, INITIAL, NOTHING, type Open, type Seen } from "./draft.ts";
-import { type Failed, thrownOn } from "./failure.ts";
-import { messageKept } from "./intern.ts";
+import {
+  type ActorLog,
+  INITIAL,
+  type InspectedSnapshot,
+  type MutableActorLog,
+  NOTHING,
+  type OpenStep,
+} from "./actor_log.ts";
+import { type ErrorHandler, rethrow } from "./failure.ts";
+import { sanitizeMessage } from "./intern.ts";
 import { slotOf } from "./minute.ts";
 import { type Edge, pathOf, Routes } from "./route.ts";
-import { eventKind, keepStep, letGo, MAX_STEPS, MAX_TOTAL, MIN_STEPS, type Step } from "./steps.ts";
+import { appendStep, eventKind, evictOldest, MAX_STEPS, MAX_TOTAL, MIN_STEPS, type Step } from "./steps.ts";
+import type { ProviderCall } from "../../account/client.ts";
 
-/** Resources that are kept after they went. */
+/** Maximum number of deleted resources whose history is kept. */
 export const MAX_GONE = 100;
 
-/** Told of every resource whose actor made a step, and of those that went. */
+/** Receives a notification when a resource changes or is deleted. */
 export interface HistoryListener {
   changed(uid: string): void;
   gone(uid: string): void;
 }
 
-/** The recorder; one for an operator. */
+/** The history recorder that all actors share. */
 export class History {
-  readonly book: CallBook;
+  readonly calls: CallRecorder;
   readonly #clock: Clock;
-  readonly #logs = new Map<string, Draft>();
-  readonly #gone = new Map<string, Draft>();
+  readonly #logs = new Map<string, MutableActorLog>();
+  readonly #gone = new Map<string, MutableActorLog>();
   readonly #routes = new Routes();
   readonly #tallies = new Map<string, CallTally>();
   readonly #listeners = new Set<HistoryListener>();
-  readonly #most: number;
-  readonly #failed: Failed;
+  readonly #maxTotalSteps: number;
+  readonly #failed: ErrorHandler;
   #limit = MAX_STEPS;
 
-  /** `most`: steps for all resources together. `onFailure`: takes what could not be noted. @default it is thrown on */
+  /**
+   * `maxTotalSteps` limits the steps of all resources combined. `onFailure` handles recording errors and
+   * rethrows by default.
+   */
   constructor(
     clock: Clock,
-    { most = MAX_TOTAL, onFailure = thrownOn }: { readonly most?: number; readonly onFailure?: Failed } = {},
+    { maxTotalSteps = MAX_TOTAL, onFailure = rethrow }: {
+      readonly maxTotalSteps?: number;
+      readonly onFailure?: ErrorHandler;
+    } = {},
   ) {
     this.#clock = clock;
-    this.#most = most;
+    this.#maxTotalSteps = maxTotalSteps;
     this.#failed = onFailure;
-    this.book = new CallBook(clock, onFailure);
+    this.calls = new CallRecorder(clock, onFailure);
   }
 
-  /** What is kept of a resource, by UID; also of one that went. */
+  /** Returns the history of a live or recently deleted resource. */
   of(uid: string): ActorLog | undefined {
     return this.#logs.get(uid) ?? this.#gone.get(uid);
   }
 
-  /** The resource of this name that went last. */
+  /** Returns the history of the most recently deleted resource with this name. */
   lastGone(namespace: string, name: string): ActorLog | undefined {
     let found: ActorLog | undefined;
     for (const log of this.#gone.values()) if (log.name === name && log.namespace === namespace) found = log;
@@ -75,69 +86,69 @@ export class History {
     return this.#routes.edges();
   }
 
-  /** The time in slots, for {@linkcode Edge.lastMinute}. */
+  /** The current time slot, for {@linkcode Edge.lastMinute}. */
   get slot(): number {
     return slotOf(this.#clock);
   }
 
-  /** Actors in each configuration. */
+  /** Returns the number of actors in each state. */
   configurations(): Record<string, number> {
     const counts: Record<string, number> = {};
     for (const { at } of this.#logs.values()) counts[at] = (counts[at] ?? 0) + 1;
     return counts;
   }
 
-  /** The calls of one site in the last minute. */
-  tally(site: string): CallTally {
-    let tally = this.#tallies.get(site);
-    if (tally === undefined) this.#tallies.set(site, tally = new CallTally(this.#clock));
+  /** Returns the call counters of an account. */
+  tally(account: string): CallTally {
+    let tally = this.#tallies.get(account);
+    if (tally === undefined) this.#tallies.set(account, tally = new CallTally(this.#clock));
     return tally;
   }
 
-  /** Tells `listener` from now on; returns what ends that. */
+  /** Adds a listener and returns a function that removes it. */
   listen(listener: HistoryListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Something of a resource changed beside its actor. */
+  /** Notifies listeners that a resource changed. */
   touch(uid: string): void {
     this.#guarded(() => {
       for (const listener of this.#listeners) listener.changed(uid);
     });
   }
 
-  /** An effect of a resource begins. */
+  /** Starts recording the calls of an operation. */
   begin(uid: string, signal: AbortSignal): void {
     const log = this.#logs.get(uid);
-    const calls = this.book.begin(signal);
+    const calls = this.calls.begin(signal);
     if (log !== undefined) log.running = calls;
   }
 
-  /** A call to a site's account ended. */
-  cloudCall(site: string, call: CloudCall): void {
+  /** Records a completed provider call. */
+  cloudCall(account: string, call: ProviderCall): void {
     this.#guarded(() => {
-      this.tally(site).count(call.verb, call.outcome);
-      this.book.cloud(call);
+      this.tally(account).count(call.verb, call.outcome);
+      this.calls.cloud(call);
     });
   }
 
-  /** A resource's actor failed: what it was about ends with that, and XState tells no inspector of it. */
+  /** Records an actor crash, for which XState emits no inspection event. */
   crashed(uid: string, error: unknown): void {
     this.#guarded(() => this.#crashed(uid, error));
   }
 
-  /** The resource is gone, or nothing runs for it any more. */
+  /** Marks a resource as deleted or no longer reconciled. */
   retire(uid: string): void {
     this.#guarded(() => {
       const log = this.#logs.get(uid);
       if (log !== undefined) this.#keepGone(log);
-      // Also of one whose actor never came to know anything: it was a row nevertheless.
+      // The dashboard also lists resources that have no history, so always notify.
       for (const listener of this.#listeners) listener.gone(uid);
     });
   }
 
-  /** An inspector of actors: all that is kept of their steps comes by it. */
+  /** The XState inspector to pass to each actor. */
   readonly inspect = (inspection: InspectionEvent): void => {
     try {
       this.#inspect(inspection);
@@ -156,7 +167,7 @@ export class History {
 
   #crashed(uid: string, error: unknown): void {
     const log = this.#logs.get(uid);
-    if (log === undefined) return this.touch(uid); // in its first step; the resource is there all the same
+    if (log === undefined) return this.touch(uid); // The actor crashed before its first step.
     const { open, before: { object } } = log;
     const last = log.steps.at(-1);
     log.open = undefined;
@@ -165,7 +176,7 @@ export class History {
       n: ++log.count,
       at: this.#clock.now(),
       event: eventKind(open?.event.type ?? "crash"),
-      cause: { kind: "crash", message: messageKept(messageOf(error)) },
+      cause: { kind: "crash", message: sanitizeMessage(messageOf(error)) },
       route: open?.route ?? this.#routes.from(log.at),
       durationMs: Math.round(this.#clock.monotonic() - log.since),
       generation: object?.metadata.generation ?? 0,
@@ -178,7 +189,7 @@ export class History {
     this.touch(uid);
   }
 
-  #keepGone(log: Draft): void {
+  #keepGone(log: MutableActorLog): void {
     const { uid } = log;
     this.#logs.delete(uid);
     log.goneAt = this.#clock.now();
@@ -190,34 +201,34 @@ export class History {
         break;
       }
     }
-    this.#limited();
+    this.#updateLimit();
   }
 
   #inspect(inspection: InspectionEvent): void {
     const { type } = inspection;
     if (type !== "@xstate.microstep" && type !== "@xstate.snapshot") return;
-    if ((inspection.actorRef as AnyActorRef).sessionId !== inspection.rootId) return; // an effect's own
-    const snapshot = inspection.snapshot as unknown as Seen;
+    if ((inspection.actorRef as AnyActorRef).sessionId !== inspection.rootId) return; // Skip child actors.
+    const snapshot = inspection.snapshot as unknown as InspectedSnapshot;
     const { value, status, context } = snapshot;
-    if (context?.knowledge === undefined) return; // it failed before it knew anything
+    if (context?.knowledge === undefined) return; // The actor failed during initialization.
     const { object } = context.knowledge;
     const { uid } = object.metadata;
     if (type === "@xstate.microstep") {
-      const log = this.#logs.get(uid) ?? this.#begun(object);
+      const log = this.#logs.get(uid) ?? this.#createLog(object);
       return this.#microstep(log, inspection.event, value, inspection._transitions);
     }
-    // The last snapshot is told after those who observe the actor, who may have retired it by then.
+    // XState notifies subscribers before inspectors, so the resource may already be retired.
     const retired = status === "active" ? undefined : this.#gone.get(uid);
-    const log = this.#logs.get(uid) ?? retired ?? this.#begun(object);
-    this.#stepped(log, inspection.event, value, context as DatabaseContext);
+    const log = this.#logs.get(uid) ?? retired ?? this.#createLog(object);
+    this.#finishStep(log, inspection.event, value, context as DatabaseContext);
     if (retired !== undefined) retired.before = NOTHING;
   }
 
-  #begun({ metadata }: ExternalDatabase): Draft {
+  #createLog({ metadata }: ExternalDatabase): MutableActorLog {
     const { uid, namespace, name } = metadata;
     const back = this.#gone.get(uid);
     this.#gone.delete(uid);
-    const log: Draft = back ?? {
+    const log: MutableActorLog = back ?? {
       uid,
       namespace,
       name,
@@ -233,27 +244,27 @@ export class History {
     };
     log.goneAt = undefined;
     this.#logs.set(uid, log);
-    this.#limited();
+    this.#updateLimit();
     return log;
   }
 
-  #limited(): void {
-    const fair = Math.floor(this.#most / Math.max(1, this.#logs.size));
+  #updateLimit(): void {
+    const fair = Math.floor(this.#maxTotalSteps / Math.max(1, this.#logs.size));
     const limit = Math.max(MIN_STEPS, Math.min(MAX_STEPS, fair));
     const less = limit < this.#limit;
     this.#limit = limit;
-    // Also those that make no step for long; as the limit falls by whole steps, a fleet that grows pays that some times.
-    if (less) { for (const log of this.#logs.values()) log.dropped += letGo(log.steps, limit); }
+    // Trim idle resources too. This scan is rare because the limit only falls in whole steps.
+    if (less) { for (const log of this.#logs.values()) log.dropped += evictOldest(log.steps, limit); }
   }
 
   #microstep(
-    log: Draft,
-    event: Open["event"],
+    log: MutableActorLog,
+    event: OpenStep["event"],
     value: unknown,
     transitions: readonly { readonly target?: unknown }[],
   ): void {
-    // One that was left open is of an actor that failed in its first step.
-    const open = log.open = log.open?.event === event ? log.open : this.#opened(log, event);
+    // Discard an unfinished step left by an actor that crashed on startup.
+    const open = log.open = log.open?.event === event ? log.open : this.#openStep(log, event);
     const path = pathOf(value);
     const moves = transitions.some((t) => t.target !== undefined);
     if (!moves && path === open.route.to) return;
@@ -261,7 +272,7 @@ export class History {
     open.route = this.#routes.step(open.route, path, this.slot);
   }
 
-  #opened(log: Draft, event: Open["event"]): Open {
+  #openStep(log: MutableActorLog, event: OpenStep["event"]): OpenStep {
     const starts = event.type === "xstate.init";
     const from = starts ? "" : log.at;
     const begun = this.#routes.from(from);
@@ -269,20 +280,20 @@ export class History {
       event,
       calls: starts ? undefined : log.running,
       from,
-      // What is told first of a new actor is where the first decision led.
+      // XState reports no microstep into the initial state, so add it here.
       route: starts ? this.#routes.step(begun, INITIAL, this.slot) : begun,
       left: starts,
     };
   }
 
-  /** The steps from one rest, or effect, to the next are over. */
-  #stepped(
-    log: Draft,
-    event: Open["event"],
+  /** Completes a step once the actor reaches a waiting state or starts an operation. */
+  #finishStep(
+    log: MutableActorLog,
+    event: OpenStep["event"],
     value: unknown,
     { knowledge, decision }: DatabaseContext,
   ): void {
-    const open = log.open ?? this.#opened(log, event);
+    const open = log.open ?? this.#openStep(log, event);
     log.open = undefined;
     const { object, observation } = knowledge;
     const now = this.#clock.monotonic();
@@ -297,12 +308,12 @@ export class History {
     log.at = pathOf(value);
     const moved = open.route.to !== open.from;
     const calls = open.left ? open.calls : undefined;
-    // An effect that was begun meanwhile has calls of its own.
+    // Keep the call list of an operation that started during this step.
     if (open.left && log.running === open.calls) log.running = undefined;
     const ready = decision.ready.reason;
     const synced = decision.synced.reason;
     const last = log.steps.at(-1);
-    // Nothing was decided otherwise: what was known already, or a wait that led to the rest of it.
+    // Skip steps that changed nothing, such as the watch event for the operator's own write.
     const idle = !moved && calls === undefined && last?.ready === ready && last.synced === synced &&
       (echo || cause.kind === "world" || cause.kind === "timer" || cause.kind === "other");
     if (!idle) {
@@ -316,7 +327,7 @@ export class History {
         generation: object.metadata.generation,
         ready,
         synced,
-        calls: calls === undefined || calls.length === 0 ? undefined : calls.slice(), // without room to grow
+        calls: calls === undefined || calls.length === 0 ? undefined : calls.slice(), // Frees spare capacity.
         repeated: 0,
         lastAt: 0,
       });
@@ -325,7 +336,7 @@ export class History {
     this.touch(log.uid);
   }
 
-  #push(log: Draft, step: Step): void {
-    log.dropped += keepStep(log.steps, step, this.#limit);
+  #push(log: MutableActorLog, step: Step): void {
+    log.dropped += appendStep(log.steps, step, this.#limit);
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Facts that many steps of many actors have in common, kept once.
+ * Saves memory in the history by interning common values and truncating long strings.
  *
  * @module
  */
 import { maskUrls } from "../../telemetry/mask.ts";
 
-/** Entries that one table holds; what comes after is not shared, so that no cloud's words can make it grow for ever. */
+/** Maximum entries per table, so that arbitrary provider strings cannot grow it without bound. */
 const MAX_ENTRIES = 2_000;
 
-/** Makes a table that gives one value for each pair of keys. */
+/** Memoizes a function of two strings. */
 export function shared<T>(make: (first: string, second: string) => T): (first: string, second: string) => T {
   const table = new Map<string, Map<string, T>>();
   let size = 0;
@@ -25,23 +25,23 @@ export function shared<T>(make: (first: string, second: string) => T): (first: s
   };
 }
 
-/** The same text for equal texts: one that came with an answer does not keep that answer's copy. */
+/** Returns a shared copy of a string. */
 export const sharedText: (text: string) => string = (() => {
   const of = shared((text) => text);
   return (text: string) => of(text, "");
 })();
 
-/** Characters of a message that are kept. */
+/** Maximum stored length of a message. */
 const MAX_MESSAGE = 400;
 
-/** What is kept of a message: masked first and cut after, so that no cut hides the end of a credential from the mask. */
-export function messageKept(message: string): string {
-  return cut(maskUrls(message.slice(0, 4 * MAX_MESSAGE)), MAX_MESSAGE);
+/** Redacts and then truncates a message. Truncating first could leave part of a credential unredacted. */
+export function sanitizeMessage(message: string): string {
+  return truncate(maskUrls(message.slice(0, 4 * MAX_MESSAGE)), MAX_MESSAGE);
 }
 
-/** The first `most` characters of a text, and a sign that there were more; what is cut off is kept by nobody. */
-export function cut(text: string, most: number): string {
-  if (text.length <= most) return text;
-  // A slice alone would keep the whole text alive.
-  return JSON.parse(JSON.stringify(`${text.slice(0, most - 1)}…`));
+/** Truncates a string and appends an ellipsis if it is too long. */
+export function truncate(text: string, maxLength: number): string {
+  if (text.length <= maxLength) return text;
+  // Copy the string, because a V8 slice retains the whole original.
+  return JSON.parse(JSON.stringify(`${text.slice(0, maxLength - 1)}…`));
 }

@@ -1,5 +1,5 @@
 /**
- * Counts of the last minute, in a few slots of time.
+ * A counter with a sliding one-minute window.
  *
  * @module
  */
@@ -7,22 +7,21 @@ import type { Clock } from "../../util/clock.ts";
 
 /** Length of one slot, in milliseconds. */
 const SLOT_MS = 5_000;
-/** Slots that are kept: a minute. */
+/** The number of slots in one minute. */
 const SLOTS = 12;
 
-/** The time in slots, as {@linkcode MinuteCount} takes it. */
+/** Returns the current time slot for {@linkcode MinuteCount}. */
 export function slotOf(clock: Clock): number {
   return Math.floor(clock.monotonic() / SLOT_MS);
 }
 
-/** How often something happened, since the start and in the last minute. */
+/** Counts occurrences in total and over the last minute. */
 export class MinuteCount {
-  /** Since the start. */
   total = 0;
   readonly #counts = new Uint32Array(SLOTS);
   readonly #slots = new Int32Array(SLOTS).fill(-1);
 
-  /** Counts it; `slot` is the time by {@linkcode slotOf}. */
+  /** Counts one occurrence in a slot returned by {@linkcode slotOf}. */
   count(slot: number): void {
     const at = slot % SLOTS;
     if (this.#slots[at] !== slot) {
@@ -33,7 +32,7 @@ export class MinuteCount {
     this.total++;
   }
 
-  /** How often in the minute that ends with `slot`. */
+  /** Returns the count for the minute that ends with `slot`. */
   lastMinute(slot: number): number {
     let sum = 0;
     for (let i = 0; i < SLOTS; i++) {

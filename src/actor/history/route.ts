@@ -1,29 +1,28 @@
 /**
- * Which way an actor went through its statechart, and how often each step of such ways was taken.
+ * Records the routes that actors take through the statechart and counts each transition.
  *
- * A way is kept once for all actors that went it, so that to note one costs a look-up and no memory. There are as many as
- * the statechart has ways from one rest to the next, which are few.
+ * Routes are stored in a trie shared by all actors, so recording a known route allocates no memory.
  *
  * @module
  */
 import { shared } from "./intern.ts";
 import { MinuteCount } from "./minute.ts";
 
-/** States on one way; what is longer goes round in circles, and is kept by its two ends alone. */
+/** Maximum states per route. A longer route is a loop, and only its first and last states are kept. */
 const MAX_STATES = 16;
 
-/** One transition from state to state, counted. */
+/** The counter for one transition. */
 export class Edge extends MinuteCount {
   constructor(readonly from: string, readonly to: string) {
     super();
   }
 }
 
-/** A way through the statechart: the state it began in, those that were passed, and the last. */
+/** The sequence of states that an actor passed through in one step. */
 export interface Route {
-  /** Dotted paths, such as `Available.idle`; at least one. `""`: before the first state. */
+  /** One or more dotted state paths. An empty string marks the start of the actor. */
   readonly states: readonly string[];
-  /** The last of them. */
+  /** The last state of the route. */
   readonly to: string;
 }
 
@@ -32,12 +31,12 @@ interface Node extends Route {
   readonly next: Map<string, Node>;
 }
 
-/** All ways that were gone. */
+/** The set of all routes taken so far. */
 export class Routes {
   readonly #roots = new Map<string, Node>();
   readonly #edges = new Map<string, Map<string, Edge>>();
 
-  /** The way that has not left `state` yet. */
+  /** Returns the route that contains only `state`. */
   from(state: string): Route {
     let node = this.#roots.get(state);
     if (node === undefined) {
@@ -46,7 +45,7 @@ export class Routes {
     return node;
   }
 
-  /** `route` and one step more, which is counted. */
+  /** Extends a route by one state and counts the transition. */
   step(route: Route, to: string, slot: number): Route {
     const node = route as Node;
     let next = node.next.get(to);
@@ -58,7 +57,7 @@ export class Routes {
         edge: this.#edge(node.to, to),
         next: new Map(),
       };
-      // One that was cut begins anew, so that none grows for ever.
+      // Truncated routes are not stored, which bounds the depth of the trie.
       if (!long) node.next.set(to, next);
     }
     next.edge?.count(slot);
@@ -81,7 +80,7 @@ export class Routes {
 
 const inside = shared((top, leaf) => `${top}.${leaf}`);
 
-/** `{ Available: "idle" }` → `Available.idle`; the text is made once for each state. */
+/** Converts a state value such as `{ Available: "idle" }` to the interned path `Available.idle`. */
 export function pathOf(value: unknown): string {
   if (typeof value === "string") return value;
   if (typeof value !== "object" || value === null) return "";

@@ -1,5 +1,5 @@
 /**
- * The steps of one resource: few, the oldest let go first, and what repeats itself counted instead of kept.
+ * A bounded list of history steps that merges repeats and evicts the oldest steps first.
  *
  * @module
  */
@@ -7,13 +7,13 @@ import type { Call } from "./calls.ts";
 import { type Cause, sameCause } from "./cause.ts";
 import type { Route } from "./route.ts";
 
-/** Steps that are kept for one resource. */
+/** Maximum number of steps per resource. */
 export const MAX_STEPS = 64;
-/** Steps that are kept at least, however many resources there are. */
+/** The per-resource limit never falls below this number of steps. */
 export const MIN_STEPS = 8;
-/** Steps that are kept for all resources together, as long as none is left with fewer than {@linkcode MIN_STEPS}. */
+/** Maximum number of steps across all resources. {@linkcode MIN_STEPS} takes precedence. */
 export const MAX_TOTAL = 320_000;
-/** One step as it is kept. Times are wall times in milliseconds. */
+/** A stored history step. Timestamps are milliseconds since the epoch. */
 export interface Step {
   readonly n: number;
   readonly at: number;
@@ -30,7 +30,7 @@ export interface Step {
   lastAt: number;
 }
 
-/** The statechart's own name of an event, or what XState's own means; never a text of its own for each. */
+/** Maps XState's internal event types to short names. Returns other types unchanged. */
 export function eventKind(type: string): string {
   if (!type.startsWith("xstate.")) return type;
   if (type.startsWith("xstate.done.")) return "done";
@@ -40,8 +40,8 @@ export function eventKind(type: string): string {
   return type === "xstate.stop" ? "sleep" : type;
 }
 
-/** Adds a step, or counts it where it repeats the last one, or with the last one the two before; how many were let go. */
-export function keepStep(steps: Step[], step: Step, limit: number): number {
+/** Appends a step, merging a repeated step or pair of steps. Returns the number of evicted steps. */
+export function appendStep(steps: Step[], step: Step, limit: number): number {
   const n = steps.length;
   if (n >= 1 && same(steps[n - 1]!, step)) {
     repeat(steps[n - 1]!, step);
@@ -53,11 +53,11 @@ export function keepStep(steps: Step[], step: Step, limit: number): number {
     return 0;
   }
   steps.push(step);
-  return letGo(steps, limit);
+  return evictOldest(steps, limit);
 }
 
-/** Lets the oldest steps beyond `limit` go; how many. */
-export function letGo(steps: Step[], limit: number): number {
+/** Evicts the oldest steps beyond `limit` and returns how many were removed. */
+export function evictOldest(steps: Step[], limit: number): number {
   const over = Math.max(0, steps.length - limit);
   if (over > 0) steps.splice(0, over);
   return over;
@@ -68,7 +68,7 @@ function repeat(kept: Step, step: Step): void {
   kept.lastAt = step.lastAt || step.at;
 }
 
-/** Whether one step stands for both: the same way, for the same cause, with the same calls. */
+/** Returns whether two steps have the same route, cause, conditions and calls. */
 function same(a: Step, b: Step): boolean {
   return a.route === b.route && a.event === b.event && a.generation === b.generation && a.ready === b.ready &&
     a.synced === b.synced && sameCause(a.cause, b.cause) && sameCalls(a.calls, b.calls);

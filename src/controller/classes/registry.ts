@@ -1,8 +1,9 @@
 /**
- * The classes: which there are, which is the default, which site a resource belongs to, and what each says in its status.
+ * Watches ExternalDatabaseClasses, selects the default, maps resources to provider accounts and writes class
+ * status.
  *
- * Nothing is decided by classes that are not known yet: until they are listed, a resource that names one, or that a
- * default could be for, waits. A cluster without their CRD has none.
+ * A resource that could belong to a class waits until the classes have been listed. A cluster without the
+ * class CRD has no classes.
  *
  * @module
  */
@@ -18,189 +19,201 @@ import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
-import { Reflector, type ReflectorOptions } from "../../kube/reflector.ts";
+import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { NO_PROVIDER } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
-import { classNameOf, type ClassView } from "../../statechart/class_view.ts";
+import { classNameOf } from "../../statechart/class_view.ts";
+import type { ClassView } from "../../statechart/view.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
-import { classStatusOf, classStatusPatch, classWords } from "./status.ts";
-import { ClassWrites } from "./status_backoff.ts";
+import { classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
+import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
-import type { ProviderAccount, SiteTuning } from "../../account/account.ts";
+import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 
-/** What the operator is given to serve classes. */
+/** The dependencies that class support needs. */
 export interface ClassesDeps {
   readonly port: ClassesPort;
-  /** Makes the provider of a class; throws an Error that names the field at fault. */
-  readonly provide: (request: ClassRequest, name: string) => DatabaseProvider;
-  /** Where a class's Secret is when the class does not say. */
+  /** Creates the provider for a class. Throws an error that names the invalid field. */
+  readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
+  /** Default namespace of credentials Secrets. */
   readonly ownNamespace: string;
 }
 
-/** What a {@linkcode ClassRegistry} takes. */
-export interface DirectoryOptions {
-  /** Absent: there are no classes, and one that a resource names is missing. */
+/** Options for a {@linkcode ClassRegistry}. */
+export interface ClassRegistryOptions {
+  /** If undefined, classes are disabled and any class that a resource names is reported as missing. */
   readonly classes: ClassesDeps | undefined;
-  /** The site of the flags. */
-  readonly flags: ProviderAccount;
-  readonly makeSite: (name: string, provider: DatabaseProvider) => ProviderAccount;
-  readonly tuning: SiteTuning;
+  /** The account configured by flags. */
+  readonly flagAccount: ProviderAccount;
+  readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
+  readonly settings: AccountSettings;
   readonly callTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly reflector?: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs"> | undefined;
-  /** Throws when this process may not write now (rule 21). */
+  /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  /** Whether a resource is of the site. */
-  readonly isUsed: (site: ProviderAccount) => boolean;
-  /** The resources of a site must decide anew. */
-  readonly onChange: (site: ProviderAccount) => void;
+  /** Returns whether any resource uses the account. */
+  readonly isUsed: (account: ProviderAccount) => boolean;
+  /** Called when the account's resources need to be reconciled. */
+  readonly onChange: (account: ProviderAccount) => void;
 }
 
-/** What a resource without class is told where the flags name no account. */
+/** The view for a resource that has no class when the flags configure no provider either. */
 const NO_CLASS: ClassView = {
   name: "",
-  missing: "the resource names no class, no class is the default, and the operator has no account of its own",
+  missing: "no class found. Set spec.className or create a default ExternalDatabaseClass",
 };
 
-/** Longest time between two looks at what the statuses are to say, in milliseconds. */
+/** Maximum interval between class status checks, in milliseconds. */
 const REPORT_MS = 5_000;
-/** Shortest, in milliseconds. */
-const REPORT_DISTANCE_MS = 500;
-/** Time after which an operator that is refused the right to list classes all along serves none, in milliseconds. */
+/** Minimum interval between class status checks, in milliseconds. */
+const MIN_REPORT_MS = 500;
+/** How long to wait for permission to list classes before continuing without them, in milliseconds. */
 const FORBIDDEN_MS = 10_000;
-/** Time between two looks for a CRD that is not installed, in milliseconds. */
+/** Interval between checks for a missing class CRD, in milliseconds. */
 const NO_CRD_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 
-/** All classes. */
+/** Holds a {@linkcode ClassRuntime} for each class that exists or that a resource refers to. */
 export class ClassRegistry {
-  readonly #o: DirectoryOptions;
-  readonly #sites = new Map<string, ClassRuntime>();
-  /** Under which class something may have been begun for a UID, "" being the flags'. */
-  readonly #begun = new Map<string, string>();
+  readonly #o: ClassRegistryOptions;
+  readonly #runtimes = new Map<string, ClassRuntime>();
+  /**
+   * The class in which provisioning may have started, by resource UID. `""` is the account configured by
+   * flags.
+   */
+  readonly #pinned = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
-  readonly #summons: PollTrigger;
-  readonly #writes = new ClassWrites();
+  readonly #trigger: PollTrigger;
+  readonly #backoff = new StatusBackoff();
   #signal: AbortSignal | undefined;
-  #heard = false;
+  #synced = false;
   #problem: string | undefined;
   #default: string | undefined;
   #defaults: readonly string[] = [];
 
-  constructor(options: DirectoryOptions) {
+  constructor(options: ClassRegistryOptions) {
     this.#o = options;
-    this.#summons = new PollTrigger(options.clock, REPORT_DISTANCE_MS);
+    this.#trigger = new PollTrigger(options.clock, MIN_REPORT_MS);
     const { classes, clock, random, log, metrics } = options;
-    this.#heard = classes === undefined;
+    this.#synced = classes === undefined;
     this.#reflector = classes && new Reflector<ExternalDatabaseClass>({
       ...options.reflector,
       cluster: classes.port.classes,
-      what: "the classes",
+      description: "ExternalDatabaseClasses",
       clock,
       random,
       log,
       metrics,
       handler: {
-        onUpsert: (object) => this.#take(object.metadata.name, object),
-        onGone: ({ metadata }) => this.#take(metadata.name, undefined),
+        onUpsert: (object) => this.#apply(object.metadata.name, object),
+        onGone: ({ metadata }) => this.#apply(metadata.name, undefined),
         onSynced: () => this.#listed(),
       },
     });
   }
 
-  /** The default class, where there is one. */
+  /** Name of the default class, if any. */
   get defaultClass(): string | undefined {
     return this.#default;
   }
 
-  /** The sites of all classes. */
-  *sites(): Iterable<ProviderAccount> {
-    for (const { site } of this.#sites.values()) yield site;
+  /** Yields the account of each class. */
+  *accounts(): Iterable<ProviderAccount> {
+    for (const { account } of this.#runtimes.values()) yield account;
   }
 
   /**
-   * The class that a resource is of. Once its finalizer was seen with nothing recorded yet, what was or may have been begun
-   * then stays where it was begun, whatever becomes of finalizer and pin before the status names the class (S1, S2).
+   * Returns the name of a resource's class. A create may be in flight once the finalizer is set, so the class
+   * is remembered until the status records it. Otherwise, editing the finalizer or the class annotation could
+   * create a second database in another account.
    */
   #nameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
     const { metadata: { uid }, status } = object;
-    const begun = this.#begun.get(uid);
-    if (begun !== undefined && status?.className === undefined) return begun;
+    const pinned = this.#pinned.get(uid);
+    if (pinned !== undefined && status?.className === undefined) return pinned;
     const name = classNameOf(object, defaultClass);
     if (hasFinalizer(object) && status?.className === undefined && status?.providerId === undefined) {
-      this.#begun.set(uid, name);
+      this.#pinned.set(uid, name);
     }
     return name;
   }
 
-  /** A resource of this UID is known no more. */
+  /** Drops the remembered class of a deleted resource. */
   forget(uid: string): void {
-    this.#begun.delete(uid);
+    this.#pinned.delete(uid);
   }
 
-  /** The class of a resource, as it is now; `undefined` where the flags hold. */
+  /**
+   * Returns the current state of a resource's class, or `undefined` if it uses the account configured by
+   * flags.
+   */
   view(object: ExternalDatabase): ClassView | undefined {
-    // A tenant can set the finalizer and so select the account of the flags, but cannot write the status.
+    // A tenant can select the account configured by flags by setting the finalizer, but cannot write the
+    // status.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
-    if (!this.#heard) {
-      const probe = "?"; // no name of a class
+    if (!this.#synced) {
+      const probe = "?"; // placeholder for the default class, which is not known yet
       const name = this.#nameOf(object, probe);
       if (name === "" && established) return undefined;
-      return { name: name === probe ? "" : name, unheard: true, missing: this.#problem };
+      return { name: name === probe ? "" : name, loading: true, missing: this.#problem };
     }
     const name = this.#nameOf(object, this.#default);
     if (name === "") {
-      if (this.#o.flags.gateway.name === NO_PROVIDER) return NO_CLASS;
+      if (this.#o.flagAccount.client.name === NO_PROVIDER) return NO_CLASS;
       return established || this.#default === undefined ? undefined : { name, closed: true };
     }
     if (this.#o.classes === undefined) {
-      return { name, missing: `classes are not served here, and the resource names "${name}"` };
+      return {
+        name,
+        missing: `the resource uses class "${name}", but classes are disabled in this operator`,
+      };
     }
-    const known = this.#siteOf(name);
-    const { spec, missing } = known;
+    const runtime = this.#runtimeOf(name);
+    const { spec, missing } = runtime;
     return {
       name,
       missing,
       allowed: spec?.allowed,
       defaults: spec?.defaults,
       adoption: spec?.adoption,
-      changedAt: known.changedAt,
-      credentialsAt: known.credentialsAt,
+      changedAt: runtime.changedAt,
+      credentialsAt: runtime.credentialsAt,
     };
   }
 
-  /** The site that a resource's database is, or is to be, at. */
-  siteOf(object: ExternalDatabase): ProviderAccount {
+  /** Returns the account that holds, or will hold, the resource's database. */
+  accountOf(object: ExternalDatabase): ProviderAccount {
     const name = this.#nameOf(object, this.#default);
-    return name === "" || this.#o.classes === undefined ? this.#o.flags : this.#siteOf(name).site;
+    return name === "" || this.#o.classes === undefined ? this.#o.flagAccount : this.#runtimeOf(name).account;
   }
 
-  /** Follows the classes and works for them until the signal aborts. */
+  /** Watches the classes and runs their accounts until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#reflector === undefined) return;
     this.#signal = signal;
-    for (const known of this.#sites.values()) known.begin(signal);
-    await Promise.all([this.#follow(this.#reflector, signal), this.#report(signal)]);
-    await Promise.all([...this.#sites.values()].map((known) => known.ended()));
+    for (const runtime of this.#runtimes.values()) runtime.start(signal);
+    await Promise.all([this.#watch(this.#reflector, signal), this.#syncStatuses(signal)]);
+    await Promise.all([...this.#runtimes.values()].map((runtime) => runtime.close()));
   }
 
-  #siteOf(name: string): ClassRuntime {
-    const known = this.#sites.get(name);
-    if (known !== undefined) return known;
-    const { classes, tuning, callTimeoutMs, clock, random, log, metrics } = this.#o;
-    if (classes === undefined) throw new Error("There are no classes here");
+  #runtimeOf(name: string): ClassRuntime {
+    const runtime = this.#runtimes.get(name);
+    if (runtime !== undefined) return runtime;
+    const { classes, settings, callTimeoutMs, clock, random, log, metrics } = this.#o;
+    if (classes === undefined) throw new Error("Classes are disabled");
     const options: ClassRuntimeOptions = {
       name,
-      makeSite: (provider) => this.#o.makeSite(name, provider),
-      provide: classes.provide,
+      createAccount: (provider) => this.#o.createAccount(name, provider),
+      createProvider: classes.createProvider,
       port: classes.port,
       ownNamespace: classes.ownNamespace,
-      tuning,
+      settings,
       callTimeoutMs,
       clock,
       random,
@@ -209,21 +222,21 @@ export class ClassRegistry {
       reflector: this.#o.reflector,
       onChange: () => this.#changed(name),
     };
-    const made = new ClassRuntime(options);
-    this.#sites.set(name, made);
-    if (this.#signal !== undefined) made.begin(this.#signal);
-    return made;
+    const created = new ClassRuntime(options);
+    this.#runtimes.set(name, created);
+    if (this.#signal !== undefined) created.start(this.#signal);
+    return created;
   }
 
-  async #follow(reflector: Reflector<ExternalDatabaseClass>, signal: AbortSignal): Promise<void> {
+  async #watch(reflector: Reflector<ExternalDatabaseClass>, signal: AbortSignal): Promise<void> {
     if (await this.#probe(signal)) await reflector.run(signal);
   }
 
-  /** Waits until the classes can be listed; false when the signal aborted first. */
+  /** Waits until the classes can be listed. Returns false if the signal aborts first. */
   async #probe(signal: AbortSignal): Promise<boolean> {
     const { classes, clock, random, log } = this.#o;
-    let told: string | undefined;
-    let refusedSince: number | undefined;
+    let logged: string | undefined;
+    let forbiddenSince: number | undefined;
     for (let failures = 0; !signal.aborted;) {
       try {
         await classes?.port.classes.list({ limit: 1, signal });
@@ -232,26 +245,31 @@ export class ClassRegistry {
         if (signal.aborted) return false;
         const message = messageOf(error);
         const kind = error instanceof KubeError ? error.kind : undefined;
-        // A role without the right may be of before there were classes; a right that is only late must not be missed.
-        refusedSince = kind === "forbidden" ? refusedSince ?? clock.monotonic() : undefined;
-        const patience = refusedSince === undefined
+        // The permission may be missing for good, or the role binding may still be propagating. Wait briefly
+        // to find out.
+        forbiddenSince = kind === "forbidden" ? forbiddenSince ?? clock.monotonic() : undefined;
+        const remainingMs = forbiddenSince === undefined
           ? Infinity
-          : refusedSince + FORBIDDEN_MS - clock.monotonic();
-        const none = kind === "notFound" || patience <= 0;
-        if (told !== message) {
-          told = message;
+          : forbiddenSince + FORBIDDEN_MS - clock.monotonic();
+        const none = kind === "notFound" || remainingMs <= 0;
+        if (logged !== message) {
+          logged = message;
           if (none) {
-            log.log("info", `There are no classes, as the CRD ${CLASS_CRD_NAME} is not installed`, {
-              code: "ClassCrdMissing",
-            });
+            log.log(
+              "info",
+              `Continuing without classes: the CRD ${CLASS_CRD_NAME} is not installed or the operator cannot list it`,
+              {
+                code: "ClassCrdMissing",
+              },
+            );
           } else log.log("warn", "Failed to list the classes", { code: "ClassListFailed", error: message });
         }
         this.#problem = message;
         if (none) this.#listed();
         const wait = none
           ? jitter(random, NO_CRD_MS)
-          : Math.min(patience, backoffMs(RETRY, failures++, random));
-        await sleep(clock, wait, signal).catch(() => {}); // the abort itself
+          : Math.min(remainingMs, backoffMs(RETRY, failures++, random));
+        await sleep(clock, wait, signal).catch(() => {});
       }
     }
     return false;
@@ -259,31 +277,31 @@ export class ClassRegistry {
 
   #listed(): void {
     this.#problem = undefined;
-    const first = !this.#heard;
-    this.#heard = true;
-    this.#choose();
-    if (first) this.#everyone();
+    const first = !this.#synced;
+    this.#synced = true;
+    this.#selectDefault();
+    if (first) this.#notifyAll();
   }
 
-  #take(name: string, object: ExternalDatabaseClass | undefined): void {
-    this.#siteOf(name).take(object);
-    this.#writes.shown(name);
-    if (this.#heard) this.#choose();
-    this.#summons.request();
+  #apply(name: string, object: ExternalDatabaseClass | undefined): void {
+    this.#runtimeOf(name).apply(object);
+    this.#backoff.observed(name);
+    if (this.#synced) this.#selectDefault();
+    this.#trigger.request();
   }
 
-  /** The newest of those that are marked is the default, as among StorageClasses. */
-  #choose(): void {
-    const marked = [...this.#sites.values()].flatMap(({ object }) =>
+  /** Selects the newest class that is marked as default, as Kubernetes does for StorageClasses. */
+  #selectDefault(): void {
+    const marked = [...this.#runtimes.values()].flatMap(({ object }) =>
       object?.metadata.annotations?.[IS_DEFAULT_CLASS] === "true" ? [object.metadata] : []
     );
-    const bornAt = (at: string | undefined) => Date.parse(at ?? "") || 0;
+    const createdAt = (at: string | undefined) => Date.parse(at ?? "") || 0;
     marked.sort((a, b) =>
-      bornAt(b.creationTimestamp) - bornAt(a.creationTimestamp) || (a.name < b.name ? -1 : 1)
+      createdAt(b.creationTimestamp) - createdAt(a.creationTimestamp) || (a.name < b.name ? -1 : 1)
     );
     const names = marked.map(({ name }) => name);
     if (names.length > 1 && names.join() !== this.#defaults.join()) {
-      this.#o.log.log("warn", "Several classes are marked as the default: the newest is", {
+      this.#o.log.log("warn", "Several classes are marked as default; using the newest", {
         code: "MultipleDefaultClasses",
         default: names[0],
         others: names.slice(1).join(", "),
@@ -292,59 +310,63 @@ export class ClassRegistry {
     this.#defaults = names;
     if (names[0] === this.#default) return;
     this.#default = names[0];
-    this.#o.log.log("info", "The default class", {
+    this.#o.log.log("info", "The default class changed", {
       code: "DefaultClassChanged",
-      databaseClass: this.#default ?? "none: the operator's own flags",
+      databaseClass: this.#default ?? "(none)",
     });
-    this.#everyone();
+    this.#notifyAll();
   }
 
-  #everyone(): void {
-    this.#o.onChange(this.#o.flags);
-    for (const site of this.sites()) this.#o.onChange(site);
-    this.#summons.request();
+  #notifyAll(): void {
+    this.#o.onChange(this.#o.flagAccount);
+    for (const account of this.accounts()) this.#o.onChange(account);
+    this.#trigger.request();
   }
 
   #changed(name: string): void {
-    const known = this.#sites.get(name);
-    if (known !== undefined && this.#heard) this.#o.onChange(known.site);
-    this.#summons.request();
+    const runtime = this.#runtimes.get(name);
+    if (runtime !== undefined && this.#synced) this.#o.onChange(runtime.account);
+    this.#trigger.request();
   }
 
-  /** Keeps the statuses as they are to be, and forgets what nobody uses. */
-  async #report(signal: AbortSignal): Promise<void> {
+  /** Keeps class status up to date, and drops deleted classes that no resource uses. */
+  async #syncStatuses(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      this.#summons.answer();
-      for (const known of [...this.#sites.values()]) {
-        known.tick();
-        if (known.object !== undefined) await this.#reportOne(known, known.object, signal);
-        else if (known.idle && !this.#o.isUsed(known.site)) {
-          this.#sites.delete(known.name);
-          this.#writes.forget(known.name);
-          void known.ended(); // what its provider holds: connections, a folder
+      this.#trigger.reset();
+      for (const runtime of [...this.#runtimes.values()]) {
+        runtime.tick();
+        if (runtime.object !== undefined) await this.#syncStatus(runtime, runtime.object, signal);
+        else if (runtime.idle && !this.#o.isUsed(runtime.account)) {
+          this.#runtimes.delete(runtime.name);
+          this.#backoff.forget(runtime.name);
+          void runtime.close();
         }
       }
-      await this.#summons.pause(REPORT_MS, signal);
+      await this.#trigger.wait(REPORT_MS, signal);
     }
   }
 
-  async #reportOne(known: ClassRuntime, object: ExternalDatabaseClass, signal: AbortSignal): Promise<void> {
+  async #syncStatus(
+    runtime: ClassRuntime,
+    object: ExternalDatabaseClass,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { classes, clock, log, fence } = this.#o;
     const { name } = object.metadata;
-    if (!this.#heard) return;
+    if (!this.#synced) return;
     const now = clock.monotonic();
     const isDefault = this.#defaults.includes(name);
     const newerDefault = isDefault && name !== this.#default ? this.#default : undefined;
-    const facts = known.facts({ isDefault, newerDefault });
+    const facts = runtime.state({ isDefault, newerDefault });
     const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
-    if (patch === undefined) return this.#writes.stands(name, now);
-    const words = classWords(facts);
-    if (!this.#writes.mayWrite(object, words, now)) return;
-    this.#writes.sent(name, now);
+    if (patch === undefined) return this.#backoff.upToDate(name, now);
+    const fingerprint = statusFingerprint(facts);
+    if (!this.#backoff.mayWrite(object, fingerprint, now)) return;
+    this.#backoff.sent(name, now);
     try {
       fence();
       await classes?.port.patchStatus(name, patch, { signal });
-      this.#writes.stored(object, words, now);
+      this.#backoff.stored(object, fingerprint, now);
     } catch (error) {
       if (signal.aborted) return;
       const gone = error instanceof KubeError && error.kind === "notFound";

@@ -1,8 +1,8 @@
 /**
- * One class at work: its provider made from what it says and from its Secret, its site started, tuned and stopped.
+ * Runs the provider account of one class, using the class's spec and credentials Secret.
  *
- * A class that is gone, or cannot be used, stops its site: nothing is begun or changed there any more. What is under way
- * ends by itself, and what was known of the account stays, so that a class that comes back goes on where it was.
+ * While the class is missing or invalid, new mutations are blocked. Calls in flight finish and the account's
+ * state is kept, so work resumes when the class is fixed.
  *
  * @module
  */
@@ -17,154 +17,157 @@ import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
-import { Reflector, type ReflectorOptions } from "../../kube/reflector.ts";
+import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { createNoProvider } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
-import type { ClassFacts } from "./status.ts";
-import type { ProviderAccount, SiteTuning } from "../../account/account.ts";
+import type { ClassState } from "./status.ts";
+import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 
-/** What a {@linkcode ClassRuntime} takes. */
+/** Options for a {@linkcode ClassRuntime}. */
 export interface ClassRuntimeOptions {
   readonly name: string;
-  readonly makeSite: (provider: DatabaseProvider) => ProviderAccount;
-  /** Makes the provider; throws an Error that names the field at fault. */
-  readonly provide: (request: ClassRequest, name: string) => DatabaseProvider;
+  readonly createAccount: (provider: DatabaseProvider) => ProviderAccount;
+  /** Creates the provider. Throws an error that names the invalid field. */
+  readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
   readonly port: Pick<ClassesPort, "secret">;
-  /** Where a Secret is when the class does not say. */
+  /** Default namespace of the credentials Secret. */
   readonly ownNamespace: string;
-  /** What holds where the class says nothing. */
-  readonly tuning: SiteTuning;
+  /** Defaults for the settings that the class omits. */
+  readonly settings: AccountSettings;
   readonly callTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly reflector?: Partial<ReflectorOptions<StoredSecret>> | undefined;
-  /** Told when its resources must decide anew. */
+  /** Called when the class's resources need to be reconciled. */
   readonly onChange: () => void;
 }
 
-/** What is known of a class's Secret: whether it was heard of, and what it holds. */
+/** The watch on a class's credentials Secret and its latest data. */
 interface SecretWatch {
   readonly key: ObjectKey;
   readonly reflector: Reflector<StoredSecret>;
   readonly abort: AbortController;
-  heard: boolean;
+  loaded: boolean;
   data: Readonly<Record<string, string>> | undefined;
 }
 
-/** One class. */
+/** The provider, credentials and account of one class. */
 export class ClassRuntime {
   readonly name: string;
-  readonly site: ProviderAccount;
+  readonly account: ProviderAccount;
   /** When the spec last changed, in monotonic milliseconds. */
   changedAt: number = Number.NEGATIVE_INFINITY;
   readonly #o: ClassRuntimeOptions;
   #object: ExternalDatabaseClass | undefined;
   #check: ClassCheck = {};
-  /** Why no provider can be made of it. */
-  #refused: string | undefined;
+  /** The error message, if the provider could not be created. */
+  #providerError: string | undefined;
   #secret: SecretWatch | undefined;
   #provider: DatabaseProvider | undefined;
   #running: { readonly abort: AbortController; readonly done: Promise<unknown> } | undefined;
-  /** The operator's own end; sites run only between {@linkcode begin} and that. */
+  /** Aborts when the operator stops. Undefined until {@linkcode start}. */
   #signal: AbortSignal | undefined;
   #rotatedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ClassRuntimeOptions) {
     this.#o = options;
     this.name = options.name;
-    this.site = options.makeSite(
-      createNoProvider(`The ExternalDatabaseClass "${options.name}" is not there`),
+    this.account = options.createAccount(
+      createNoProvider(`ExternalDatabaseClass "${options.name}" does not exist`),
     );
   }
 
-  /** The class as the cluster has it; `undefined` when it is not there. */
+  /** The class object, or `undefined` if it does not exist. */
   get object(): ExternalDatabaseClass | undefined {
     return this.#object;
   }
 
-  /** Why nothing can be begun under it. */
+  /** The reason that the class cannot be used, if any. */
   get missing(): string | undefined {
-    if (this.#object === undefined) return `the ExternalDatabaseClass "${this.name}" is not there`;
+    if (this.#object === undefined) return `ExternalDatabaseClass "${this.name}" does not exist`;
     const problem = this.#problem;
-    return problem && `the ExternalDatabaseClass "${this.name}" cannot be used: ${problem}`;
+    return problem && `ExternalDatabaseClass "${this.name}" is invalid: ${problem}`;
   }
 
-  /** What of its spec can be used. */
+  /** The valid fields of the class's spec. */
   get spec(): ClassSpec | undefined {
     return this.#check.spec;
   }
 
   get #problem(): string | undefined {
-    return this.#check.problem ?? this.#refused;
+    return this.#check.problem ?? this.#providerError;
   }
 
-  /** When its credentials changed last, monotonic milliseconds. */
+  /** When the credentials last changed, in monotonic milliseconds. */
   get credentialsAt(): number {
     return this.#rotatedAt;
   }
 
-  /** Nothing runs for it. */
+  /** Whether the class is deleted and has no work in progress. */
   get idle(): boolean {
     return this.#object === undefined && this.#running === undefined &&
-      this.site.gateway.mutationsInFlight === 0;
+      this.account.client.mutationsInFlight === 0;
   }
 
-  /** From now on it may run, until the signal aborts. */
-  begin(signal: AbortSignal): void {
+  /** Allows the account to run until the signal aborts. */
+  start(signal: AbortSignal): void {
     this.#signal = signal;
     if (this.#secret !== undefined) this.#watch(this.#secret);
     this.#update();
   }
 
-  /** Closes it, and resolves once all that ran has ended: after the signal aborted, or when nothing runs for it any more. */
-  async ended(): Promise<void> {
+  /**
+   * Waits for the account to stop, then closes the provider. Call after the signal aborts or when
+   * {@linkcode idle}.
+   */
+  async close(): Promise<void> {
     await this.#running?.done;
-    await this.#provider?.close?.().catch(() => {}); // what it held goes with the process
+    await this.#provider?.close?.().catch(() => {}); // best effort
   }
 
-  /** The class is new, changed, or gone. */
-  take(object: ExternalDatabaseClass | undefined): void {
+  /** Applies a new version of the class. Pass `undefined` if it was deleted. */
+  apply(object: ExternalDatabaseClass | undefined): void {
     const before = this.#object;
     this.#object = object;
-    const remade = object !== undefined && before?.metadata.uid !== object.metadata.uid;
-    // Only its status changed, most often by our own word, or a label: that is nothing to its resources (S5).
-    if (before !== undefined && object !== undefined && !remade && equal(before.spec, object.spec)) return;
+    const recreated = object !== undefined && before?.metadata.uid !== object.metadata.uid;
+    // Changes to the status or metadata do not affect the class's resources.
+    if (before !== undefined && object !== undefined && !recreated && equal(before.spec, object.spec)) return;
     this.changedAt = this.#o.clock.monotonic();
-    const { spec: was, pollMs } = this.#check;
+    const { spec: previous, pollMs } = this.#check;
     this.#check = object === undefined ? {} : checkClass(object.spec);
     const { spec, problem } = this.#check;
     if (problem !== undefined) {
-      this.#o.log.log("warn", "A class cannot be used", {
+      this.#o.log.log("warn", "The class is invalid", {
         code: "ClassUnusable",
         databaseClass: this.name,
         error: problem,
       });
     }
-    if (!equal(spec?.credentialsSecretRef, was?.credentialsSecretRef)) {
-      this.#follow(spec?.credentialsSecretRef);
+    if (!equal(spec?.credentialsSecretRef, previous?.credentialsSecretRef)) {
+      this.#watchSecret(spec?.credentialsSecretRef);
     }
-    if (object !== undefined) this.site.tune(this.#tuning());
+    if (object !== undefined) this.account.configure(this.#settings());
     if (spec !== undefined) {
-      const other = remade || this.#provider === undefined || was === undefined ||
-        !equal(was.parameters, spec.parameters) ||
-        (was.credentialsSecretRef === undefined) !== (spec.credentialsSecretRef === undefined);
-      if (other) this.#remake(spec);
+      const needsProvider = recreated || this.#provider === undefined || previous === undefined ||
+        !equal(previous.parameters, spec.parameters) ||
+        (previous.credentialsSecretRef === undefined) !== (spec.credentialsSecretRef === undefined);
+      if (needsProvider) this.#replaceProvider(spec);
     }
-    if (pollMs !== this.#check.pollMs) this.#stop(); // and begins anew with the other period
+    if (pollMs !== this.#check.pollMs) this.#stop(); // restarted below with the new interval
     this.#update();
     this.#o.onChange();
   }
 
-  /** What its status is to say. */
-  facts(defaults: Pick<ClassFacts, "isDefault" | "newerDefault">): ClassFacts {
-    const { info, error, errorClass } = this.site.account;
+  /** Returns the state from which the class's status is computed. */
+  state(defaults: Pick<ClassState, "isDefault" | "newerDefault">): ClassState {
+    const { info, error, errorClass } = this.account.identity;
     return {
       ...defaults,
-      refused: this.#problem,
+      specError: this.#problem,
       clamped: this.#check.clamped,
       credentials: this.#secretProblem(),
       account: info && { name: info.account },
@@ -172,45 +175,45 @@ export class ClassRuntime {
     };
   }
 
-  #tuning(): SiteTuning {
-    const { tuning } = this.#o;
+  #settings(): AccountSettings {
+    const { settings } = this.#o;
     const { spec, pollMs } = this.#check;
     return {
-      periodMs: pollMs ?? tuning.periodMs,
-      concurrency: spec?.rateLimit?.concurrency ?? tuning.concurrency,
-      ratePerSecond: spec?.rateLimit?.perSecond ?? tuning.ratePerSecond,
+      periodMs: pollMs ?? settings.periodMs,
+      concurrency: spec?.rateLimit?.concurrency ?? settings.concurrency,
+      ratePerSecond: spec?.rateLimit?.perSecond ?? settings.ratePerSecond,
     };
   }
 
-  #remake(spec: ClassSpec): void {
-    const { provide, log } = this.#o;
+  #replaceProvider(spec: ClassSpec): void {
+    const { createProvider, log } = this.#o;
     try {
-      const provider = provide({
+      const provider = createProvider({
         provider: spec.provider,
         parameters: spec.parameters ?? {},
         credentials: spec.credentialsSecretRef && (() => this.#credentials()),
       }, this.name);
-      this.#refused = undefined;
+      this.#providerError = undefined;
       const before = this.#provider;
       this.#provider = provider;
-      this.site.replace(provider);
+      this.account.replace(provider);
       if (before !== undefined) void this.#closeLater(before);
       this.#stop();
     } catch (error) {
-      this.#refused = messageOf(error);
-      log.log("warn", "A class cannot be used", {
+      this.#providerError = messageOf(error);
+      log.log("warn", "The class is invalid", {
         code: "ClassUnusable",
         databaseClass: this.name,
-        error: this.#refused,
+        error: this.#providerError,
       });
     }
   }
 
-  /** A provider that was replaced still answers what it was sent. */
+  /** Closes a replaced provider after its calls in flight have had time to finish. */
   async #closeLater(provider: DatabaseProvider): Promise<void> {
     const { clock, callTimeoutMs, log } = this.#o;
     try {
-      await sleep(clock, 2 * callTimeoutMs, this.#signal).catch(() => {}); // at the end at once
+      await sleep(clock, 2 * callTimeoutMs, this.#signal).catch(() => {}); // shutdown skips the wait
       await provider.close?.();
     } catch (error) {
       log.log("warn", "Failed to close a provider that was replaced", {
@@ -221,18 +224,19 @@ export class ClassRuntime {
     }
   }
 
-  /** Starts or stops the site, as is due. */
+  /** Starts or stops the account to match the state of the class. */
   #update(): void {
-    this.site.barred = this.missing;
-    // A field that means nothing bars changes; what is there is read all the same, if it is known where.
-    const readable = this.#check.spec !== undefined && this.#refused === undefined;
-    const due = this.#signal !== undefined && !this.#signal.aborted && readable &&
-      (this.#secret === undefined || this.#secret.heard);
-    if (!due) return this.#stop();
+    this.account.blockedReason = this.missing;
+    // An invalid field blocks mutations, but polling continues if the fields that select the account are
+    // valid.
+    const readable = this.#check.spec !== undefined && this.#providerError === undefined;
+    const shouldRun = this.#signal !== undefined && !this.#signal.aborted && readable &&
+      (this.#secret === undefined || this.#secret.loaded);
+    if (!shouldRun) return this.#stop();
     if (this.#running !== undefined || this.#signal === undefined) return;
     const abort = new AbortController();
     const signal = AbortSignal.any([this.#signal, abort.signal]);
-    this.#running = { abort, done: Promise.allSettled([this.site.run(signal)]) };
+    this.#running = { abort, done: Promise.allSettled([this.account.run(signal)]) };
   }
 
   #stop(): void {
@@ -240,35 +244,35 @@ export class ClassRuntime {
     this.#running = undefined;
   }
 
-  #follow(ref: ExternalDatabaseClass["spec"]["credentialsSecretRef"]): void {
-    this.#secret?.abort.abort(new Error("The class names another Secret"));
+  #watchSecret(ref: ExternalDatabaseClass["spec"]["credentialsSecretRef"]): void {
+    this.#secret?.abort.abort(new Error("The class refers to a different Secret"));
     this.#secret = undefined;
     if (ref === undefined) return;
     const { port, clock, random, log, metrics, ownNamespace, reflector } = this.#o;
     const key = { namespace: ref.namespace ?? ownNamespace, name: ref.name };
-    const take = (data: StoredSecret["data"] | undefined) => {
+    const apply = (data: StoredSecret["data"] | undefined) => {
       if (equal(watch.data, data)) return;
       watch.data = data;
-      if (watch.heard) this.#rotated(watch);
+      if (watch.loaded) this.#rotated(watch);
     };
     const watch: SecretWatch = {
       key,
       abort: new AbortController(),
-      heard: false,
+      loaded: false,
       data: undefined,
       reflector: new Reflector<StoredSecret>({
         ...reflector,
         cluster: port.secret(key),
-        what: `the Secret of the class "${this.name}"`,
+        description: `the credentials Secret of class "${this.name}"`,
         clock,
         random,
         log,
         metrics,
         handler: {
-          onUpsert: (secret) => take(secret.data),
-          onGone: () => take(undefined),
+          onUpsert: (secret) => apply(secret.data),
+          onGone: () => apply(undefined),
           onSynced: () => {
-            watch.heard = true;
+            watch.loaded = true;
             this.#rotated(watch);
           },
         },
@@ -283,39 +287,39 @@ export class ClassRuntime {
     void watch.reflector.run(AbortSignal.any([this.#signal, watch.abort.signal]));
   }
 
-  /** The Secret's word came, or another one: what was refused or missing is tried at once. */
+  /** Restarts the account after the Secret is loaded or changed. */
   #rotated(watch: SecretWatch): void {
     if (watch !== this.#secret) return;
-    this.#o.log.log("info", "The credentials of a class were read", {
+    this.#o.log.log("info", "Loaded the class's credentials Secret", {
       code: "ClassCredentialsLoaded",
       databaseClass: this.name,
       secret: `${watch.key.namespace}/${watch.key.name}`,
-      there: watch.data !== undefined,
+      exists: watch.data !== undefined,
     });
     this.#rotatedAt = this.#o.clock.monotonic();
-    this.#stop(); // no back-off is to keep good ones waiting
+    this.#stop(); // restarting resets the backoff
     this.#update();
     this.#o.onChange();
   }
 
-  /** A Secret that cannot be read is told by the account that then has no credentials. */
+  /** Starts the account even if its Secret cannot be read, so that its resources report the error. */
   tick(): void {
     const watch = this.#secret;
-    if (watch === undefined || watch.heard || watch.reflector.failure === undefined) return;
-    watch.heard = true;
+    if (watch === undefined || watch.loaded || watch.reflector.failure === undefined) return;
+    watch.loaded = true;
     this.#update();
   }
 
   #secretProblem(): string | undefined {
     const watch = this.#secret;
     if (watch === undefined || watch.data !== undefined) return undefined;
-    const name = `The Secret ${watch.key.namespace}/${watch.key.name}`;
-    if (watch.reflector.synced) return `${name} is not there`;
+    const name = `Secret ${watch.key.namespace}/${watch.key.name}`;
+    if (watch.reflector.synced) return `${name} does not exist`;
     const { failure } = watch.reflector;
     return failure === undefined ? undefined : `${name} cannot be read: ${failure}`;
   }
 
-  // deno-lint-ignore require-await -- what it throws is to be a rejection
+  // deno-lint-ignore require-await -- errors must reject, not throw
   async #credentials(): Promise<Readonly<Record<string, string>>> {
     const problem = this.#secretProblem();
     const data = this.#secret?.data;

@@ -1,5 +1,5 @@
 /**
- * What a class says of itself in its status: pure.
+ * Computes the status of an ExternalDatabaseClass. This module does no I/O.
  *
  * @module
  */
@@ -8,93 +8,99 @@ import type { Condition } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
 import { testUid } from "../../kube/patches.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
-import { normalise } from "../../statechart/conditions.ts";
-import { saysTheSame, withoutVarying } from "../../statechart/wording.ts";
+import { normalize } from "../../statechart/conditions.ts";
+import { isSameMessage, withoutVarying } from "../../statechart/provider_messages.ts";
 
-/** What is known of a class. */
-export interface ClassFacts {
-  /** Why its spec cannot be used. */
-  readonly refused: string | undefined;
-  /** What of its spec is out of bounds and taken as the nearest bound. */
+/** The state from which a class's status is computed. */
+export interface ClassState {
+  /** The reason that the spec is invalid, if it is. */
+  readonly specError: string | undefined;
+  /** Describes the out-of-range values that were replaced by the nearest limit. */
   readonly clamped?: string | undefined;
-  /** It is the default, or would be but for another. */
+  /** Whether the class is marked as default. */
   readonly isDefault: boolean;
-  /** The default that stands over it. */
+  /** Name of a newer default class that takes precedence. */
   readonly newerDefault: string | undefined;
-  /** Why its Secret gives no credentials. */
+  /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials: string | undefined;
   readonly account: { readonly name: string | undefined } | undefined;
-  /** Why the account does not answer. */
+  /** The error of the last account check, if it failed. */
   readonly error: { readonly message: string; readonly errorClass: string | undefined } | undefined;
 }
 
-type Told = Pick<Condition, "type" | "status" | "reason" | "message">;
+type ConditionFields = Pick<Condition, "type" | "status" | "reason" | "message">;
 
-function accepted({ refused, clamped, isDefault, newerDefault }: ClassFacts): Told {
-  if (refused !== undefined) {
+function accepted({ specError, clamped, isDefault, newerDefault }: ClassState): ConditionFields {
+  if (specError !== undefined) {
     return {
       type: "Accepted",
       status: "False",
       reason: "Invalid",
-      message: `The class cannot be used: ${normalise(refused)}`,
+      message: `The class is invalid: ${normalize(specError)}`,
     };
   }
   const message = !isDefault
-    ? "The class can be used"
+    ? "The class is valid"
     : newerDefault === undefined
-    ? "The class can be used, and is the default"
-    : `The class can be used; it is marked as the default, but "${newerDefault}" is too and is newer: that one is`;
-  const heeded = clamped === undefined ? message : `${message}; ${clamped}`;
-  return { type: "Accepted", status: "True", reason: "Accepted", message: heeded };
+    ? "The class is valid and is the default"
+    : `The class is valid. It is marked as default, but the newer class "${newerDefault}" takes precedence`;
+  const fullMessage = clamped === undefined ? message : `${message}; ${clamped}`;
+  return { type: "Accepted", status: "True", reason: "Accepted", message: fullMessage };
 }
 
-function ready({ refused, credentials, account, error }: ClassFacts): Told {
-  const told = (status: Told["status"], reason: string, message: string): Told => ({
+function ready({ specError, credentials, account, error }: ClassState): ConditionFields {
+  const condition = (
+    status: ConditionFields["status"],
+    reason: string,
+    message: string,
+  ): ConditionFields => ({
     type: "Ready",
     status,
     reason,
     message,
   });
-  if (refused !== undefined) return told("False", "NotAccepted", "The class cannot be used: see Accepted");
-  if (credentials !== undefined) return told("False", "CredentialsMissing", normalise(credentials));
+  if (specError !== undefined) {
+    return condition("False", "NotAccepted", "The class is invalid. See the Accepted condition");
+  }
+  if (credentials !== undefined) return condition("False", "CredentialsMissing", normalize(credentials));
   if (error !== undefined) {
     const reason = error.errorClass === "unauthorized"
       ? "Unauthorized"
       : error.errorClass === "throttled"
       ? "Throttled"
       : "ProviderUnavailable";
-    return told("False", reason, normalise(error.message));
+    return condition("False", reason, normalize(error.message));
   }
-  if (account === undefined) return told("Unknown", "Pending", "The account has not answered yet");
-  const name = account.name === undefined ? "which tells no name" : `"${account.name}"`;
-  return told("True", "Available", `The account answers: ${name}`);
+  if (account === undefined) return condition("Unknown", "Pending", "Waiting for the provider to respond");
+  const name = account.name === undefined ? "(unnamed)" : `"${account.name}"`;
+  return condition("True", "Available", `Connected to provider account ${name}`);
 }
 
-/** All that its status is to say, but for what changes from answer to answer, as one text. */
-export function classWords(facts: ClassFacts): string {
-  return withoutVarying(JSON.stringify([accepted(facts), ready(facts), facts.account?.name]));
+/** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
+export function statusFingerprint(state: ClassState): string {
+  return withoutVarying(JSON.stringify([accepted(state), ready(state), state.account?.name]));
 }
 
-/** The status that a class is to have, with times. */
+/** Returns the desired status of a class. `time` is the transition time for conditions that changed. */
 export function classStatusOf(
   { metadata, status = {} }: ExternalDatabaseClass,
-  facts: ClassFacts,
+  state: ClassState,
   time: string,
 ): ClassStatus {
   const before = status.conditions ?? [];
-  const own = [accepted(facts), ready(facts)].map((c): Condition => {
+  const own = [accepted(state), ready(state)].map((c): Condition => {
     const same = before.find((b) => b.type === c.type);
-    const said = same?.status === c.status && same.reason === c.reason &&
-      saysTheSame(same.message, c.message);
+    const unchanged = same?.status === c.status && same.reason === c.reason &&
+      isSameMessage(same.message, c.message);
     return {
       ...c,
-      // What the account says again, but for an id, is no news (L4).
-      message: said && facts.error !== undefined ? same.message : c.message,
+      // Keep the old message if only a request ID differs, to avoid a status write on every retry.
+      message: unchanged && state.error !== undefined ? same.message : c.message,
       observedGeneration: metadata.generation,
       lastTransitionTime: same?.status === c.status ? same.lastTransitionTime : time,
     };
   });
-  const account = facts.account?.name ?? status.account;
+  const account = state.account?.name ?? status.account;
   return {
     ...status,
     ...(account === undefined ? {} : { account }),
@@ -103,13 +109,13 @@ export function classStatusOf(
   };
 }
 
-/** The patch that brings a class's status there; `undefined` when it is so. */
+/** Returns the patch that sets a class's status, or `undefined` if it is up to date. */
 export function classStatusPatch(
   { metadata, status }: ExternalDatabaseClass,
-  wanted: ClassStatus,
+  desired: ClassStatus,
 ): JsonPatchOperation[] | undefined {
-  return equal(status, wanted) ? undefined : [
+  return equal(status, desired) ? undefined : [
     testUid(metadata.uid),
-    { op: "add", path: "/status", value: wanted },
+    { op: "add", path: "/status", value: desired },
   ];
 }

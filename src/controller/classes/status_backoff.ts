@@ -1,78 +1,82 @@
 /**
- * When the status of a class may be written: what was written is not written again before a back-off that grows.
+ * Backs off when the same class status has to be written repeatedly.
  *
- * A write that does not last is not ours to win: another operator may judge the class differently (its Secret is looked
- * for in each operator's own namespace), a CRD of another build may prune a field, a webhook may put something else there.
+ * Another operator instance, a webhook or an outdated CRD can keep changing the status. Rewriting it
+ * immediately would cause an endless loop of writes.
  *
  * @module
  */
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
-import { growingMs } from "../../util/backoff.ts";
+import { exponentialMs } from "../../util/backoff.ts";
 
-/** Wait for what was written to show, or to be tried again where it was refused, in milliseconds. */
-const WRITTEN_MS = 30_000;
-/** Waits before the same words are written again. */
-const AGAIN = { baseMs: 60_000, capMs: 30 * 60_000 };
+/** How long to wait for the watch to deliver a write before sending another, in milliseconds. */
+const WATCH_WAIT_MS = 30_000;
+/** Backoff for rewriting the same status. */
+const BACKOFF = { baseMs: 60_000, capMs: 30 * 60_000 };
 
 interface Written {
   readonly uid: string;
-  /** The spec's generation and the words, as one text. */
+  /** The generation and the status fingerprint. */
   readonly text: string;
-  /** How often they were written without lasting. */
+  /** Number of times that this status was rewritten. */
   readonly times: number;
-  /** Until when they are not written again, monotonic milliseconds. */
+  /** End of the backoff. */
   readonly until: number;
 }
 
-/** What was written of each class. Times are monotonic milliseconds. */
-export class ClassWrites {
+/** Tracks the status writes of each class. Times are monotonic milliseconds. */
+export class StatusBackoff {
   readonly #written = new Map<string, Written>();
-  /** Until when what was sent waits for the watch to show it, or its refusal for another try, by class. */
-  readonly #shownBy = new Map<string, number>();
+  /** Until when each class waits for the watch to deliver its last write. */
+  readonly #pendingUntil = new Map<string, number>();
 
-  /** The watch has brought the class. */
-  shown(name: string): void {
-    this.#shownBy.delete(name);
+  /** Records that the watch delivered the class. */
+  observed(name: string): void {
+    this.#pendingUntil.delete(name);
   }
 
-  /** Nobody follows the class any more. */
+  /** Drops the state of a deleted class. */
   forget(name: string): void {
-    this.#shownBy.delete(name);
+    this.#pendingUntil.delete(name);
     this.#written.delete(name);
   }
 
-  /** The status stands as it is to be: once that has outlasted the back-off nobody contends for it any more. */
-  stands(name: string, now: number): void {
+  /** Records that the status is correct. The backoff resets if the status has outlasted it. */
+  upToDate(name: string, now: number): void {
     const written = this.#written.get(name);
     if (written !== undefined && now >= written.until) this.#written.delete(name);
   }
 
-  /** Whether these words may be written now. */
+  /** Returns whether a status with this fingerprint can be written now. */
   mayWrite(
     { metadata: { name, uid, generation } }: ExternalDatabaseClass,
-    words: string,
+    fingerprint: string,
     now: number,
   ): boolean {
-    if (now < (this.#shownBy.get(name) ?? now)) return false;
+    if (now < (this.#pendingUntil.get(name) ?? now)) return false;
     const written = this.#written.get(name);
-    return written === undefined || written.uid !== uid || written.text !== textOf(generation, words) ||
+    return written === undefined || written.uid !== uid || written.text !== textOf(generation, fingerprint) ||
       now >= written.until;
   }
 
-  /** They are about to be sent. */
+  /** Records that a write is about to be sent. */
   sent(name: string, now: number): void {
-    this.#shownBy.set(name, now + WRITTEN_MS);
+    this.#pendingUntil.set(name, now + WATCH_WAIT_MS);
   }
 
-  /** They were stored; what was sent and refused does not count, and is tried again in its time. */
-  stored({ metadata: { name, uid, generation } }: ExternalDatabaseClass, words: string, now: number): void {
-    const text = textOf(generation, words);
+  /** Records a successful write. Failed writes do not increase the backoff. */
+  stored(
+    { metadata: { name, uid, generation } }: ExternalDatabaseClass,
+    fingerprint: string,
+    now: number,
+  ): void {
+    const text = textOf(generation, fingerprint);
     const before = this.#written.get(name);
     const times = before?.uid === uid && before.text === text ? before.times + 1 : 0;
-    this.#written.set(name, { uid, text, times, until: now + growingMs(AGAIN, times) });
+    this.#written.set(name, { uid, text, times, until: now + exponentialMs(BACKOFF, times) });
   }
 }
 
-function textOf(generation: number, words: string): string {
-  return `${generation} ${words}`;
+function textOf(generation: number, fingerprint: string): string {
+  return `${generation} ${fingerprint}`;
 }

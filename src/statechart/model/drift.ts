@@ -4,7 +4,7 @@
  * @module
  */
 import { isSameEngine } from "../../api/engines.ts";
-import { beginningOf, escapeUnsafe } from "../../util/text.ts";
+import { escapeUnsafe, truncateText } from "../../util/text.ts";
 import type { ExternalDatabaseSpec } from "../../api/schema.ts";
 import type { ExternalState } from "../knowledge.ts";
 import { matchVersion } from "./versions.ts";
@@ -91,7 +91,7 @@ export function describeChange(change: Change, database: ExternalState): string 
 
 /** Quotes, escapes and truncates a value for use in a message. */
 export function quote(value: string): string {
-  return escapeUnsafe(JSON.stringify(value.length > 80 ? `${beginningOf(value, 80)}…` : value));
+  return escapeUnsafe(JSON.stringify(value.length > 80 ? `${truncateText(value, 80)}…` : value));
 }
 
 /** Formats a list of IDs for a message. Shows at most three. */

@@ -5,7 +5,7 @@
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
-import { type BackoffPolicy, growingMs } from "../../util/backoff.ts";
+import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
 import type { Knowledge } from "../knowledge.ts";
 import { reconcileDue } from "./resource.ts";
 import type { View } from "../view.ts";
@@ -29,7 +29,7 @@ export function recreationWaitMs(k: Knowledge, view: View): number {
   const { status, metadata } = k.object;
   const losses = recentRecreateCount(status, view.wallNow);
   if (losses === 0 || reconcileDue(k.object) || status?.observedGeneration !== metadata.generation) return 0;
-  const wait = growingMs(WAIT, losses - 1);
+  const wait = exponentialMs(WAIT, losses - 1);
   const left = Date.parse(status?.lastRecreateTime ?? "") + wait - view.wallNow;
   // Ignore a timestamp far in the future, which was written by an incorrect clock.
   return left > 2 * wait ? 0 : Math.max(left, 0);

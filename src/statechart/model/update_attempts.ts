@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Repair } from "../../api/schema.ts";
+import type { UpdateAttempt } from "../../api/schema.ts";
 import type { Change } from "./drift.ts";
 import type { Knowledge } from "../knowledge.ts";
 import { reconcileDue } from "./resource.ts";
@@ -14,7 +14,7 @@ export const MAX_UPDATE_ATTEMPTS = 3;
 /** Delay before retrying an update that reached the attempt limit, in milliseconds. */
 export const UPDATE_RETRY_MS = 4 * 3_600_000;
 
-const FIELDS: readonly Repair["field"][] = ["version", "sizeGb", "deletionProtection"];
+const FIELDS: readonly UpdateAttempt["field"][] = ["version", "sizeGb", "deletionProtection"];
 
 /** Returns the fields that can be updated now, and the delay until another field can be retried. */
 export function permitted(
@@ -26,7 +26,7 @@ export function permitted(
   // apply forever.
   const retryRequested = (k.repairsSince ?? 0) < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(k.object) || k.object.status?.observedGeneration !== k.object.metadata.generation);
-  const sent: Record<string, Change[Repair["field"]]> = {};
+  const sent: Record<string, Change[UpdateAttempt["field"]]> = {};
   let againMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
     const known = k.repair.find((r) => r.field === field && r.desired === String(value));
@@ -40,7 +40,9 @@ export function permitted(
   return { change: sent as Change, againMs };
 }
 
-function changedFields(change: Change): (readonly [Repair["field"], NonNullable<Change[Repair["field"]]>])[] {
+function changedFields(
+  change: Change,
+): (readonly [UpdateAttempt["field"], NonNullable<Change[UpdateAttempt["field"]]>])[] {
   return FIELDS.flatMap((field) => {
     const value = change[field];
     return value === undefined ? [] : [[field, value] as const];
@@ -53,10 +55,14 @@ export function partsOf(change: Change): readonly Change[] {
 }
 
 /** Returns the attempt counts after the provider accepts a change. `time` is an RFC 3339 timestamp. */
-export function countAttempts(repair: readonly Repair[], change: Change, time: string): readonly Repair[] {
+export function countAttempts(
+  repair: readonly UpdateAttempt[],
+  change: Change,
+  time: string,
+): readonly UpdateAttempt[] {
   const wanted = new Map(changedFields(change).map(([field, value]) => [field, String(value)]));
   const kept = repair.filter((r) => !wanted.has(r.field));
-  const counted = [...wanted].map(([field, value]): Repair => {
+  const counted = [...wanted].map(([field, value]): UpdateAttempt => {
     const before = repair.find((r) => r.field === field && r.desired === value);
     return { field, desired: value, attempts: (before?.attempts ?? 0) + 1, lastAttemptTime: time };
   });
@@ -64,6 +70,6 @@ export function countAttempts(repair: readonly Repair[], change: Change, time: s
 }
 
 /** Drops the counts of fields that are in sync or have a new desired value. */
-export function pendingAttempts(repair: readonly Repair[], change: Change): readonly Repair[] {
+export function pendingAttempts(repair: readonly UpdateAttempt[], change: Change): readonly UpdateAttempt[] {
   return repair.filter((r) => change[r.field] !== undefined && String(change[r.field]) === r.desired);
 }

@@ -1,27 +1,26 @@
 /**
- * The HTTP client that all requests to one cluster share, and when to make a new one: the CA or the client
- * certificate changed, or its connection went dead.
+ * Manages the HTTP client for one cluster, and replaces it when the TLS files change or its connection dies.
  *
- * HTTP/2 puts every request on one TCP connection. If that dies without a reset (a firewall forgot it, a node was
- * unplugged), each request after it would wait for its deadline for as long as TCP retransmits: a quarter of an hour.
+ * HTTP/2 sends all requests over one TCP connection. If that connection is silently dropped, every request
+ * times out until TCP gives up, which takes about 15 minutes.
  *
  * @module
  */
-import type { Clock } from "../util/clock.ts";
-import type { ClusterConfig } from "./config.ts";
-import type { TlsMaterial } from "./config_file.ts";
-import type { Identity } from "./credentials.ts";
+import type { Clock } from "../../util/clock.ts";
+import type { ClusterConfig } from "../config/load.ts";
+import type { TlsMaterial } from "../config/files.ts";
+import type { Identity } from "../config/credentials.ts";
 
-/** How often the TLS files are looked at, in milliseconds. */
-const LOOK_MS = 60_000;
+/** How often to reread the TLS files, in milliseconds. */
+const RELOAD_MS = 60_000;
 
 /** The part of `Deno.HttpClient` that is used. */
 export type HttpClient = Pick<Deno.HttpClient, "close">;
 
-/** Makes an HTTP client. */
+/** Creates an HTTP client. */
 export type CreateHttpClient = (options: TlsMaterial & { readonly proxyUrl?: string }) => HttpClient;
 
-/** Deno's own, with HTTP/2. */
+/** Creates a Deno HTTP client with HTTP/2 enabled. */
 export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl }) => {
   const common = {
     http2: true,
@@ -31,14 +30,14 @@ export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl 
   return Deno.createHttpClient(cert && key ? { ...common, cert, key } : common);
 };
 
-/** One client in use. */
-export interface Lease {
+/** One request's use of the shared client. */
+export interface ClientHandle {
   readonly client: HttpClient;
-  /** An answer's headers came: the connection is alive. */
-  answered(): void;
-  /** The request ended; to be called once. */
+  /** Records that response headers arrived, which proves that the connection is alive. */
+  responded(): void;
+  /** Releases the client when the request ends. */
   done(): void;
-  /** A deadline passed; the client is given up if nothing was answered on it since this lease began. */
+  /** Records a timeout. The client is replaced if it has received no response since this request started. */
   timedOut(): void;
 }
 
@@ -47,13 +46,16 @@ interface Entry {
   readonly fingerprint: string;
   inUse: number;
   retired: boolean;
-  answeredAt: number;
+  respondedAt: number;
 }
 
-/** Hands out the current client. A client that was replaced is closed once nothing uses it: closing it earlier ends its streams as if they were complete. */
+/**
+ * Provides the current client. A replaced client is closed only when idle, because closing it silently
+ * truncates its streams.
+ */
 export class Connection {
   #entry: Entry | undefined;
-  #lookedAt = 0;
+  #tlsReadAt = 0;
   #tls: TlsMaterial | undefined;
 
   constructor(
@@ -62,17 +64,20 @@ export class Connection {
     readonly create: CreateHttpClient = denoHttpClient,
   ) {}
 
-  /** The client for one request. Throws `ConfigError` when the TLS files cannot be read. */
-  async lease(identity: Identity): Promise<Lease> {
+  /**
+   * Returns the client for one request.
+   * @throws {ConfigError} If the TLS files cannot be read.
+   */
+  async acquire(identity: Identity): Promise<ClientHandle> {
     const now = this.clock.monotonic();
-    if (!this.#tls || now - this.#lookedAt >= LOOK_MS) await this.#look();
+    if (!this.#tls || now - this.#tlsReadAt >= RELOAD_MS) await this.#readTls();
     const entry = this.#current(identity);
     entry.inUse++;
     const sentAt = this.clock.monotonic();
     let open = true;
     return {
       client: entry.client,
-      answered: () => entry.answeredAt = this.clock.monotonic(),
+      responded: () => entry.respondedAt = this.clock.monotonic(),
       done: () => {
         if (!open) return;
         open = false;
@@ -80,30 +85,30 @@ export class Connection {
         if (entry.retired && entry.inUse === 0) entry.client.close();
       },
       timedOut: () => {
-        if (entry === this.#entry && entry.answeredAt <= sentAt) this.#retire();
+        if (entry === this.#entry && entry.respondedAt <= sentAt) this.#retire();
       },
     };
   }
 
-  /** Reads the TLS files now; true when they changed, so that a failed handshake may be tried again. */
+  /** Rereads the TLS files and returns whether they changed. */
   async reload(): Promise<boolean> {
     const before = JSON.stringify(this.#tls);
-    await this.#look();
+    await this.#readTls();
     return JSON.stringify(this.#tls) !== before;
   }
 
-  /** Gives up the client; a later request makes a new one. */
+  /** Closes the client once it is idle. A later request creates a new one. */
   close(): void {
     this.#retire();
   }
 
-  async #look(): Promise<void> {
+  async #readTls(): Promise<void> {
     try {
       this.#tls = await this.config.readTls();
     } catch (error) {
-      if (!this.#tls) throw error; // a file being replaced: what is known may still do
+      if (!this.#tls) throw error; // a file may be rotating, so keep the previous contents
     }
-    this.#lookedAt = this.clock.monotonic();
+    this.#tlsReadAt = this.clock.monotonic();
   }
 
   #current(identity: Identity): Entry {
@@ -119,7 +124,7 @@ export class Connection {
       fingerprint,
       inUse: 0,
       retired: false,
-      answeredAt: -Infinity,
+      respondedAt: -Infinity,
     };
   }
 

@@ -1,42 +1,42 @@
 /**
- * Who the operator is to the API server: fixed headers, a token file that rotates, or a credential plugin.
+ * API server credentials: static headers, a rotating token file or a credential plugin.
  *
  * @module
  */
 import { type Cluster, KubeConfig, type User } from "@kubernetes/client-node";
-import type { Clock } from "../util/clock.ts";
-import { messageOf } from "../util/text.ts";
-import { withDeadline } from "../util/wait.ts";
-import { ConfigError, readText } from "./config_file.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { withDeadline } from "../../util/wait.ts";
+import { ConfigError, readText } from "./files.ts";
 
-/** How long a token is used before its file or plugin is asked again, in milliseconds (client-go: one minute). */
+/** How long a token is cached, in milliseconds. This matches client-go. */
 const REUSE_MS = 60_000;
-/** How long a credential plugin may take, in milliseconds: it may have to reach an identity provider. */
+/** Timeout for a credential plugin, in milliseconds. Plugins may call a remote identity provider. */
 const PLUGIN_MS = 60_000;
 
-/** What one request is sent with. */
+/** The credentials for one request. */
 export interface Identity {
   readonly headers: Readonly<Record<string, string>>;
-  /** A client certificate that a plugin gave. */
+  /** A client certificate returned by a plugin. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
-/** The source of identities. */
+/** Provides credentials for requests. */
 export interface Credentials {
   /** The identity for the next request. Throws {@linkcode ConfigError}. */
   current(): Promise<Identity>;
-  /** After a 401: reads anew, unless that happened since `used` was given out. True when there is another identity to try (F5). */
+  /** Reloads the credentials after a 401 response. Returns whether they now differ from `used`. */
   refresh(used: Identity): Promise<boolean>;
 }
 
-/** An identity that never changes. */
+/** Returns credentials that never change. */
 export function staticCredentials(headers: Readonly<Record<string, string>>): Credentials {
   const identity: Identity = { headers };
   return { current: () => Promise.resolve(identity), refresh: () => Promise.resolve(false) };
 }
 
-/** The bearer token in a file, trimmed (tokens end in a line feed where people write them). */
+/** Returns credentials that read a bearer token from a file, ignoring surrounding whitespace. */
 export function fileToken(
   file: string,
   clock: Clock,
@@ -49,7 +49,7 @@ export function fileToken(
   });
 }
 
-/** What an `exec` or `auth-provider` entry of a kubeconfig gives; client-node runs it. */
+/** Returns credentials from a kubeconfig's `exec` or `auth-provider` entry. */
 export function pluginCredentials(
   config: KubeConfig,
   cluster: Cluster,
@@ -58,12 +58,12 @@ export function pluginCredentials(
   headers: Readonly<Record<string, string>> = {},
 ): Credentials {
   const command = user.exec?.command ?? user.authProvider?.name ?? "?";
-  const action = `Asking the credential plugin "${command}" of the kubeconfig's user "${user.name}"`;
-  // A KubeConfig caches what its plugin said: after a 401 a new one is needed.
+  const action = `Running credential plugin "${command}" for kubeconfig user "${user.name}"`;
+  // A KubeConfig caches its plugin's output, so a 401 response requires a new instance.
   const fresh = () => {
     const own = new KubeConfig();
     own.loadFromOptions({
-      // client-node refuses plain http here unless it is told not to verify; the connection is ours anyway.
+      // client-node rejects plain HTTP unless verification is off. This instance never opens a connection.
       clusters: [cluster.server.startsWith("http:") ? { ...cluster, skipTLSVerify: true } : cluster],
       users: config.getUsers(),
       contexts: config.getContexts(),
@@ -85,7 +85,8 @@ export function pluginCredentials(
         const why = messageOf(cause).trim().split("\n")[0]?.slice(0, 300);
         throw new ConfigError(`${action}: ${why || "it failed without a message"}`, { cause });
       }
-      // What the kubeconfig itself holds as a certificate is read elsewhere; a plugin's certificate is a string.
+      // Only a plugin's certificate is a string. Certificates in the kubeconfig are loaded with the TLS
+      // files.
       const pem = typeof options.cert === "string" && typeof options.key === "string"
         ? { cert: options.cert, key: options.key }
         : {};
@@ -95,7 +96,7 @@ export function pluginCredentials(
   );
 }
 
-/** Reads once a minute, and at once when what was given out is refused; concurrent callers share one read. */
+/** Caches credentials for a minute or until they are rejected. Concurrent callers share one read. */
 function rereading(clock: Clock, read: () => Promise<Identity>, drop: () => void = () => {}): Credentials {
   let known: Identity | undefined;
   let readAt = 0;
@@ -117,7 +118,7 @@ function rereading(clock: Clock, read: () => Promise<Identity>, drop: () => void
       try {
         return await readNow();
       } catch (error) {
-        if (known) return known; // a file being replaced: the old token may still do, a 401 reads again
+        if (known) return known; // the file may be rotating, so try the previous token
         throw error;
       }
     },

@@ -1,48 +1,50 @@
 /**
- * The list and watch of one namespace, or of all: the part of a reflector that talks to the API server.
+ * The list-and-watch loop of a reflector.
  *
- * ```
- *  list ──ok──▶ watch ──the server ended it──▶ watch …
- *   ▲ │failed     │ failed: back off, watch again from the last resourceVersion
- *   └─┘back off   └ 410, or silent or obstructed twice in a row: list
- * ```
+ * The loop lists, then watches from the list's resourceVersion. A watch that ends or fails resumes from the
+ * last version seen. The loop lists again after a 410 response, or after two consecutive watches are silent
+ * or rejected.
  *
  * @module
  */
-import { isOlderVersion } from "../api/resource_version.ts";
-import type { ExternalDatabase } from "../api/schema.ts";
-import { backoffMs } from "../util/backoff.ts";
-import { MAX_TIMER_MS } from "../util/clock.ts";
-import { messageOf } from "../util/text.ts";
-import { sleep } from "../util/wait.ts";
-import { KubeError, type Watched, type WatchEvent } from "./port.ts";
-import { isObstructed, type LoopOptions, reasonOf, SilentWatchError } from "./reflector_parts.ts";
-import { type ReflectorList, ReflectorScope } from "./reflector_scope.ts";
-import { ListAge } from "./rewind.ts";
+import { isOlderVersion } from "../../api/resource_version.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { backoffMs } from "../../util/backoff.ts";
+import { MAX_TIMER_MS } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { sleep } from "../../util/wait.ts";
+import { KubeError, type Watched, type WatchEvent } from "../port.ts";
+import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
+import { type ReflectorList, ReflectorScope } from "./scope.ts";
+import { StaleListCheck } from "./restore.ts";
 
-/** A watch that ended sooner than this after it was opened counts as failed, or a server that ends each at once would be asked without end. */
+/**
+ * A watch that ends sooner counts as failed, so that a server that closes every watch does not cause a tight
+ * loop.
+ */
 const SHORT_WATCH_MS = 1_000;
-/** Ends a watch that nobody listens to any more: without a reason each would make an error of its own. */
-const LEFT = new Error("The watch was left");
+/** Shared abort reason, which avoids creating an error for every closed watch. */
+const CLOSED = new Error("The watch was closed");
 
-/** One list and watch. */
+/** Lists and watches one namespace or the whole cluster. */
 export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   readonly #o: LoopOptions<T>;
-  /** Where the next watch goes on; `undefined` asks for a list. */
+  /** The version from which the next watch resumes. `undefined` forces a list. */
   #resourceVersion: string | undefined;
   /** The newest version that a list or watch showed. */
   #newest = "";
   #failures = 0;
   #healthySince: number | undefined;
   #bookmarksSeen = false;
-  /** Watches in a row that ended without a word, by silence or by an answer that refuses to go on. */
-  #muteWatches = 0;
+  /** Consecutive watches that timed out or were rejected before delivering an event. */
+  #emptyWatches = 0;
   #expiredLists = 0;
+  #reportedMissingCrd = false;
   #listedAt = Number.NEGATIVE_INFINITY;
   readonly #scope: ReflectorScope<T>;
-  readonly #age: ListAge<T>;
+  readonly #staleCheck: StaleListCheck<T>;
   /** Ends the open watch, so that a list comes next. */
-  #cut: (() => void) | undefined;
+  #interrupt: (() => void) | undefined;
   synced = false;
   lastContact: number;
   lastAttempt: number;
@@ -53,26 +55,27 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     this.lastContact = this.lastAttempt = options.clock.monotonic();
     const { cluster, clock, log, times } = options;
     this.#scope = new ReflectorScope(options);
-    this.#age = new ListAge({
+    this.#staleCheck = new StaleListCheck({
       cluster,
       log,
       now: () => clock.monotonic(),
       refuseMs: times.staleListMs,
-      held: () => this.#scope.held(),
+      cached: () => this.#scope.cached(),
     });
   }
 
-  /** Lists as soon as it can: what was read elsewhere says that the cluster went back in time. */
+  /** Closes the current watch and lists again. */
   relist(): void {
     this.#relist();
-    this.#cut?.();
+    this.#interrupt?.();
   }
 
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       this.lastAttempt = this.#o.clock.monotonic();
-      // A restored cluster may catch up with the version of a watch before it is asked: then only a list can tell.
+      // Relist periodically. A watch cannot detect a restore if the cluster has already caught up with its
+      // version.
       if (this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
       const from = this.#resourceVersion;
       try {
@@ -93,29 +96,29 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     do {
       const page = await cluster.list({
         namespace,
-        // A server that forgets its pages faster than they are read is asked for all at once.
+        // Stop paginating if continue tokens keep expiring.
         ...(this.#expiredLists < 2 ? { limit: pageSize } : {}),
         continueToken,
         signal,
       });
       signal.throwIfAborted();
       if (list === undefined) {
-        const rewound = await this.#age.check(page.resourceVersion, this.#newest, signal);
-        resourceVersion = page.resourceVersion; // a watch goes on from where the list began
-        list = this.#scope.begin(resourceVersion, rewound);
+        const restored = await this.#staleCheck.check(page.resourceVersion, this.#newest, signal);
+        resourceVersion = page.resourceVersion;
+        list = this.#scope.begin(resourceVersion, restored);
       }
-      for (const object of page.items) list.take(object);
+      for (const object of page.items) list.upsert(object);
       continueToken = page.continueToken;
       this.#contact();
     } while (continueToken);
     const count = await list.end(signal);
     this.#expiredLists = 0;
-    this.#age.reset();
+    this.#staleCheck.reset();
     this.#newest = resourceVersion;
     this.#listedAt = clock.monotonic();
     this.#ready();
     this.#o.onListed();
-    this.#o.log.log("info", `Listed ${this.#o.what}`, {
+    this.#o.log.log("info", `Listed ${this.#o.description}`, {
       code: "Listed",
       namespace: namespace ?? "*",
       count,
@@ -129,10 +132,10 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     const own = new AbortController();
     const onAbort = () => own.abort(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
-    let cut = false;
-    this.#cut = () => {
-      cut = true;
-      own.abort(new Error("The cluster is listed anew"));
+    let interrupted = false;
+    this.#interrupt = () => {
+      interrupted = true;
+      own.abort(new Error("The watch was closed for a relist"));
     };
     const openedAt = clock.monotonic();
     const events = cluster.watch({
@@ -145,40 +148,40 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         this.#ready();
       },
     })[Symbol.asyncIterator]();
-    let spoke = false;
+    let received = false;
     try {
       for (;;) {
         const next = await this.#next(events, own);
-        if (signal.aborted || cut) return;
+        if (signal.aborted || interrupted) return;
         if (next.done) break;
-        spoke = true;
-        this.#muteWatches = 0;
+        received = true;
+        this.#emptyWatches = 0;
         this.#contact();
         this.#ready();
         this.#event(next.value);
       }
     } catch (error) {
-      if (cut) return;
-      if (error instanceof SilentWatchError || isObstructed(error)) {
-        this.#muteWatches = spoke ? 0 : this.#muteWatches + 1;
-        // A watch from a version that a restored cluster has not reached yet is silent for ever, and one that has to
-        // pass what the server cannot tell, as where a conversion fails, meets it each time: a list stands past both.
-        if (this.#muteWatches >= 2) this.#relist();
+      if (interrupted) return;
+      if (error instanceof SilentWatchError || isPersistent(error)) {
+        this.#emptyWatches = received ? 0 : this.#emptyWatches + 1;
+        // A watch stays silent if a restored cluster has not reached its version, and keeps failing if the
+        // server cannot convert an event. A new list fixes both.
+        if (this.#emptyWatches >= 2) this.#relist();
       }
       throw error;
     } finally {
-      this.#cut = undefined;
-      own.abort(LEFT); // also closes a watch that is not at its end; `return` would wait for a pending `next`
+      this.#interrupt = undefined;
+      own.abort(CLOSED); // the iterator's `return` would block on a pending `next`
       signal.removeEventListener("abort", onAbort);
     }
     metrics.watchRestart("ended");
     this.#contact();
     if (clock.monotonic() - openedAt < Math.min(SHORT_WATCH_MS, times.watchTimeoutSeconds * 500)) {
-      throw new KubeError("unavailable", "Watching: the API server ended the watch at once");
+      throw new KubeError("unavailable", "The API server closed the watch immediately");
     }
   }
 
-  /** The next event, or an error when the watch stays silent for too long (W2). */
+  /** Returns the next event. Rejects if the watch is silent for too long. */
   #next(events: AsyncIterator<WatchEvent<T>>, own: AbortController): Promise<IteratorResult<WatchEvent<T>>> {
     const { clock, times } = this.#o;
     const whole = times.watchTimeoutSeconds * 1_000 + times.idleMarginMs;
@@ -188,13 +191,13 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     );
     return new Promise((resolve, reject) => {
       const timer = clock.setTimeout(() => {
-        own.abort(new SilentWatchError(`Watching: the API server said nothing for ${limit} ms`));
+        own.abort(new SilentWatchError(`The watch received no data for ${limit} ms`));
       }, limit);
       const clean = () => {
         clock.clearTimeout(timer);
         own.signal.removeEventListener("abort", onAbort);
       };
-      const onAbort = () => { // a watch that ignores its signal is left all the same (W5)
+      const onAbort = () => { // reject even if the source ignores its signal
         clean();
         reject(own.signal.reason);
       };
@@ -217,19 +220,19 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
           isOlderVersion(resourceVersion, known.metadata.resourceVersion) ? known : event.object,
         );
       }
-    } else this.#scope.take(event.object);
+    } else this.#scope.upsert(event.object);
     this.#advance(resourceVersion);
   }
 
   #advance(resourceVersion: string): void {
-    if (this.#resourceVersion !== undefined && isOlderVersion(resourceVersion, this.#resourceVersion)) return; // a replay
+    if (this.#resourceVersion !== undefined && isOlderVersion(resourceVersion, this.#resourceVersion)) return; // a replayed event
     this.#resourceVersion = resourceVersion;
     if (!isOlderVersion(resourceVersion, this.#newest)) this.#newest = resourceVersion;
   }
 
   #relist(): void {
     this.#resourceVersion = undefined;
-    this.#muteWatches = 0;
+    this.#emptyWatches = 0;
   }
 
   #contact(): void {
@@ -240,6 +243,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
 
   #ready(): void {
     this.reason = undefined;
+    this.#reportedMissingCrd = false;
     if (this.synced) return;
     this.synced = true;
     this.#o.onReadiness();
@@ -262,7 +266,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.#relist();
     }
     if (kind === "notFound" || kind === "forbidden") {
-      // S6: what cannot be read is not gone. The watch is not trusted either: a CRD that comes back starts anew.
+      // Keep the cache, because unreadable objects are not deleted. Relist, because a reinstalled CRD has no
+      // watch history.
       this.#relist();
       this.synced = false;
       this.#o.onReadiness();
@@ -272,24 +277,36 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.#failures++,
       random,
     );
-    // One relist at once (W4); a server that lists and then calls its own version too old is backed off from.
+    // Relist immediately after the first expired watch, and back off if it happens again.
     if (kind === "expired" && !listing && this.#failures === 1) wait = 0;
     if (error instanceof KubeError && error.retryAfterMs !== undefined) {
       wait = Math.max(wait, error.retryAfterMs + random.next() * times.backoffBaseMs);
     }
     if (!listing) metrics.watchRestart(kind);
-    log.log(kind === "expired" ? "info" : "warn", listing ? "Listing failed" : "The watch broke", {
-      code: listing ? "ListFailed" : "WatchFailed",
-      namespace: namespace ?? "*",
-      kind,
-      error: messageOf(error),
-      failures: this.#failures,
-      retryInMs: Math.round(wait),
-    });
+    if (kind === "notFound") this.#reportMissingCrd();
+    else {
+      log.log(kind === "expired" ? "info" : "warn", listing ? "List failed" : "Watch failed", {
+        code: listing ? "ListFailed" : "WatchFailed",
+        namespace: namespace ?? "*",
+        kind,
+        error: messageOf(error),
+        failures: this.#failures,
+        retryInMs: Math.round(wait),
+      });
+    }
     try {
       await sleep(clock, wait, signal);
     } catch (reason) {
       if (!signal.aborted) throw reason;
     }
+  }
+
+  #reportMissingCrd(): void {
+    if (this.#reportedMissingCrd) return;
+    this.#reportedMissingCrd = true;
+    const { log, description } = this.#o;
+    log.log("warn", `Waiting for the CRD for ${description}, which is not installed. ${INSTALL_CRDS}`, {
+      code: "CrdMissing",
+    });
   }
 }

@@ -1,29 +1,28 @@
 /**
- * How requests travel: client-node's API classes on Deno's own `fetch`, for client-node's transport never reports a
- * connection that breaks after the headers, and costs nine times the CPU.
+ * Sends client-node's requests with Deno's `fetch`. The built-in transport of client-node misses connections
+ * that break after the headers, and uses nine times as much CPU.
  *
- * Promised: every request ends (deadline, signal); at most `concurrency` are in flight (watches apart); a 401 re-reads
- * the credentials once and tries again (F5), as a failed handshake does with the CA; all that fails is a
- * {@linkcode KubeError}, except that an aborted signal rejects with its own reason.
+ * Every request has a deadline. A 401 response or a failed TLS handshake is retried once if the credentials
+ * or CA have changed. Requests reject with a {@linkcode KubeError} or the signal's reason.
  *
  * @module
  */
 import { type RequestContext, ResponseContext } from "@kubernetes/client-node";
-import { OPERATOR_NAME } from "../api/constants.ts";
-import type { Clock } from "../util/clock.ts";
-import { type Metrics, noMetrics } from "../telemetry/metrics.ts";
-import { noTracing, type Tracing } from "../telemetry/tracing.ts";
-import { DeadlineError, withDeadline } from "../util/wait.ts";
-import { type ClusterConfig, ConfigError } from "./config.ts";
-import { Connection, type CreateHttpClient, type HttpClient, type Lease } from "./connection.ts";
-import { fromAnswer, fromThrown, isTlsFault } from "./errors.ts";
-import { KubeError } from "./port.ts";
+import { OPERATOR_NAME } from "../../api/constants.ts";
+import type { Clock } from "../../util/clock.ts";
+import { type Metrics, noMetrics } from "../../telemetry/metrics.ts";
+import { noTracing, type Tracing } from "../../telemetry/tracing.ts";
+import { DeadlineError, withDeadline } from "../../util/wait.ts";
+import { type ClusterConfig, ConfigError } from "../config/load.ts";
+import { type ClientHandle, Connection, type CreateHttpClient, type HttpClient } from "./connection.ts";
+import { fromResponse, fromThrown, isTlsFault } from "./errors.ts";
+import { KubeError } from "../port.ts";
 import { Semaphore } from "./semaphore.ts";
 
-/** The platform's `fetch`, or a stand-in. */
+/** The signature of `fetch`, which tests can replace. */
 export type Fetch = (url: string, init: RequestInit & { client?: Deno.HttpClient }) => Promise<Response>;
 
-/** What a {@linkcode Transport} takes. */
+/** Options for a {@linkcode Transport}. */
 export interface TransportOptions {
   readonly config: ClusterConfig;
   readonly clock: Clock;
@@ -33,16 +32,18 @@ export interface TransportOptions {
   readonly fetch?: Fetch;
   /** @default Deno.createHttpClient */
   readonly createClient?: CreateHttpClient;
-  /** Deadline of one request, in milliseconds; for a watch, of its headers. @default 30_000 */
+  /**
+   * Request timeout in milliseconds. For a watch, it applies only to the response headers. @default 30_000
+   */
   readonly deadlineMs?: number;
-  /** Requests in flight, watches apart. @default 64 */
+  /** Maximum number of concurrent requests, excluding watches. @default 64 */
   readonly concurrency?: number;
 }
 
-/** What is to be said of one request. */
+/** The context of one request. */
 export interface Call {
   readonly signal: AbortSignal;
-  /** What is tried, for errors: `Reading the CR default/orders`. */
+  /** Describes the request in errors, for example `Reading ExternalDatabase default/orders`. */
   readonly action: string;
   /** For metrics: `get`, `list`, `watch`, `patch`, `create`, `update`. */
   readonly verb: string;
@@ -51,7 +52,7 @@ export interface Call {
 /** An open stream. */
 export interface Stream {
   readonly body: ReadableStream<Uint8Array>;
-  /** Ends it; to be called in any case. */
+  /** Closes the stream. Must be called even if the stream has ended. */
   close(): void;
 }
 
@@ -62,7 +63,7 @@ interface Request {
   readonly body?: string;
 }
 
-/** The requests to one cluster. */
+/** Sends requests to one cluster. */
 export class Transport {
   readonly config: ClusterConfig;
   readonly clock: Clock;
@@ -84,12 +85,12 @@ export class Transport {
     this.#deadlineMs = options.deadlineMs ?? 30_000;
   }
 
-  /** A transport of its own connection and slots, for a lease whose renewal must not wait behind other requests. */
+  /** Returns a transport with its own connection and concurrency limit. */
   separate(changes: Partial<Pick<TransportOptions, "deadlineMs" | "concurrency">>): Transport {
     return new Transport({ ...this.#options, ...changes });
   }
 
-  /** Sends what an API class made and reads the whole answer; `httpApi: wrapHttpLibrary({ send })` calls it. */
+  /** Sends a client-node request and reads the whole response. */
   async send(context: RequestContext, call: Call): Promise<ResponseContext> {
     const body = context.getBody();
     const request: Request = {
@@ -107,11 +108,11 @@ export class Transport {
               const text = await response.text();
               const type = response.headers.get("content-type")?.split(";")[0]?.trim() ?? "";
               if (response.ok && text !== "" && !type.endsWith("json")) {
-                throw new KubeError("server", `${call.action}: the answer is "${type}" instead of JSON`, {
+                throw new KubeError("server", `${call.action}: expected JSON but received "${type}"`, {
                   status: response.status,
                 });
               }
-              const bytes = () => Promise.reject(new TypeError("binary answers are not used"));
+              const bytes = () => Promise.reject(new TypeError("binary responses are not supported"));
               return {
                 value: new ResponseContext(response.status, { "content-type": "application/json" }, {
                   text: () => Promise.resolve(text),
@@ -124,7 +125,7 @@ export class Transport {
         )));
   }
 
-  /** Opens a watch: `path` starts with a slash. Its headers have the deadline of a request, its body has none. */
+  /** Opens a watch at an absolute path. The timeout applies only to the response headers. */
   async open(path: string, call: Call): Promise<Stream> {
     const stream = new AbortController();
     const onAbort = () => stream.abort(call.signal.reason);
@@ -135,11 +136,11 @@ export class Transport {
       method: "GET",
       headers: { Accept: "application/json" },
     };
-    let lease: Lease | undefined;
+    let handle: ClientHandle | undefined;
     const close = () => {
       call.signal.removeEventListener("abort", onAbort);
       stream.abort();
-      lease?.done();
+      handle?.done();
     };
     try {
       return await this.#measured(call, () =>
@@ -147,8 +148,8 @@ export class Transport {
           { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
           (signal) => {
             signal.addEventListener("abort", () => stream.abort(signal.reason), { once: true });
-            return this.#exchange(request, stream.signal, call, (response, held) => {
-              lease = held;
+            return this.#exchange(request, stream.signal, call, (response, acquired) => {
+              handle = acquired;
               const body = response.body ?? new ReadableStream({ start: (c) => c.close() });
               return Promise.resolve({ value: { body, close }, status: response.status, keep: true });
             });
@@ -160,7 +161,7 @@ export class Transport {
     }
   }
 
-  /** Gives up the idle connection. */
+  /** Closes the connection once it is idle. */
   close(): void {
     this.#connection.close();
   }
@@ -169,13 +170,13 @@ export class Transport {
     request: Request,
     signal: AbortSignal,
     call: Call,
-    read: (response: Response, lease: Lease) => Promise<{ value: T; status: number; keep?: boolean }>,
+    read: (response: Response, handle: ClientHandle) => Promise<{ value: T; status: number; keep?: boolean }>,
   ): Promise<{ value: T; status: number }> {
     for (let attempt = 0;; attempt++) {
       const identity = await this.config.credentials.current();
-      const lease = await this.#connection.lease(identity);
+      const handle = await this.#connection.acquire(identity);
       const onAbort = () => {
-        if (signal.reason instanceof DeadlineError) lease.timedOut();
+        if (signal.reason instanceof DeadlineError) handle.timedOut();
       };
       signal.addEventListener("abort", onAbort, { once: true });
       let keep = false;
@@ -184,13 +185,13 @@ export class Transport {
           method: request.method,
           headers: { ...request.headers, "User-Agent": OPERATOR_NAME, ...identity.headers },
           ...(request.body === undefined ? {} : { body: request.body }),
-          redirect: "error", // a token is for the API server alone
-          client: lease.client as HttpClient as Deno.HttpClient,
+          redirect: "error", // never send the token to another host
+          client: handle.client as HttpClient as Deno.HttpClient,
           signal,
         });
-        lease.answered();
+        handle.responded();
         if (response.ok) {
-          const result = await read(response, lease);
+          const result = await read(response, handle);
           keep = result.keep === true;
           return result;
         }
@@ -198,7 +199,7 @@ export class Transport {
         if (response.status === 401 && attempt === 0 && await this.config.credentials.refresh(identity)) {
           continue;
         }
-        throw fromAnswer(call.action, {
+        throw fromResponse(call.action, {
           status: response.status,
           body,
           contentType: response.headers.get("content-type") ?? undefined,
@@ -207,21 +208,21 @@ export class Transport {
         }, this.clock.now());
       } catch (error) {
         if (signal.aborted || error instanceof KubeError) throw error;
-        // A handshake that failed sent nothing, so any verb may be tried again.
+        // A failed handshake sends no request, so even a write is safe to retry.
         if (attempt === 0 && isTlsFault(error) && await this.#connection.reload()) continue;
         throw error;
       } finally {
         signal.removeEventListener("abort", onAbort);
-        if (!keep) lease.done();
+        if (!keep) handle.done();
       }
     }
   }
 
   #measured<T>(call: Call, work: () => Promise<{ value: T; status: number }>): Promise<T> {
     const { tracing = noTracing } = this.#options;
-    const facts = () => ({ "externaldatabase.action": call.action });
-    // Renewals of the lease and watches are nobody's pass.
-    const options = { facts, client: true, inner: true };
+    const attributes = () => ({ "externaldatabase.action": call.action });
+    // Trace only requests within a reconcile, not lease renewals or watches.
+    const options = { facts: attributes, client: true, inner: true };
     return tracing.span(`kubernetes ${call.verb}`, options, () => this.#counted(call, work));
   }
 

@@ -1,29 +1,28 @@
 /**
- * One Lease object (coordination.k8s.io/v1), as leader election needs it.
+ * The client for the leader election Lease (coordination.k8s.io/v1).
  *
  * @module
  */
 import { CoordinationV1Api, type V1Lease, V1MicroTime } from "@kubernetes/client-node";
-import { OPERATOR_NAME } from "../api/constants.ts";
-import type { ObjectKey } from "../api/schema.ts";
-import { apiConfiguration, normalised, perCall } from "./client.ts";
-import { KubeError } from "./port.ts";
-import type { Transport } from "./transport.ts";
+import { OPERATOR_NAME } from "../../api/constants.ts";
+import type { ObjectKey } from "../../api/schema.ts";
+import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
+import { KubeError } from "../port.ts";
+import type { Transport } from "../transport/transport.ts";
 
-/** What a Lease says. */
+/** A Lease as read from the API server. */
 export interface LeaseRecord {
-  /** Of the object, for a guarded update. */
   readonly resourceVersion: string;
-  /** Empty when it was released. */
+  /** Empty if the lease was released. */
   readonly holderIdentity: string;
   readonly leaseDurationSeconds: number;
-  /** RFC 3339 with microseconds, as read; for people. */
+  /** An RFC 3339 timestamp with microseconds. */
   readonly acquireTime: string | undefined;
   readonly renewTime: string | undefined;
   readonly leaseTransitions: number;
 }
 
-/** What is written. Times are wall time in milliseconds. */
+/** The fields to write to a Lease. Times are wall time in milliseconds. */
 export interface LeaseWrite {
   readonly holderIdentity: string;
   readonly leaseDurationSeconds: number;
@@ -34,15 +33,18 @@ export interface LeaseWrite {
 
 /** One Lease object. Its methods reject with {@linkcode KubeError} or the signal's reason. */
 export interface LeasePort {
-  /** `undefined` when there is none. */
+  /** Returns the Lease, or `undefined` if it does not exist. */
   get(signal: AbortSignal): Promise<LeaseRecord | undefined>;
-  /** Kind `conflict` when there is one already. */
+  /** Creates the Lease. Rejects with `conflict` if it exists. */
   create(write: LeaseWrite, signal: AbortSignal): Promise<LeaseRecord>;
-  /** Kind `conflict` when the object is no longer at `resourceVersion`. */
+  /** Replaces the Lease. Rejects with `conflict` if its resourceVersion has changed. */
   update(resourceVersion: string, write: LeaseWrite, signal: AbortSignal): Promise<LeaseRecord>;
 }
 
-/** The Lease of this namespace and name. Give it a transport of its own (`Transport.separate`): renewals must not wait behind other requests. */
+/**
+ * Creates a client for one Lease. Use `Transport.separate`, so that renewals do not queue behind other
+ * requests.
+ */
 export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort {
   const api = new CoordinationV1Api(apiConfiguration(transport));
   const call = (verb: string, doing: string, signal: AbortSignal) => ({
@@ -54,7 +56,7 @@ export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort
     async get(signal) {
       const c = call("get", "Reading", signal);
       try {
-        return await normalised(
+        return await withKubeErrors(
           transport,
           c,
           async () => toRecord(await api.readNamespacedLease(key, perCall(transport, c))),
@@ -68,7 +70,7 @@ export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort
       const c = call("create", "Creating", signal);
       const body = toLease(key, write);
       const request = { namespace: key.namespace, body, fieldManager: OPERATOR_NAME };
-      return normalised(
+      return withKubeErrors(
         transport,
         c,
         async () => toRecord(await api.createNamespacedLease(request, perCall(transport, c))),
@@ -77,7 +79,7 @@ export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort
     update(resourceVersion, write, signal) {
       const c = call("update", "Writing", signal);
       const request = { ...key, body: toLease(key, write, resourceVersion), fieldManager: OPERATOR_NAME };
-      return normalised(
+      return withKubeErrors(
         transport,
         c,
         async () => toRecord(await api.replaceNamespacedLease(request, perCall(transport, c))),
@@ -92,7 +94,7 @@ function toLease(key: ObjectKey, write: LeaseWrite, resourceVersion?: string): V
     spec: {
       holderIdentity: write.holderIdentity,
       leaseDurationSeconds: write.leaseDurationSeconds,
-      acquireTime: new V1MicroTime(write.acquireTime), // exactly six digits, or the API server answers 400
+      acquireTime: new V1MicroTime(write.acquireTime), // the API server requires six fractional digits
       renewTime: new V1MicroTime(write.renewTime),
       leaseTransitions: write.leaseTransitions,
     },
@@ -101,7 +103,7 @@ function toLease(key: ObjectKey, write: LeaseWrite, resourceVersion?: string): V
 
 function toRecord(lease: V1Lease): LeaseRecord {
   const spec = lease.spec ?? {};
-  // Typed V1MicroTime, but what is read back is a string.
+  // Despite their type, client-node returns these timestamps as strings.
   const time = (value: unknown) => value === undefined || value === null ? undefined : String(value);
   return {
     resourceVersion: lease.metadata?.resourceVersion ?? "",

@@ -1,22 +1,20 @@
 /**
- * Makes every failure of a Kubernetes request into one {@linkcode KubeError}: answers of any status with any body
- * (Status objects, nothing, plain text, HTML), broken connections and time-outs (W10).
- *
- * Promised: the message is one readable line, names what was tried, and holds no header and no token.
+ * Converts error responses, network failures and timeouts to {@linkcode KubeError}. Each message is one line
+ * that names the action and includes no headers or tokens.
  *
  * @module
  */
 import { ApiException } from "@kubernetes/client-node";
-import { DeadlineError } from "../util/wait.ts";
-import { KubeError, type KubeErrorKind } from "./port.ts";
+import { DeadlineError } from "../../util/wait.ts";
+import { KubeError, type KubeErrorKind } from "../port.ts";
 
-/** `Retry-After` is clamped to this, in milliseconds (safety.md L3). */
+/** Maximum `Retry-After` in milliseconds, so that a bad header cannot stall reconciliation. */
 export const MAX_RETRY_AFTER_MS = 300_000;
-/** Longest message taken from an answer, in characters. */
+/** Maximum length of a message from a response, in characters. */
 const MAX_MESSAGE = 1_024;
 
-/** A failed answer, as the transport saw it. */
-export interface FailedAnswer {
+/** An HTTP error response. */
+export interface FailedResponse {
   readonly status: number;
   readonly body: string;
   readonly contentType?: string | undefined;
@@ -40,52 +38,52 @@ interface Status {
   };
 }
 
-/** The error for an answer outside 200 to 299. `action` names what was tried; `now` is wall time in milliseconds, for `Retry-After` dates. */
-export function fromAnswer(action: string, answer: FailedAnswer, now: number): KubeError {
-  const status = parseStatus(answer.body);
+/** Converts a non-2xx response. `now` is the wall time in milliseconds, used for `Retry-After` dates. */
+export function fromResponse(action: string, response: FailedResponse, now: number): KubeError {
+  const status = parseStatus(response.body);
   const reason = text(status?.reason);
-  const kind = answer.status === 404 && !provesAbsence(answer, status)
+  const kind = response.status === 404 && !provesAbsence(response, status)
     ? "unavailable"
-    : kindOf(answer.status, reason);
-  const retryAfterMs = retryAfter(answer.retryAfter, status, now);
-  return new KubeError(kind, `${action}: ${describe(answer, status)}`, {
-    status: answer.status,
+    : kindOf(response.status, reason);
+  const retryAfterMs = retryAfter(response.retryAfter, status, now);
+  return new KubeError(kind, `${action}: ${describe(response, status)}`, {
+    status: response.status,
     ...(reason === undefined ? {} : { reason }),
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   });
 }
 
-/** The error for an `ERROR` event of a watch: its object is a Status, inside an answer of 200. */
+/** Converts the Status object of a watch's `ERROR` event. */
 export function fromWatchError(action: string, object: unknown, now: number): KubeError {
   const status = isRecord(object) ? object as Status : undefined;
   const code = typeof status?.code === "number" ? status.code : 500;
-  return fromAnswer(action, { status: code, body: JSON.stringify(object ?? {}) }, now);
+  return fromResponse(action, { status: code, body: JSON.stringify(object ?? {}) }, now);
 }
 
-/** The error for whatever a request threw. A {@linkcode KubeError} is returned as it is. */
+/** Converts any thrown value. A {@linkcode KubeError} is returned unchanged. */
 export function fromThrown(action: string, error: unknown, now: number): KubeError {
   if (error instanceof KubeError) return error;
   if (error instanceof DeadlineError) {
-    return new KubeError("timeout", `${action}: no answer within ${error.ms} ms`, { cause: error });
+    return new KubeError("timeout", `${action}: timed out after ${error.ms} ms`, { cause: error });
   }
-  if (error instanceof ApiException) { // only where client-node met an answer that the transport let through
+  if (error instanceof ApiException) { // client-node rejected a response that the transport accepted
     const body = typeof error.body === "string" ? error.body : JSON.stringify(error.body ?? "");
-    return fromAnswer(action, { status: error.code, body }, now);
+    return fromResponse(action, { status: error.code, body }, now);
   }
   const message = networkMessage(error);
   if (isTransportFault(error)) {
     return new KubeError("network", `${action}: ${message}`, { cause: error });
   }
-  return new KubeError("server", `${action}: the answer could not be read: ${message}`, { cause: error });
+  return new KubeError("server", `${action}: cannot parse the response: ${message}`, { cause: error });
 }
 
-/** Whether a failed request met a certificate that it does not trust: the sign that the CA may have been rotated. */
+/** Returns whether the error is a TLS failure, which can mean that the CA was rotated. */
 export function isTlsFault(error: unknown): boolean {
   return /certificate|UnknownIssuer|BadSignature|tls/i.test(networkMessage(error));
 }
 
 /** Returns whether a 404 is the API server's report that the target does not exist. Proxies also return 404. */
-function provesAbsence({ objectUrl, body }: FailedAnswer, status: Status | undefined): boolean {
+function provesAbsence({ objectUrl, body }: FailedResponse, status: Status | undefined): boolean {
   const notFound = status?.kind === "Status" && status.reason === "NotFound";
   // The API server responds in plain text if the CRD is not installed.
   if (objectUrl === undefined) return notFound || body.trim() === "404 page not found";
@@ -123,21 +121,21 @@ function kindOf(status: number, reason: string | undefined): KubeErrorKind {
   return status >= 500 ? "server" : "badRequest";
 }
 
-function describe(answer: FailedAnswer, status: Status | undefined): string {
-  const code = `${answer.status}${names[answer.status] ? ` ${names[answer.status]}` : ""}`;
+function describe(response: FailedResponse, status: Status | undefined): string {
+  const code = `${response.status}${names[response.status] ? ` ${names[response.status]}` : ""}`;
   const message = text(status?.message);
   if (message !== undefined) return oneLine(withCauses(message, status));
-  const body = answer.body.trim();
-  if (body === "" || body === "{}") return `the API server answered ${code} without a reason`;
-  const html = /html/i.test(answer.contentType ?? "") || /^<(!doctype|html|head|body)/i.test(body);
+  const body = response.body.trim();
+  if (body === "" || body === "{}") return `the API server returned ${code} without a reason`;
+  const html = /html/i.test(response.contentType ?? "") || /^<(!doctype|html|head|body)/i.test(body);
   if (html) {
     const title = /<title[^>]*>([^<]{1,200})<\/title>/i.exec(body)?.[1];
-    return oneLine(`the API server answered ${code} with an HTML page${title ? `: ${title}` : ""}`);
+    return oneLine(`the API server returned ${code} with an HTML page${title ? `: ${title}` : ""}`);
   }
-  return oneLine(`the API server answered ${code}: ${body}`);
+  return oneLine(`the API server returned ${code}: ${body}`);
 }
 
-/** A Status message usually lists its causes; one that does not gets them added. */
+/** Appends the Status causes that the message does not already include. */
 function withCauses(message: string, status: Status | undefined): string {
   const causes = Array.isArray(status?.details?.causes) ? status.details.causes : [];
   const missing = causes.map((c) => [text(c?.field), text(c?.message)])
@@ -164,11 +162,11 @@ function parseStatus(body: string): Status | undefined {
     const value: unknown = JSON.parse(body);
     return isRecord(value) ? value as Status : undefined;
   } catch {
-    return undefined; // not JSON after all: described as text
+    return undefined; // the caller treats the body as text
   }
 }
 
-/** Deno's fetch puts what happened into the cause. */
+/** Returns the most specific message. Deno's `fetch` puts the details in `cause`. */
 function networkMessage(error: unknown): string {
   if (!(error instanceof Error)) return oneLine(String(error));
   const inner = error.cause instanceof Error ? error.cause.message : "";
@@ -182,7 +180,7 @@ function isTransportFault(error: unknown): boolean {
     error.name === "UnexpectedEof" || error.name === "TimedOut" || error.name === "BrokenPipe";
 }
 
-/** One line without control characters, bearer tokens or endless length. */
+/** Reduces a message to one line of limited length, without control characters or tokens. */
 function oneLine(message: string): string {
   const line = message
     .replaceAll(/\b(bearer|basic)\s+[\w.~+/=-]{8,}/gi, "$1 …")

@@ -1,27 +1,25 @@
 /**
- * The {@linkcode Secrets} port on a real API server. No message of it holds what a Secret holds.
+ * Implements {@linkcode Secrets} for a Kubernetes API server.
  *
  * @module
  */
 import { CoreV1Api } from "@kubernetes/client-node";
-import { MANAGED_BY, OPERATOR_NAME } from "../api/constants.ts";
-import type { ObjectKey } from "../api/schema.ts";
-import { source, toMetadata } from "./classes.ts";
-import { apiConfiguration, normalised, perCall } from "./client.ts";
-import type { ListRequest, WatchRequest } from "./port.ts";
-import type { Secrets, StoredSecret } from "./secrets_port.ts";
-import type { Call, Transport } from "./transport.ts";
+import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
+import type { ObjectKey } from "../../api/schema.ts";
+import { source, toMetadata } from "./source.ts";
+import { apiConfiguration, JSON_PATCH, perCall, withKubeErrors } from "./request.ts";
+import type { ListRequest, WatchRequest } from "../port.ts";
+import type { Secrets, StoredSecret } from "../secrets_port.ts";
+import type { Call, Transport } from "../transport/transport.ts";
 
 const SELECTOR = `${MANAGED_BY}=${OPERATOR_NAME}`;
-const JSON_PATCH = "application/json-patch+json";
 
-/** The Secrets of the cluster behind a transport. */
+/** Creates a client for connection Secrets. */
 export function createSecrets(transport: Transport): Secrets {
   const core = new CoreV1Api(apiConfiguration(transport));
-  /** All namespaces, or one: that is part of the path. */
   const within = (namespace: string | undefined) =>
     source<StoredSecret>(transport, {
-      what: "Secrets",
+      description: "Secrets",
       path: namespace === undefined
         ? "/api/v1/secrets"
         : `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`,
@@ -42,7 +40,7 @@ export function createSecrets(transport: Transport): Secrets {
     work: (call: Call) => Promise<T>,
   ): Promise<T> => {
     const call = { verb, action: `${doing} the Secret ${namespace}/${name}`, signal };
-    return normalised(transport, call, () => work(call));
+    return withKubeErrors(transport, call, () => work(call));
   };
   return {
     get: (key, options) => everywhere.get({ namespace: key.namespace, name: key.name }, options),

@@ -1,45 +1,46 @@
 /**
- * Finds the cluster: the service account of a pod, or a kubeconfig that was named. A kubeconfig in the home directory
- * is never taken by itself, for an operator must not start on whatever cluster somebody last worked with.
- *
- * Promised: only the named files are read (Deno's permissions can be as narrow), at most once here and again when
- * they rotate; every failure is a {@linkcode ConfigError} of one line that names the file or field.
+ * Loads the cluster connection settings from a kubeconfig or the pod's service account.
  *
  * @module
  */
 import { type Cluster, KubeConfig, type User } from "@kubernetes/client-node";
-import type { Clock } from "../util/clock.ts";
-import { ConfigError, readText, type TlsMaterial } from "./config_file.ts";
+import type { Clock } from "../../util/clock.ts";
+import { ConfigError, readText, type TlsMaterial } from "./files.ts";
 import { type Credentials, fileToken, pluginCredentials, staticCredentials } from "./credentials.ts";
 import { readKubeconfig } from "./kubeconfig.ts";
 
-export { ConfigError, type TlsMaterial } from "./config_file.ts";
+export { ConfigError, type TlsMaterial } from "./files.ts";
 
-/** Where the service account of a pod lies (https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/). */
+/**
+ * Mount path of a pod's service account
+ * (https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/).
+ */
 export const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** What is needed to reach one cluster. */
+/** The connection settings for one cluster. */
 export interface ClusterConfig {
-  /** Where it came from, for logs: `service account` or `kubeconfig FILE, context NAME`. */
+  /** Origin of the settings, for logs: `service account` or `kubeconfig FILE, context NAME`. */
   readonly source: string;
-  /** Base URL of the API server, without a slash at the end. */
+  /** Base URL of the API server, without a trailing slash. */
   readonly server: string;
   /** Namespace of the service account or context. */
   readonly namespace: string | undefined;
   /** True for the service account of a pod. */
   readonly inCluster: boolean;
   readonly proxyUrl: string | undefined;
-  /** True where the kubeconfig asks not to verify an HTTPS server, which Deno's fetch cannot do per client. */
+  /**
+   * Whether the kubeconfig disables TLS verification. Deno supports this only through a command-line flag.
+   */
   readonly skipTlsVerify: boolean;
-  /** Reads CA and client certificate, each time anew, for files rotate. Throws {@linkcode ConfigError}. */
+  /** Reads the CA and client certificate. The result is not cached, because the files can rotate. */
   readTls(): Promise<TlsMaterial>;
   readonly credentials: Credentials;
 }
 
-/** What {@linkcode loadClusterConfig} takes. */
+/** Options for {@linkcode loadClusterConfig}. */
 export interface LoadConfigOptions {
   readonly clock: Clock;
-  /** `--kubeconfig`: one path, or several separated by `:`; it goes ahead of everything else. */
+  /** Value of `--kubeconfig`: one or more paths separated by `:`. */
   readonly kubeconfig?: string | undefined;
   /** `--context`: a context of the kubeconfig. @default its `current-context` */
   readonly context?: string | undefined;
@@ -50,8 +51,8 @@ export interface LoadConfigOptions {
 }
 
 /**
- * The cluster that flags and environment name: `--kubeconfig`, else the service account of a pod, else `KUBECONFIG`.
- * Throws {@linkcode ConfigError} when there is none or it cannot be read.
+ * Loads the first of: `--kubeconfig`, the pod's service account, `KUBECONFIG` and `~/.kube/config`.
+ * @throws {ConfigError} If there is no configuration or it is invalid.
  */
 export async function loadClusterConfig(options: LoadConfigOptions): Promise<ClusterConfig> {
   const env = options.env ?? ((name: string) => Deno.env.get(name));
@@ -61,8 +62,7 @@ export async function loadClusterConfig(options: LoadConfigOptions): Promise<Clu
   const host = env("KUBERNETES_SERVICE_HOST");
   if (host && options.context && !fallback) {
     throw new ConfigError(
-      "--context names a context of a kubeconfig, and the service account of a pod has none: " +
-        "leave it out, or give --kubeconfig FILE (or KUBECONFIG)",
+      "--context cannot be used with the pod's service account. Remove it, or set --kubeconfig or KUBECONFIG",
     );
   }
   if (host && !(options.context && fallback)) {
@@ -73,10 +73,20 @@ export async function loadClusterConfig(options: LoadConfigOptions): Promise<Clu
     }
   }
   if (fallback) return await fromKubeconfig(fallback, "KUBECONFIG", options);
+  const home = env("HOME");
+  const defaultFile = `${home}/.kube/config`;
+  if (home && await exists(defaultFile)) {
+    return await fromKubeconfig(defaultFile, "the home directory", options);
+  }
   throw new ConfigError(
-    "No Kubernetes cluster is named: run inside a pod, or give --kubeconfig FILE (or KUBECONFIG) and, where needed, --context NAME; " +
-      "to try the operator without a cluster, run demo",
+    "No Kubernetes configuration found. Create ~/.kube/config, or set --kubeconfig or KUBECONFIG. " +
+      "To try the operator without a cluster, run: deno task demo",
   );
+}
+
+/** An inaccessible file counts as existing, so that reading it reports the real problem. */
+function exists(file: string): Promise<boolean> {
+  return Deno.stat(file).then(() => true, (error) => !(error instanceof Deno.errors.NotFound));
 }
 
 async function fromServiceAccount(
@@ -105,34 +115,34 @@ async function fromServiceAccount(
 
 async function fromKubeconfig(
   paths: string,
-  named: string,
+  origin: string,
   options: LoadConfigOptions,
 ): Promise<ClusterConfig> {
-  const loaded = await readKubeconfig(paths, named);
+  const loaded = await readKubeconfig(paths, origin);
   const { config, file } = loaded;
   const where = `the kubeconfig ${file}`;
   const name = options.context ?? config.getCurrentContext();
   const known = config.getContexts().map((c) => `"${c.name}"`).join(", ") || "none";
   if (!name) {
     throw new ConfigError(
-      `Choosing a context: ${where} has no current-context; give --context (there: ${known})`,
+      `Choosing a context: ${where} has no current-context; set --context (available: ${known})`,
     );
   }
   const context = config.getContextObject(name);
   if (!context) {
-    throw new ConfigError(`Choosing a context: ${where} has no context "${name}" (there: ${known})`);
+    throw new ConfigError(`Choosing a context: ${where} has no context "${name}" (available: ${known})`);
   }
   config.setCurrentContext(name);
   const cluster = config.getCluster(context.cluster);
   if (!cluster) {
     throw new ConfigError(
-      `Choosing a context: "${name}" in ${where} names the cluster "${context.cluster}", which is not there`,
+      `Choosing a context: "${name}" in ${where} refers to the undefined cluster "${context.cluster}"`,
     );
   }
   const user = context.user ? config.getUser(context.user) : null;
   if (context.user && !user) {
     throw new ConfigError(
-      `Choosing a context: "${name}" in ${where} names the user "${context.user}", which is not there`,
+      `Choosing a context: "${name}" in ${where} refers to the undefined user "${context.user}"`,
     );
   }
   if (!/^https?:\/\/[^/]/.test(cluster.server)) {
@@ -142,7 +152,7 @@ async function fromKubeconfig(
   }
   if (cluster.tlsServerName) {
     throw new ConfigError(
-      `Reading ${where}: tls-server-name of cluster "${cluster.name}" is not supported; name the server by a host that its certificate holds`,
+      `Reading ${where}: tls-server-name of cluster "${cluster.name}" is not supported; use a server URL that matches the certificate`,
     );
   }
   const readTls = () => kubeconfigTls(where, cluster, user);
@@ -189,7 +199,7 @@ function userCredentials(config: KubeConfig, cluster: Cluster, user: User | null
     ? { "Impersonate-User": user.impersonateUser }
     : {};
   const tokenFile = user.authProvider?.name === "tokenFile" ? user.authProvider.config?.tokenFile : undefined;
-  if (typeof tokenFile === "string") return fileToken(tokenFile, clock, impersonate); // goes ahead of token, as in client-go
+  if (typeof tokenFile === "string") return fileToken(tokenFile, clock, impersonate); // takes precedence over token, as in client-go
   if (user.token) return staticCredentials({ ...impersonate, Authorization: `Bearer ${user.token.trim()}` });
   if (user.exec || user.authProvider) return pluginCredentials(config, cluster, user, clock, impersonate);
   if (user.username) {
@@ -202,10 +212,10 @@ function userCredentials(config: KubeConfig, cluster: Cluster, user: User | null
   return staticCredentials(impersonate);
 }
 
-/** Deno takes garbage for a CA without a word and then trusts nobody: look now. */
+/** Checks for a PEM certificate. Deno silently accepts an invalid CA and then fails every handshake. */
 function certificates(pem: string, from: string): string {
   if (!pem.includes("-----BEGIN CERTIFICATE-----")) {
-    throw new ConfigError(`Reading a certificate: "${from}" holds no PEM certificate`);
+    throw new ConfigError(`Reading a certificate: "${from}" does not contain a PEM certificate`);
   }
   return pem;
 }

@@ -1,14 +1,15 @@
 /**
- * Cuts the stream of a watch into its lines, one JSON value each. A partial line at the end is dropped (W3).
+ * Splits a watch response into lines of JSON. A partial last line comes from a broken connection and is
+ * dropped.
  *
  * @module
  */
-import { KubeError } from "./port.ts";
+import { KubeError } from "../port.ts";
 
-/** Longest line, in characters: etcd refuses objects long before. */
+/** Maximum line length in characters, well above etcd's object size limit. */
 const MAX_LINE = 16 * 1024 * 1024;
 
-/** The complete lines of a stream; ends when the stream ends and throws what the stream throws. */
+/** Yields the complete, non-empty lines of a stream. */
 export async function* lines(body: ReadableStream<Uint8Array>, action: string): AsyncGenerator<string> {
   const reader = body.getReader();
   const decoder = new TextDecoder();

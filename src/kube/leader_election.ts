@@ -1,13 +1,12 @@
 /**
- * Leader election by a Lease, with client-go's rules, and the fence that every mutation passes (rule 21).
+ * Leader election with a Lease, following client-go.
  *
- * Promised: of two electors whose clocks run at nearly the same rate, at most one is inside its fence at any time. A
- * process that was frozen finds itself outside when it wakes: {@linkcode LeaderElector.check} throws before anything
- * is sent. What it cannot prevent is a freeze between the check and the socket; tokens and derived names cover that.
+ * At most one elector passes {@linkcode LeaderElector.check} at a time, provided that their clocks run at
+ * similar rates. A process can still be suspended between the check and its request. Idempotency tokens and
+ * deterministic database names cover that case.
  *
- * Assumed: nothing of other machines' wall clocks. A record is judged by the local monotonic time at which it was last
- * seen to change, never by the time written in it; that it is gone, as where a person deletes it, is such a change. Only
- * a process that never saw a record takes its absence for a first start.
+ * Expiry is measured on the local monotonic clock, from when the Lease was last seen to change or disappear.
+ * The timestamps in the Lease are not trusted, because wall clocks differ between machines.
  *
  * @module
  */
@@ -17,15 +16,15 @@ import type { Logger } from "../telemetry/log.ts";
 import { jitter, type Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep, withDeadline } from "../util/wait.ts";
-import type { LeasePort, LeaseRecord, LeaseWrite } from "./lease_port.ts";
+import type { LeasePort, LeaseRecord, LeaseWrite } from "./client/lease.ts";
 import { KubeError } from "./port.ts";
 
-/** A mutation was about to be sent without a lease that is young enough; nothing was sent. */
+/** A request was not sent because this process does not hold a valid lease. */
 export class FencedError extends Error {
   override readonly name = "FencedError";
 }
 
-/** What a {@linkcode LeaderElector} takes; the times are client-go's defaults. */
+/** Options for a {@linkcode LeaderElector}. The default times match client-go. */
 export interface LeaderElectorOptions {
   readonly lease: LeasePort;
   readonly clock: Clock;
@@ -33,28 +32,31 @@ export interface LeaderElectorOptions {
   readonly log: Logger;
   /** Unique to this process: host name and a UUID. */
   readonly identity: string;
-  /** How long others wait after the last change they saw. @default 15_000 */
+  /** How long a standby waits after the Lease last changed before taking over. @default 15_000 */
   readonly leaseDurationMs?: number;
-  /** How long after a renewal was sent the lease is held. @default 10_000 */
+  /** How long leadership lasts after a successful renewal was sent. @default 10_000 */
   readonly renewDeadlineMs?: number;
-  /** Time between two tries. @default 2_000 */
+  /** Interval between attempts to acquire or renew. @default 2_000 */
   readonly retryPeriodMs?: number;
 }
 
-/** Who is told. */
+/** Callbacks for leadership changes. */
 export interface LeaderCallbacks {
-  /** The lease was taken. */
+  /** Called when the lease is acquired. */
   onStartedLeading(): void;
-  /** The lease was lost: it could not be renewed in time, or another holds it. The process is to exit. */
+  /** Called when the lease expires or another process takes it. The process should exit. */
   onStoppedLeading(reason: string): void;
 }
 
-/** Less time than this, in milliseconds, is none: a timer that fires a hair early must not make a loop of renewals. */
-const LEAST_MS = 1;
-/** The most that `spec.leaseTransitions`, an int32, can hold; the API server refuses more. */
+/**
+ * A lease with less time left counts as expired. This prevents a loop of renewals when a timer fires slightly
+ * early.
+ */
+const MIN_REMAINING_MS = 1;
+/** Maximum of `spec.leaseTransitions`, which is an int32. */
 const MAX_TRANSITIONS = 2 ** 31 - 1;
 
-/** Takes a Lease, renews it, and knows until when it is held. */
+/** Acquires and renews a Lease. */
 export class LeaderElector {
   readonly #o: LeaderElectorOptions;
   readonly #duration: number;
@@ -64,12 +66,12 @@ export class LeaderElector {
   #record: LeaseRecord | undefined;
   /** Monotonic time at which the record was last seen to change. */
   #observedAt = -Infinity;
-  /** Monotonic time at which the record that was known was first seen to be gone. */
+  /** Monotonic time at which the Lease was first seen to be deleted. */
   #goneAt: number | undefined;
   #acquiredAt = 0;
   #transitions = 0;
   #held: { readonly monotonic: number; readonly wall: number } | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastRequest: Promise<unknown> = Promise.resolve();
   #problem: string | undefined;
 
   constructor(options: LeaderElectorOptions) {
@@ -79,62 +81,68 @@ export class LeaderElector {
     this.#retry = options.retryPeriodMs ?? 2_000;
     if (!(this.#duration > this.#deadline && this.#deadline > this.#retry * 1.2 && this.#retry > 0)) {
       throw new RangeError(
-        "A lease's duration must exceed its renew deadline, and that its retry period by a fifth",
+        "The lease duration must exceed the renew deadline, which must exceed 1.2 times the retry period",
       );
     }
   }
 
-  /** Until when the lease is held, on both clocks, in milliseconds; `undefined` when it is not. */
+  /** When leadership expires on each clock, in milliseconds, or `undefined` if the lease is not held. */
   get heldUntil(): { readonly monotonic: number; readonly wall: number } | undefined {
     return this.#held;
   }
 
-  /** Who holds the lease, as last seen. */
+  /** Identity of the last observed holder. */
   get holder(): string | undefined {
     return this.#record?.holderIdentity || undefined;
   }
 
-  /** Why the last try to read, take or renew the lease failed; `undefined` once one ended well. */
+  /** The error message, if the last attempt to acquire or renew failed. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
-  /** Whether a mutation may be sent in this very tick. */
+  /** Whether this process is the leader right now. */
   get leading(): boolean {
     const { clock } = this.#o;
     return this.#held !== undefined && clock.monotonic() < this.#held.monotonic &&
       clock.now() < this.#held.wall;
   }
 
-  /** To be called in the tick that sends a mutation; throws {@linkcode FencedError} unless the lease is held on both clocks. */
+  /**
+   * Verifies leadership. Call immediately before sending a mutation.
+   * @throws {FencedError} If the lease is not held or has expired on either clock.
+   */
   check(): void {
     if (this.leading) return;
     throw new FencedError(
       this.#held
-        ? "Sending a mutation: the lease was not renewed within its deadline"
-        : "Sending a mutation: the lease is not held",
+        ? "Request not sent: the leader election lease was not renewed in time"
+        : "Request not sent: this process is not the leader",
     );
   }
 
   /**
-   * Tries to take the lease, then keeps it; resolves when `signal` aborts, when the lease was released, and after
-   * `onStoppedLeading`. A lease that is held when `signal` aborts is left to expire (see {@linkcode release}).
+   * Acquires the lease and renews it until the signal aborts or the lease is released or lost. Aborting does
+   * not release the lease; see {@linkcode release}.
    */
   async run(signal: AbortSignal, callbacks: LeaderCallbacks): Promise<void> {
     const ended = AbortSignal.any([signal, this.#released.signal]);
     if (!await this.#acquire(ended, signal) || ended.aborted) return;
-    this.#o.log.log("info", "Took the lease", { code: "LeaseAcquired", identity: this.#o.identity });
+    this.#o.log.log("info", "Acquired the leader election lease", {
+      code: "LeaseAcquired",
+      identity: this.#o.identity,
+    });
     callbacks.onStartedLeading();
-    const lost = await this.#keep(ended, signal);
+    const lost = await this.#renew(ended, signal);
     if (lost === undefined) return;
     this.#held = undefined;
-    this.#o.log.log("error", "Lost the lease", { code: "LeaseLost", reason: lost });
+    this.#o.log.log("error", "Lost the leader election lease", { code: "LeaseLost", reason: lost });
     callbacks.onStoppedLeading(lost);
   }
 
   /**
-   * Gives the lease away at once; only to be called with no mutation in flight. From the call on `check` throws. When
-   * that fails the lease expires by itself. Resolves in any case.
+   * Releases the lease so that a standby can take over immediately. Call only when no mutation is in flight.
+   * Never rejects: if the request fails, the lease expires normally.
    */
   async release(signal: AbortSignal): Promise<void> {
     const wasLeading = this.leading;
@@ -147,7 +155,7 @@ export class LeaderElector {
         withDeadline(
           { clock, ms: this.#retry * 2, action: "Releasing the lease", signal },
           async (inner) => {
-            // Read first: a renewal whose answer was lost may have changed the record.
+            // Read first, because a renewal whose response was dropped may have changed the resourceVersion.
             const record = await lease.get(inner);
             if (record?.holderIdentity !== this.#o.identity) return;
             const write = { ...this.#write(), holderIdentity: "", leaseDurationSeconds: 1 };
@@ -156,7 +164,7 @@ export class LeaderElector {
         )
       );
     } catch (error) {
-      log.log("warn", "The lease was not released and will expire", {
+      log.log("warn", "Failed to release the lease; leaving it to expire", {
         code: "LeaseReleaseFailed",
         error: messageOf(error),
       });
@@ -164,7 +172,7 @@ export class LeaderElector {
     this.#held = undefined;
   }
 
-  // Waits end with `ended`, requests with `signal` alone: a release waits for a renewal in flight, and follows it.
+  // `ended` cancels only waits, not requests, so that a release runs after any renewal in flight.
   async #acquire(ended: AbortSignal, signal: AbortSignal): Promise<boolean> {
     const { clock, log, random } = this.#o;
     let failures = 0;
@@ -176,17 +184,17 @@ export class LeaderElector {
         failures = 0;
       } catch (error) {
         if (ended.aborted) return false;
-        const lostRace = isConflict(error); // of two standbys one is faster
+        const lostRace = isConflict(error); // another standby was faster
         if (!lostRace) {
           failures++;
           this.#problem = messageOf(error);
         }
-        log.log(failures === 1 && !lostRace ? "warn" : "debug", "The lease was not taken", {
+        log.log(failures === 1 && !lostRace ? "warn" : "debug", "Failed to acquire the lease", {
           code: "LeaseAcquireFailed",
           error: messageOf(error),
         });
       }
-      // A standby polls at the retry period; one that is refused goes slower, up to the lease's duration.
+      // Back off after repeated errors, up to the lease duration.
       const slow = failures > 1
         ? backoffMs({ baseMs: this.#retry, capMs: this.#duration }, failures, random)
         : 0;
@@ -195,27 +203,27 @@ export class LeaderElector {
     return false;
   }
 
-  /** Renews until the lease is lost (why) or `ended` aborts (`undefined`). */
-  async #keep(ended: AbortSignal, signal: AbortSignal): Promise<string | undefined> {
+  /** Renews the lease. Returns the reason when it is lost, or `undefined` when `ended` aborts. */
+  async #renew(ended: AbortSignal, signal: AbortSignal): Promise<string | undefined> {
     const { clock, log, random } = this.#o;
     while (!ended.aborted) {
       const until = this.#held?.monotonic ?? -Infinity;
       const left = until - clock.monotonic();
-      if (left < LEAST_MS) return "the lease was not renewed within its deadline";
+      if (left < MIN_REMAINING_MS) return "the lease was not renewed within its deadline";
       await sleep(clock, Math.min(left, jitter(random, this.#retry)), ended).catch(() => {});
       if (ended.aborted) return undefined;
       const time = until - clock.monotonic();
-      if (time < LEAST_MS) return "the lease was not renewed within its deadline"; // frozen: not even a renewal is sent
+      if (time < MIN_REMAINING_MS) return "the lease was not renewed within its deadline"; // the process may have been suspended
       try {
         if (!await this.#try(signal, time)) {
-          if (ended.aborted) return undefined; // released while the renewal was on its way
-          return `another holds the lease: "${this.#record?.holderIdentity ?? ""}"`;
+          if (ended.aborted) return undefined; // released during the renewal
+          return `the lease is now held by "${this.#record?.holderIdentity ?? ""}"`;
         }
         this.#problem = undefined;
       } catch (error) {
         if (ended.aborted) return undefined;
         this.#problem = messageOf(error);
-        log.log("warn", "The lease was not renewed, trying again", {
+        log.log("warn", "Failed to renew the lease; retrying", {
           code: "LeaseRenewFailed",
           error: messageOf(error),
         });
@@ -224,22 +232,22 @@ export class LeaderElector {
     return undefined;
   }
 
-  /** One try to take or renew; false when another holds it. */
+  /** Attempts to acquire or renew once. Returns false if another process holds the lease. */
   #try(signal: AbortSignal, ms: number): Promise<boolean> {
     const { clock } = this.#o;
-    const limit = Math.min(ms, this.#deadline / 2); // an answer that is lost leaves time for another try
+    const limit = Math.min(ms, this.#deadline / 2); // leaves time to retry after a dropped response
     return this.#exclusive(() =>
       withDeadline(
         { clock, ms: limit, action: "Renewing the lease", signal },
-        (inner) => this.#takeOrRenew(inner),
+        (inner) => this.#acquireOrRenew(inner),
       )
     );
   }
 
-  async #takeOrRenew(signal: AbortSignal): Promise<boolean> {
+  async #acquireOrRenew(signal: AbortSignal): Promise<boolean> {
     const { lease, identity } = this.#o;
     if (this.#record?.holderIdentity === identity && this.#held) {
-      // The usual renewal is one request: the record is ours and guarded by its resourceVersion.
+      // The leader can renew without reading first, because the resourceVersion detects conflicts.
       try {
         return await this.#store(
           (write) => lease.update(this.#record?.resourceVersion ?? "", write, signal),
@@ -261,31 +269,34 @@ export class LeaderElector {
     this.#observe(record);
     const ours = record.holderIdentity === identity;
     const free = record.holderIdentity === "";
-    if (!ours && !free && !this.#outlasted(record, this.#observedAt)) return false;
+    if (!ours && !free && !this.#hasExpired(record, this.#observedAt)) return false;
     if (!ours) this.#begin(Math.min(record.leaseTransitions + 1, MAX_TRANSITIONS));
     else if (!this.#held) this.#begin(record.leaseTransitions);
     return await this.#store((write) => lease.update(record.resourceVersion, write, signal), signal);
   }
 
-  /** Whether another may hold, by its own clock, a lease that is gone: it hears of that at its next renewal alone. */
+  /**
+   * Returns whether the holder of a deleted Lease may still be leading. It only detects the deletion at its
+   * next renewal.
+   */
   #mayBeHeld(): boolean {
     const known = this.#record;
-    if (known === undefined || this.#held) return false; // whoever holds it knows that no other does
+    if (known === undefined || this.#held) return false; // first start, or this process is the holder
     this.#goneAt ??= this.#o.clock.monotonic();
-    return !this.#outlasted(known, this.#goneAt);
+    return !this.#hasExpired(known, this.#goneAt);
   }
 
-  /** Whether a lease has ended whose record changed last at this monotonic time. */
-  #outlasted(record: LeaseRecord, since: number): boolean {
+  /** Returns whether a lease that last changed at the monotonic time `since` has expired. */
+  #hasExpired(record: LeaseRecord, since: number): boolean {
     return this.#o.clock.monotonic() - since >= Math.max(this.#duration, record.leaseDurationSeconds * 1_000);
   }
 
-  /** Writes, and on success moves the fence: counted from when the write was sent. */
+  /** Writes the Lease and extends leadership, measured from when the request was sent. */
   async #store(send: (write: LeaseWrite) => Promise<LeaseRecord>, signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#o;
     const sent = { monotonic: clock.monotonic() + this.#deadline, wall: clock.now() + this.#deadline };
     const record = await send(this.#write());
-    signal.throwIfAborted(); // an answer after the deadline does not count
+    signal.throwIfAborted(); // ignore a response that arrives after the deadline
     this.#observe(record);
     if (!this.#released.signal.aborted) this.#held = sent;
     return true;
@@ -317,11 +328,11 @@ export class LeaderElector {
     this.#observedAt = this.#o.clock.monotonic();
   }
 
-  /** One request at a time: a release must not overtake a renewal. */
+  /** Serializes requests, so that a release cannot overtake a renewal. */
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(work);
-    this.#turn = turn.catch(() => {});
-    return turn;
+    const request = this.#lastRequest.then(work);
+    this.#lastRequest = request.catch(() => {});
+    return request;
   }
 }
 

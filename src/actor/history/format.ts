@@ -1,18 +1,18 @@
 /**
- * The history in words, made when somebody asks for it.
+ * Formats stored history for the dashboard API.
  *
  * @module
  */
 import { maskUrls } from "../../telemetry/mask.ts";
-import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../dashboard/server/api/types.ts";
+import type { CallRecord, HistoryAnswer, HistoryEntry } from "./types.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { oneLine } from "../../statechart/conditions.ts";
-import type { Call, CallFact } from "./calls.ts";
+import type { Call, CallDetail } from "./calls.ts";
 import type { Cause, FieldChange } from "./cause.ts";
-import type { ActorLog } from "./draft.ts";
+import type { ActorLog } from "./actor_log.ts";
 import type { Step } from "./steps.ts";
 
-/** What is kept of a resource, as the API says it. */
+/** Returns the API response for a resource's history. */
 export function historyOf(log: ActorLog): HistoryAnswer {
   return {
     namespace: log.namespace,
@@ -24,14 +24,14 @@ export function historyOf(log: ActorLog): HistoryAnswer {
   };
 }
 
-/** One step as the API says it. */
+/** Returns the API representation of a step. */
 export function entryOf(step: Step): HistoryEntry {
   const { states } = step.route;
   return {
     n: step.n,
     at: time(step.at),
     event: eventName(step),
-    cause: causeWords(step.cause),
+    cause: describeCause(step.cause),
     from: states[0] ?? "",
     to: step.route.to,
     via: states.slice(1, -1),
@@ -51,93 +51,96 @@ function eventName({ event, route }: Step): string {
   return `${from.slice(from.lastIndexOf(".") + 1)} ${event}`;
 }
 
-/** A cause in a sentence. */
-function causeWords(cause: Cause): string {
+function describeCause(cause: Cause): string {
   switch (cause.kind) {
     case "object": {
-      const { resourceVersion, fields, deletion, rewound } = cause;
-      const told = [
-        ...(rewound === undefined ? [] : [`the cluster went back in time, ${quote(rewound)} is no more`]),
-        ...objectWords({ fields, deletion }),
+      const { resourceVersion, fields, deletion, lostVersion } = cause;
+      const details = [
+        ...(lostVersion === undefined
+          ? []
+          : [`the cluster was restored to before resourceVersion ${quote(lostVersion)}`]),
+        ...describeChanges({ fields, deletion }),
       ];
-      const what = told.length === 0 ? "nothing that the operator heeds was changed" : told.join(", ");
-      return `Kubernetes, resourceVersion ${oneLine(resourceVersion)}: ${what}`;
+      const what = details.length === 0 ? "no relevant changes" : details.join(", ");
+      return `resource updated to resourceVersion ${oneLine(resourceVersion)}: ${what}`;
     }
     case "gone":
-      return "the resource is gone from the cluster";
+      return "the resource was deleted";
     case "seen": {
-      const by = cause.by === "list" ? "the list" : cause.by;
-      if (cause.state === undefined) return `${by}: the provider says that the database is not there`;
-      const told = cause.fields.map(change);
-      if (cause.copies > 0) told.push(`${cause.copies} more with this UID`);
-      return `${by}: the database is ${quote(cause.state)}${told.length === 0 ? "" : `, ${told.join(", ")}`}`;
+      const by = cause.by === "list" ? "poll" : cause.by;
+      if (cause.state === undefined) return `${by}: database not found`;
+      const details = cause.fields.map(change);
+      if (cause.copies > 0) details.push(`${cause.copies} more tagged with this resource's UID`);
+      return `${by}: the database is ${quote(cause.state)}${
+        details.length === 0 ? "" : `, ${details.join(", ")}`
+      }`;
     }
     case "found": {
-      const by = cause.by === "list" ? "the list" : cause.by;
+      const by = cause.by === "list" ? "poll" : cause.by;
       const what = cause.count === 0
         ? "no database"
         : cause.count === 1
         ? "a database"
         : `${cause.count} databases`;
-      return `${by}: ${what} with this UID`;
+      return `${by}: found ${what} tagged with this resource's UID`;
     }
     case "unlisted":
-      return "the list does not show the database";
+      return "the poll did not return the database";
     case "unreadable":
-      return `the list failed: ${cause.errorClass}: ${text(cause.message)}`;
+      return `the poll failed: ${cause.errorClass}: ${text(cause.message)}`;
     case "secret":
       return cause.name === undefined
-        ? `a connection Secret is ${cause.what}`
+        ? `a connection Secret ${cause.what === "gone" ? "was deleted" : cause.what}`
         : `the connection Secret ${quote(cause.name)} ${cause.what}`;
     case "world":
-      return "something of the account changed";
+      return "the account or class was refreshed";
     case "timer":
-      return "the wait is over";
+      return "the timer expired";
     case "start": {
-      const told = objectWords(cause);
-      return `the actor starts from resourceVersion ${oneLine(cause.resourceVersion)}${
-        told.length === 0 ? "" : `: ${told.join(", ")}`
+      const details = describeChanges(cause);
+      return `the actor started at resourceVersion ${oneLine(cause.resourceVersion)}${
+        details.length === 0 ? "" : `: ${details.join(", ")}`
       }`;
     }
     case "sleep":
-      return "idle for long: the actor sleeps, or the operator ends";
+      return "the actor stopped for hibernation or shutdown";
     case "ended":
-      return `${cause.effect}: ${cause.outcome ?? "ok"}`;
+      return `${cause.operation}: ${cause.outcome ?? "ok"}`;
     case "failed": {
       const code = cause.code === undefined ? "" : ` (${oneLine(cause.code)})`;
       const next = cause.attempt === undefined || cause.delayMs === undefined
         ? ""
-        : `; failure ${cause.attempt} in a row, next try in ${seconds(cause.delayMs)}`;
-      return `${cause.effect}: ${cause.errorClass}${code}: ${text(cause.message)}${next}`;
+        : `; attempt ${cause.attempt}, retrying in ${seconds(cause.delayMs)}`;
+      return `${cause.operation}: ${cause.errorClass}${code}: ${text(cause.message)}${next}`;
     }
     case "crash":
-      return `the actor failed: ${text(cause.message)}`;
+      return `the actor crashed: ${text(cause.message)}`;
     case "other":
       return cause.type;
   }
 }
 
-function objectWords(
+function describeChanges(
   { fields, deletion }: { readonly fields: readonly FieldChange[]; readonly deletion: boolean },
 ): string[] {
-  return [...(deletion ? ["its deletion is asked for"] : []), ...fields.map(change)];
+  return [...(deletion ? ["deletion requested"] : []), ...fields.map(change)];
 }
 
 function callOf({ to, verb, outcome, at, durationMs, fact }: Call): CallRecord {
-  const detail = fact && factWords(fact);
+  const detail = fact && describeDetail(fact);
   return { to, verb, outcome, ...(detail ? { detail } : {}), at: time(at), durationMs };
 }
 
-function factWords(fact: CallFact): string {
+function describeDetail(fact: CallDetail): string {
   switch (fact.kind) {
     case "error":
       return text(fact.message);
     case "names":
-      return fact.names.map(pointerWords).join(", ");
+      return fact.names.map(formatPointer).join(", ");
     case "count":
       return fact.count === 1 ? "1 database" : `${fact.count} databases`;
     case "database":
-      return `it is ${quote(fact.state)}`;
+      return `state ${quote(fact.state)}`;
     case "wanted": {
       const { engine, version, sizeGb, deletionProtection, password, tags } = fact;
       const parts = [
@@ -153,8 +156,8 @@ function factWords(fact: CallFact): string {
   }
 }
 
-/** `/status/state` → `status.state`. */
-function pointerWords(pointer: string): string {
+/** Converts a JSON pointer such as `/status/state` to `status.state`. */
+function formatPointer(pointer: string): string {
   return oneLine(pointer).replace(/^\//, "").split("/")
     .map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~")).join(".");
 }
@@ -168,12 +171,12 @@ function value(of: unknown): string {
   return typeof of === "string" ? quote(of) : quote(JSON.stringify(of) ?? "").slice(1, -1);
 }
 
-/** Text from elsewhere: on one line, without the credentials that a URL may hold. */
+/** Puts an external message on one line and redacts credentials in URLs. */
 function text(message: string): string {
   return maskUrls(oneLine(message));
 }
 
-/** `4 s`, `350 ms`, `10 min`. */
+/** Formats a duration, for example `350 ms`, `4 s` or `10 min`. */
 function seconds(ms: number): string {
   if (ms < 1_000) return `${ms} ms`;
   return ms < 120_000 ? `${Math.round(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;

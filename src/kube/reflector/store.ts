@@ -1,13 +1,13 @@
 /**
- * What a reflector knows: the newest object of each UID, and which UID has a name now.
+ * The cache of a reflector.
  *
  * @module
  */
-import { isOlderVersion } from "../api/resource_version.ts";
-import { type ExternalDatabase, keyText, type ObjectKey } from "../api/schema.ts";
-import type { Watched } from "./port.ts";
+import { isOlderVersion } from "../../api/resource_version.ts";
+import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
+import type { Watched } from "../port.ts";
 
-/** What an arriving object means. */
+/** The result of storing an object. */
 export type Change<T = ExternalDatabase> =
   | { readonly kind: "stale" | "same" }
   | { readonly kind: "upsert"; readonly replaced?: T };
@@ -39,8 +39,8 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
   }
 
   /**
-   * Takes an object in. `stale`: something newer is known of its UID or its name; `same`: it is known already;
-   * `upsert`: it was taken, and `replaced` had its name under another UID. `force` takes older ones too.
+   * Stores an object. Returns `same` if this version is cached, or `stale` if a newer object has its UID or
+   * name; `force` skips both checks. `replaced` is the object that previously had the name.
    */
   put(object: T, force = false): Change<T> {
     const { uid, resourceVersion } = object.metadata;
@@ -57,7 +57,7 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
     return replaced ? { kind: "upsert", replaced } : { kind: "upsert" };
   }
 
-  /** Forgets an object; what was known of it, or `undefined`. */
+  /** Removes an object and returns it, if it was cached. */
   remove(uid: string): T | undefined {
     const known = this.#objects.get(uid);
     if (!known) return undefined;

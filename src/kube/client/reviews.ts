@@ -1,13 +1,13 @@
 /**
- * Asks the API server who a token belongs to (TokenReview) and what he may read (SubjectAccessReview).
+ * Authenticates tokens with TokenReview and checks permissions with SubjectAccessReview.
  *
  * @module
  */
 import { AuthenticationV1Api, AuthorizationV1Api } from "@kubernetes/client-node";
-import { apiConfiguration, normalised, perCall } from "./client.ts";
-import type { Transport } from "./transport.ts";
+import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
+import type { Transport } from "../transport/transport.ts";
 
-/** Who a token belongs to. */
+/** An authenticated user. */
 export interface Identity {
   readonly username: string;
   readonly uid?: string | undefined;
@@ -15,15 +15,17 @@ export interface Identity {
   readonly extra: Readonly<Record<string, string[]>>;
 }
 
-/** The reviews. Both reject with a KubeError, or the signal's reason. */
+/** Review requests. They reject with a `KubeError` or the signal's reason. */
 export interface Reviews {
-  /** `undefined` where the API server does not take the token. */
+  /** Returns the token's user, or `undefined` if the token is invalid. */
   identify(token: string, signal: AbortSignal): Promise<Identity | undefined>;
-  /** Whether he has the verb `get` on a path that is no resource (`nonResourceURLs`). */
+  /** Returns whether the user has the `get` permission on a non-resource URL. */
   mayGet(identity: Identity, path: string, signal: AbortSignal): Promise<boolean>;
 }
 
-/** Reviews at the API server of `transport`; give it one of its own, so that a flood of tokens delays nothing else. */
+/**
+ * Creates a review client. Use a separate transport, so that a flood of tokens cannot delay reconciliation.
+ */
 export function createReviews(transport: Transport): Reviews {
   const authentication = new AuthenticationV1Api(apiConfiguration(transport));
   const authorization = new AuthorizationV1Api(apiConfiguration(transport));
@@ -31,7 +33,7 @@ export function createReviews(transport: Transport): Reviews {
     identify(token, signal) {
       const call = { verb: "create", action: "Reviewing a token", signal };
       const body = { apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token } };
-      return normalised(transport, call, async () => {
+      return withKubeErrors(transport, call, async () => {
         const { status } = await authentication.createTokenReview({ body }, perCall(transport, call));
         const { authenticated, user } = status ?? {};
         if (authenticated !== true || !user?.username) return undefined;
@@ -52,7 +54,7 @@ export function createReviews(transport: Transport): Reviews {
           ...(uid === undefined ? {} : { uid }),
         },
       };
-      return normalised(transport, call, async () => {
+      return withKubeErrors(transport, call, async () => {
         const { status } = await authorization.createSubjectAccessReview({ body }, perCall(transport, call));
         return status?.allowed === true && status.denied !== true;
       });

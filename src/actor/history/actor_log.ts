@@ -1,5 +1,5 @@
 /**
- * What the recorder of histories keeps of one resource.
+ * The per-resource data of the history recorder.
  *
  * @module
  */
@@ -9,32 +9,32 @@ import type { Before } from "./cause.ts";
 import type { Route } from "./route.ts";
 import type { Step } from "./steps.ts";
 
-/** What is kept of one resource. */
+/** The history of one resource. */
 export interface ActorLog {
   readonly uid: string;
   readonly namespace: string;
   readonly name: string;
   readonly steps: readonly Step[];
-  /** Steps that were let go. */
+  /** The number of old steps that were evicted. */
   readonly dropped: number;
-  /** The configuration, as a dotted path. */
+  /** The current state, as a dotted path. */
   readonly at: string;
-  /** When the resource went, wall milliseconds. */
+  /** When the resource was deleted, in milliseconds since the epoch. */
   readonly goneAt?: number | undefined;
 }
 
-/** A step that is under way. */
-export interface Open {
+/** A step that is still being recorded. */
+export interface OpenStep {
   readonly event: { readonly type: string; readonly output?: unknown; readonly error?: unknown };
   readonly calls: readonly Call[] | undefined;
   readonly from: string;
   route: Route;
-  /** The state was left, if only for itself. */
+  /** The actor exited its state, even if it then reentered it. */
   left: boolean;
 }
 
-/** What is kept of one resource, as the recorder changes it. */
-export interface Draft extends ActorLog {
+/** The recorder's mutable form of {@linkcode ActorLog}. */
+export interface MutableActorLog extends ActorLog {
   steps: Step[];
   dropped: number;
   at: string;
@@ -43,19 +43,19 @@ export interface Draft extends ActorLog {
   /** When `at` was entered, monotonic milliseconds. */
   since: number;
   before: Before;
-  /** Of the effect that runs. */
+  /** The calls of the running operation. */
   running: readonly Call[] | undefined;
-  open: Open | undefined;
+  open: OpenStep | undefined;
 }
 
-/** What of a snapshot is looked at. */
-export interface Seen {
+/** The snapshot fields that the recorder reads. */
+export interface InspectedSnapshot {
   readonly status: string;
   readonly value: unknown;
   readonly context?: Partial<DatabaseContext>;
 }
 
-/** Nothing was known before. */
+/** The baseline for a resource with no earlier step. */
 export const NOTHING: Before = { object: undefined, database: undefined };
 
 /** The statechart's first state, in which every actor makes its first decision. */

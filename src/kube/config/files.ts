@@ -1,16 +1,16 @@
 /**
- * What reading a cluster's configuration is made of: the error, a file, and TLS material.
+ * File reading and errors shared by the configuration loaders.
  *
  * @module
  */
-import { messageOf } from "../util/text.ts";
+import { messageOf } from "../../util/text.ts";
 
-/** The cluster's configuration is missing or cannot be used. Its message is one line that says what to do or where to look. */
+/** The cluster configuration is missing or invalid. The one-line message names the file or field. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }
 
-/** PEM texts for a TLS connection to the API server. */
+/** PEM-encoded certificates and key for connecting to the API server. */
 export interface TlsMaterial {
   /** Trusted in addition to the platform's own roots. */
   readonly caCerts?: string[];
@@ -18,7 +18,10 @@ export interface TlsMaterial {
   readonly key?: string;
 }
 
-/** The text of a file; throws {@linkcode ConfigError} that names it. */
+/**
+ * Reads a text file.
+ * @throws {ConfigError} If the file cannot be read.
+ */
 export async function readText(action: string, file: string): Promise<string> {
   try {
     return await Deno.readTextFile(file);
@@ -27,11 +30,11 @@ export async function readText(action: string, file: string): Promise<string> {
   }
 }
 
-/** What is wrong with a file, in one line. */
+/** Describes a file error in one line. */
 export function fileProblem(file: string, error: unknown): string {
-  if (error instanceof Deno.errors.NotFound) return `there is no file "${file}"`;
+  if (error instanceof Deno.errors.NotFound) return `file "${file}" does not exist`;
   if (error instanceof Deno.errors.NotCapable) {
-    return `Deno may not read "${file}"; allow it with --allow-read`;
+    return `Deno has no permission to read "${file}"; add the path to --allow-read`;
   }
   if (error instanceof Deno.errors.PermissionDenied) return `reading "${file}" is not permitted`;
   if (error instanceof Deno.errors.IsADirectory) return `"${file}" is a directory`;

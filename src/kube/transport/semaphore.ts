@@ -1,10 +1,10 @@
 /**
- * Bounds how many requests are in flight: HTTP/1 has no cap of its own, and an API server's priority levels do.
+ * Limits concurrent requests, so that the API server does not throttle the operator.
  *
  * @module
  */
 
-/** First come, first served. */
+/** A first-in, first-out semaphore with cancelable waits. */
 export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
@@ -13,12 +13,12 @@ export class Semaphore {
     this.#free = slots;
   }
 
-  /** How many wait. */
+  /** Number of waiting callers. */
   get waiting(): number {
     return this.#waiting.size;
   }
 
-  /** Runs `work` in a slot. Rejects with the signal's reason when it aborts before there is one. */
+  /** Runs `work` when a slot is free. Rejects with the signal's reason if it aborts first. */
   async run<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     await this.#acquire(signal);
     try {

@@ -1,26 +1,29 @@
 /**
- * Reads kubeconfig files into client-node's {@linkcode KubeConfig}, several merged by kubectl's rules: the first file
- * that names a thing wins, files that are missing are passed over as long as one is there
- * (https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/#merging-kubeconfig-files).
- * client-node's own merge takes the last `current-context` and refuses names that repeat.
+ * Reads and merges kubeconfig files like kubectl: the first file to define a value wins, and missing files
+ * are skipped if at least one exists. The merge in client-node differs: it uses the last `current-context`
+ * and rejects duplicate names.
  *
  * @module
  */
 import { dirname, isAbsolute, join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { parse } from "yaml";
-import { messageOf } from "../util/text.ts";
-import { ConfigError, fileProblem, readText } from "./config_file.ts";
+import { messageOf } from "../../util/text.ts";
+import { ConfigError, fileProblem, readText } from "./files.ts";
 
-/** What was read. */
+/** A merged kubeconfig. */
 export interface LoadedKubeconfig {
   readonly config: KubeConfig;
   /** The paths that were read, for messages. */
   readonly file: string;
 }
 
-/** Reads `paths` (separated by `:`); `named` says who named them. Throws {@linkcode ConfigError}. */
-export async function readKubeconfig(paths: string, named: string): Promise<LoadedKubeconfig> {
+/**
+ * Reads `paths`, separated by `:`. `origin` names the flag or variable that supplied them, for error
+ * messages.
+ * @throws {ConfigError} If a file is unreadable or invalid.
+ */
+export async function readKubeconfig(paths: string, origin: string): Promise<LoadedKubeconfig> {
   const files = paths.split(":").map((path) => path.trim()).filter((path) => path !== "");
   const merged = new KubeConfig();
   const read: string[] = [];
@@ -29,29 +32,29 @@ export async function readKubeconfig(paths: string, named: string): Promise<Load
       await Deno.stat(file);
     } catch (cause) {
       if (cause instanceof Deno.errors.NotFound && files.length > 1) continue;
-      throw new ConfigError(`Reading the kubeconfig named by ${named}: ${fileProblem(file, cause)}`, {
+      throw new ConfigError(`Reading the kubeconfig from ${origin}: ${fileProblem(file, cause)}`, {
         cause,
       });
     }
-    merge(merged, await readOne(file, named));
+    merge(merged, await readOne(file, origin));
     read.push(file);
   }
   if (read.length === 0) {
     throw new ConfigError(
-      `Reading the kubeconfig named by ${named}: none of these files is there: "${paths}"`,
+      `Reading the kubeconfig from ${origin}: none of these files exist: "${paths}"`,
     );
   }
   return { config: merged, file: read.join(":") };
 }
 
-async function readOne(file: string, named: string): Promise<KubeConfig> {
-  const action = `Reading the kubeconfig named by ${named}`;
+async function readOne(file: string, origin: string): Promise<KubeConfig> {
+  const action = `Reading the kubeconfig from ${origin}`;
   const text = await readText(action, file);
   const config = new KubeConfig();
   try {
     const parsed: unknown = parse(text);
     if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
-      throw new Error("it holds no mapping");
+      throw new Error("expected a YAML mapping");
     }
     const root = parsed as Record<string, unknown>;
     for (const list of ["clusters", "contexts", "users"]) {
@@ -70,7 +73,10 @@ async function readOne(file: string, named: string): Promise<KubeConfig> {
   return config;
 }
 
-/** client-node knows the key `tokenFile` under another name only, and reads it once: hand it over as a provider of that name. */
+/**
+ * Rewrites `tokenFile` as an auth provider. client-node supports only `token-file` and never rereads the
+ * file.
+ */
 function useTokenFiles(users: unknown, dir: string): void {
   if (!Array.isArray(users)) return;
   for (const entry of users) {
@@ -95,7 +101,7 @@ function merge(into: KubeConfig, from: KubeConfig): void {
   for (const context of from.getContexts()) {
     if (!into.getContexts().some((c) => c.name === context.name)) into.addContext(context);
   }
-  // Its type says string, but a file without one leaves it undefined.
+  // Despite its type, this is undefined if the file has no current-context.
   const current = from.getCurrentContext() as string | undefined;
   if (current && !into.getCurrentContext()) into.setCurrentContext(current);
 }

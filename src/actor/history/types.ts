@@ -1,0 +1,59 @@
+/**
+ * The JSON representation of a resource's history. Timestamps are in RFC 3339 format.
+ *
+ * @module
+ */
+
+/** The history of one resource, oldest entry first. */
+export interface HistoryAnswer {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The number of old entries that were evicted. */
+  readonly dropped: number;
+  /** When the resource was deleted. */
+  readonly goneAt?: string | undefined;
+  readonly entries: readonly HistoryEntry[];
+}
+
+/** An event that an actor handled, and the resulting transition. */
+export interface HistoryEntry {
+  /** The sequence number for this resource and process, starting at 1. */
+  readonly n: number;
+  readonly at: string;
+  /** The event name, such as `object.changed`, `modify done` or `timer`. */
+  readonly event: string;
+  /** A description of what triggered the event. */
+  readonly cause: string;
+  /** The state before the event, as a dotted path. */
+  readonly from: string;
+  readonly to: string;
+  /** The intermediate states. */
+  readonly via: readonly string[];
+  /** The time spent in `from`. */
+  readonly durationMs: number;
+  readonly generation: number;
+  /** The reason of the `Ready` condition after the event. */
+  readonly ready: string;
+  /** The reason of the `Synced` condition after the event. */
+  readonly synced: string;
+  /** The calls made in `from`. */
+  readonly calls: readonly CallRecord[];
+  /** The number of later, equivalent entries that were merged into this one. */
+  readonly repeated?: number | undefined;
+  /** The time of the last merged entry. */
+  readonly lastAt?: string | undefined;
+}
+
+/** A call to the provider or the Kubernetes API. */
+export interface CallRecord {
+  readonly to: "cloud" | "kubernetes";
+  /** The client method, such as `create` or `patchStatus`. */
+  readonly verb: string;
+  /** `ok`, or the error class. */
+  readonly outcome: string;
+  /** The error message or a summary of the change, without credentials. */
+  readonly detail?: string | undefined;
+  readonly at: string;
+  readonly durationMs: number;
+}

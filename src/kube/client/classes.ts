@@ -1,0 +1,68 @@
+/**
+ * Implements {@linkcode ClassesPort} for a Kubernetes API server.
+ *
+ * @module
+ */
+import { CoreV1Api, CustomObjectsApi } from "@kubernetes/client-node";
+import type { ClassSpec, ClassStatus, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { CLASS_KIND, CLASS_PLURAL, GROUP, OPERATOR_NAME, VERSION } from "../../api/constants.ts";
+import type { ClassesPort } from "../class_port.ts";
+import { apiConfiguration, JSON_PATCH, perCall, withKubeErrors } from "./request.ts";
+import type { StoredSecret } from "../secrets_port.ts";
+import type { Call, Transport } from "../transport/transport.ts";
+import { source, toMetadata } from "./source.ts";
+
+const RESOURCE = { group: GROUP, version: VERSION, plural: CLASS_PLURAL } as const;
+
+/** Creates a client for classes and their credentials Secrets. */
+export function createClasses(transport: Transport): ClassesPort {
+  const objects = new CustomObjectsApi(apiConfiguration(transport));
+  const core = new CoreV1Api(apiConfiguration(transport));
+  return {
+    classes: source(transport, {
+      description: CLASS_PLURAL,
+      path: `/apis/${GROUP}/${VERSION}/${CLASS_PLURAL}`,
+      decode: toClass,
+      get: ({ name }, options) => objects.getClusterCustomObject({ ...RESOURCE, name }, options),
+      list: (page, options) => objects.listClusterCustomObject({ ...RESOURCE, ...page }, options),
+    }),
+    async patchStatus(name, operations, { signal }) {
+      const call = { verb: "patch", action: `Patching the status of ${CLASS_KIND} ${name}`, signal };
+      const body = { ...RESOURCE, name, body: operations, fieldManager: OPERATOR_NAME };
+      return await withKubeErrors(
+        transport,
+        call,
+        async () =>
+          toClass(
+            await objects.patchClusterCustomObjectStatus(
+              body,
+              perCall(transport, call, JSON_PATCH),
+            ),
+            call,
+          ),
+      );
+    },
+    secret: ({ namespace, name }) => {
+      const fieldSelector = `metadata.name=${name}`;
+      return source(transport, {
+        description: `the Secret ${namespace}/${name}`,
+        path: `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`,
+        query: { fieldSelector },
+        decode: toSecret,
+        get: (key, options) => core.readNamespacedSecret(key, options),
+        list: (page, options) => core.listNamespacedSecret({ namespace, fieldSelector, ...page }, options),
+      });
+    },
+  };
+}
+
+function toClass(value: unknown, call: Call): ExternalDatabaseClass {
+  const metadata = toMetadata(value, call);
+  const { spec, status } = value as { spec?: ClassSpec; status?: ClassStatus };
+  return { metadata, spec: spec ?? {} as ClassSpec, ...(status ? { status } : {}) };
+}
+
+function toSecret(value: unknown, call: Call): StoredSecret {
+  const { data } = value as { data?: Readonly<Record<string, string>> };
+  return { metadata: toMetadata(value, call), data: data ?? {} };
+}

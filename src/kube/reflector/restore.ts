@@ -1,0 +1,128 @@
+/**
+ * Detects that etcd was restored from a backup, with or without `--bump-revision`.
+ *
+ * An older copy of an object usually comes from a lagging API server and must be ignored. It proves a restore
+ * only if its source is up to date: a quorum read, or a list at least as new as the cached copy. Different
+ * content under the same resourceVersion also proves a restore.
+ *
+ * @module
+ */
+import { isOlderVersion } from "../../api/resource_version.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { equal } from "../../util/equal.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { KubeError, type Source, type Watched } from "../port.ts";
+
+/** How a received copy relates to the cached copy. */
+export type Freshness =
+  /** At least as new as the cached copy. */
+  | "current"
+  /** Proves that the cluster was restored. */
+  | "restored"
+  /** Older, but from a source that may be lagging. */
+  | "unverified";
+
+/** Classifies a copy from a source that is current as of resourceVersion `asOf`. */
+export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undefined): Freshness {
+  if (cached === undefined) return "current";
+  const { resourceVersion } = copy.metadata;
+  const known = cached.metadata.resourceVersion;
+  if (resourceVersion === known) return sameContent(copy, cached) ? "current" : "restored";
+  if (!isOlderVersion(resourceVersion, known)) return "current";
+  return isOlderVersion(asOf, known) ? "unverified" : "restored";
+}
+
+/**
+ * Returns whether the response to a quorum read or write proves a restore. `cached` must predate the request.
+ */
+export function provesRestore(response: Watched, cached: Watched): boolean {
+  return response.metadata.uid === cached.metadata.uid &&
+    freshnessOf(response, cached.metadata.resourceVersion, cached) === "restored";
+}
+
+/** Rereads an object with a quorum read. Returns `undefined` if it was deleted or replaced. */
+export async function reread<T extends Watched>(
+  cluster: Source<T>,
+  cached: T,
+  signal: AbortSignal,
+): Promise<T | undefined> {
+  const { namespace, name, uid } = cached.metadata;
+  try {
+    const object = await cluster.get({ namespace, name }, { signal });
+    return object.metadata.uid === uid ? object : undefined;
+  } catch (error) {
+    if (error instanceof KubeError && error.kind === "notFound") return undefined;
+    throw error;
+  }
+}
+
+/** Maximum number of objects to reread when checking an outdated list. */
+const MAX_READS = 3;
+
+/** Determines whether an outdated list comes from a lagging server or a restored cluster. */
+export class StaleListCheck<T extends Watched = ExternalDatabase> {
+  #staleSince: number | undefined;
+
+  constructor(
+    private readonly options: {
+      readonly cluster: Source<T>;
+      readonly log: Logger;
+      readonly now: () => number;
+      /** How long to reject outdated lists when reads are inconclusive, in milliseconds. */
+      readonly refuseMs: number;
+      /** Returns the cached objects in the list's scope. */
+      readonly cached: () => Iterable<T>;
+    },
+  ) {}
+
+  /** Resets the timer after a list is accepted. */
+  reset(): void {
+    this.#staleSince = undefined;
+  }
+
+  /**
+   * Compares a list's resourceVersion with the newest one seen, and returns true if the cluster was restored.
+   * @throws {KubeError} If the list is stale. When reads are inconclusive, lists are accepted after
+   * `refuseMs`.
+   */
+  async check(listed: string, seen: string, signal: AbortSignal): Promise<boolean> {
+    if (!isOlderVersion(listed, seen)) return false;
+    const { now, refuseMs, log } = this.options;
+    const proof = await this.#probe(listed, signal);
+    if (proof === undefined) this.#staleSince ??= now();
+    else this.#staleSince = undefined;
+    if (proof === "restored" || (this.#staleSince !== undefined && now() - this.#staleSince >= refuseMs)) {
+      log.log("warn", "The cluster's resourceVersion decreased; it may have been restored from a backup", {
+        code: "ClusterRestored",
+        seen,
+        listed,
+      });
+      return proof === "restored";
+    }
+    throw new KubeError(
+      "unavailable",
+      `The API server returned a stale list: resourceVersion ${listed} is older than ${seen}`,
+    );
+  }
+
+  async #probe(listed: string, signal: AbortSignal): Promise<"restored" | "stale" | undefined> {
+    let reads = 0;
+    for (const cached of this.options.cached()) {
+      if (!isOlderVersion(listed, cached.metadata.resourceVersion)) continue;
+      const found = await reread(this.options.cluster, cached, signal);
+      if (found !== undefined) return provesRestore(found, cached) ? "restored" : "stale";
+      if (++reads >= MAX_READS) break;
+    }
+    return undefined;
+  }
+}
+
+/** Compares the fields that the operator uses. */
+function sameContent(a: Watched, b: Watched): boolean {
+  return a === b || equal(comparedFields(a), comparedFields(b));
+}
+
+function comparedFields({ metadata, spec, status }: Watched): readonly unknown[] {
+  const { generation, deletionTimestamp, finalizers, annotations } = metadata;
+  return [generation, deletionTimestamp, finalizers, annotations, spec, status];
+}

@@ -1,0 +1,17 @@
+/**
+ * Network addresses for servers.
+ *
+ * @module
+ */
+
+/** An address to listen on. */
+export interface ListenAddress {
+  readonly hostname: string;
+  /** 0 selects a free port. */
+  readonly port: number;
+}
+
+/** Formats an address as `host:port`, with brackets around an IPv6 address. */
+export function hostOf({ hostname, port }: ListenAddress): string {
+  return `${hostname.includes(":") ? `[${hostname}]` : hostname}:${port}`;
+}
