@@ -1,19 +1,18 @@
 /**
- * Resources in a world: made, waited for, looked at, and left alone.
+ * Helpers that provision and inspect resources in a test world.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
-import type { World } from "./world.ts";
+import type { ConditionType, World } from "./world.ts";
 
-/** The operator's default poll period, in milliseconds. */
-export const PERIOD = 300_000;
-/** In milliseconds. */
+/** The operator's default poll interval, in milliseconds. */
+export const POLL_INTERVAL = 300_000;
 export const MINUTE = 60_000;
 
-/** Creates a resource and waits until it is in step. */
-export async function inStep(
+/** Creates a resource and waits until it is available. */
+export async function provision(
   world: World,
   name = "orders",
   spec: Partial<ExternalDatabaseSpec> = {},
@@ -22,7 +21,7 @@ export async function inStep(
   await world.available(name);
 }
 
-/** Creates so many resources and waits for them; gives their names. */
+/** Provisions `n` resources and returns their names. */
 export async function fleet(
   world: World,
   n: number,
@@ -34,7 +33,7 @@ export async function fleet(
   return names;
 }
 
-/** The database of a resource, as the cloud knows it. */
+/** Returns the cloud's record of a resource's database. */
 export function databaseOf(world: World, name: string) {
   const id = world.get(name)?.status?.providerId;
   const found = id === undefined ? undefined : world.cloud.get(id);
@@ -43,23 +42,23 @@ export function databaseOf(world: World, name: string) {
 }
 
 /** The message of a condition. */
-export function message(world: World, name: string, type: "Ready" | "Synced" = "Synced"): string {
+export function message(world: World, name: string, type: ConditionType = "Synced"): string {
   return world.get(name)?.status?.conditions?.find((c) => c.type === type)?.message ?? "";
 }
 
-/** The changes of size, version or tags that took effect, in words. */
-export function modifies(world: World, since = 0): string[] {
+/** Returns the updates that took effect, as JSON strings. */
+export function updates(world: World, since = 0): string[] {
   return world.cloud.ledger.effects({ kind: "modify", by: "api", since }).map((e) => e.detail);
 }
 
 /** Asserts that `ms` pass without a mutating call, a change of any resource, or an Event. */
-export async function assertQuiet(world: World, ms: number, words = "idle"): Promise<void> {
+export async function assertQuiet(world: World, ms: number, label = "idle"): Promise<void> {
   const mark = world.cloud.ledger.mark();
   const versions = () => world.cluster.all().map((o) => [o.metadata.name, o.metadata.resourceVersion]);
   const before = versions();
   const events = world.events.length;
   await world.run(ms);
-  assertEquals(world.cloud.ledger.mutatingCalls(mark), [], `${words}: mutating calls`);
-  assertEquals(versions(), before, `${words}: writes`);
-  assertEquals(world.events.length, events, `${words}: Events`);
+  assertEquals(world.cloud.ledger.mutatingCalls(mark), [], `${label}: mutating calls`);
+  assertEquals(versions(), before, `${label}: writes`);
+  assertEquals(world.events.length, events, `${label}: Events`);
 }

@@ -1,8 +1,7 @@
-/** A view of rows alone, for what needs no operator. @module */
+/** A {@linkcode FleetView} for tests that need no operator. @module */
 import type { FleetView, FleetWhole } from "../../src/dashboard/server/api/view.ts";
 import type { FleetRow, OrphanRow } from "../../src/dashboard/server/fleet.ts";
 
-/** The whole of a fleet of which nothing but the rows is known. */
 const NOTHING_MORE: FleetWhole = {
   phase: "leading",
   orphans: 0,
@@ -11,7 +10,7 @@ const NOTHING_MORE: FleetWhole = {
   flow: [],
 };
 
-/** A view of the rows that `rows` gives when it is asked; nothing is ever told of changes. */
+/** Returns a view of the given rows and orphans. It never reports changes. */
 export function viewOf(
   rows: () => readonly FleetRow[],
   orphans: () => readonly OrphanRow[] = () => [],

@@ -24,7 +24,7 @@ import {
   type WatchEvent,
   type WatchRequest,
 } from "../../src/kube/port.ts";
-import { KubeStore } from "../simulation/harness/kube_store.ts";
+import { KubeStore } from "./kube/store.ts";
 
 /** One request, for faults and counts. */
 export interface ModelCall {

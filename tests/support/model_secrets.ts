@@ -5,8 +5,8 @@
  */
 import type { Clock } from "../../src/util/clock.ts";
 import type { Secrets, StoredSecret } from "../../src/kube/secrets_port.ts";
-import { type Shelf, Watch } from "../simulation/harness/kube_watch.ts";
-import { isLabelled, labelled, SecretStore } from "../simulation/harness/secret_store.ts";
+import { type Shelf, Watch } from "./kube/watch.ts";
+import { isLabelled, labelled, SecretStore } from "./kube/secrets.ts";
 
 /** One request, for faults. */
 export interface SecretCall {

@@ -92,29 +92,35 @@ export class Bench {
     };
     const gateway = new ProviderClient({
       provider,
-      scheduler: new RateLimiter({ clock }),
+      limiter: new RateLimiter({ clock }),
       clock,
       metrics: noMetrics,
       callTimeoutMs: 30_000,
       fence: () => {},
     });
     this.observer = new Poller({
-      gateway,
+      client: gateway,
       clock,
       random,
       log,
       periodMs: PERIOD,
       clusterId: () => "cluster-1",
-      hurried: () => this.hurried,
+      pollSoon: () => this.hurried,
       sink: {
-        onRound: async (round) => {
+        onList: async (round) => {
           this.rounds.push(round);
           await this.onRound(round);
         },
         onUnreadable: (error) => void this.unreadable.push(error),
       },
     });
-    this.account = new AccountIdentity({ gateway, clock, random, log, onChange: () => void this.changes++ });
+    this.account = new AccountIdentity({
+      client: gateway,
+      clock,
+      random,
+      log,
+      onChange: () => void this.changes++,
+    });
   }
 
   run(): void {

@@ -1,5 +1,5 @@
 /**
- * The operator's HTTP server on loopback, over whatever view a test has of a fleet.
+ * Runs the operator's HTTP server on loopback.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import {
 } from "../../src/dashboard/server/http.ts";
 import { createMetrics } from "../../src/telemetry/prometheus.ts";
 
-/** Serves on a free port, healthy and ready where the options say nothing else; its timers are the system's. */
+/** Starts a server on a free port. By default it is healthy, ready and uses the system clock. */
 export async function serveView(
   options: Pick<ServeOperatorOptions, "view"> & Partial<ServeOperatorOptions>,
 ): Promise<OperatorServer & { readonly url: string }> {
@@ -26,7 +26,7 @@ export async function serveView(
   return Object.assign(server, { url: `http://127.0.0.1:${server.address.port}` });
 }
 
-/** Serves while `work` runs. */
+/** Runs a server for the duration of `work`. */
 export async function whileServed(
   options: Parameters<typeof serveView>[0],
   work: (url: string) => Promise<void>,
@@ -39,7 +39,10 @@ export async function whileServed(
   }
 }
 
-/** What a GET brings as it comes over the wire, its head included; with a path or a header that fetch would not send. */
+/**
+ * Sends a GET without the normalization that fetch applies. The returned body is the raw response, including
+ * headers.
+ */
 export async function rawGet(
   url: string,
   path: string,

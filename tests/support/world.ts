@@ -1,11 +1,11 @@
 /**
- * The whole operator over models of cluster and cloud, in virtual time: the world that behaviour tests act on.
+ * Runs the whole operator against a fake cluster and the simulated cloud, in virtual time.
  *
  * @module
  */
 import { assert } from "@std/assert";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import type { LogFields, LogLevel } from "../../src/telemetry/log.ts";
+import type { LogCode, LogFields, LogLevel } from "../../src/telemetry/log.ts";
 import { noMetrics } from "../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import type { EventRecord } from "../../src/kube/port.ts";
@@ -17,16 +17,18 @@ import { ManualClock } from "./manual_clock.ts";
 import { ModelSecrets } from "./model_secrets.ts";
 import { ModelCluster } from "./model_cluster.ts";
 
-/** One process of the operator in the world. */
+export type ConditionType = "Ready" | "Synced" | "WithinQuota";
+
+/** An operator process. */
 export interface Process {
   readonly operator: Operator;
-  /** Ends it as a crash does: no call goes out any more, nothing is awaited. */
+  /** Kills the process. It sends no further requests. */
   crash(): void;
-  /** Ends it as SIGTERM does; resolves to how many timers the world had at that moment. */
+  /** Shuts down gracefully. Resolves to the number of timers still pending when the drain finished. */
   stop(): Promise<number>;
 }
 
-/** A world. */
+/** A cluster, a cloud, a clock, and the logs and Events of the operators that use them. */
 export class World {
   readonly clock = new ManualClock();
   readonly cluster = new ModelCluster(this.clock);
@@ -45,16 +47,16 @@ export class World {
     this.cloud = new SimulatedCloud({ clock: this.clock, random: seededRandom(7), jitter: 0, ...cloud });
   }
 
-  /** Starts a process of the operator. */
+  /** Starts an operator process. */
   start(deps: Partial<OperatorDeps> = {}): Process {
-    const dead = { yes: false };
-    // A crashed process sends nothing more: its ports end in a promise that never settles.
+    let dead = false;
+    // After a crash, calls never reach their target and never settle.
     const gate = <T extends object>(target: T): T =>
       new Proxy(target, {
         get: (t, property) => {
           const value = Reflect.get(t, property);
           if (typeof value !== "function") return value;
-          return (...args: unknown[]) => dead.yes ? new Promise(() => {}) : Reflect.apply(value, t, args);
+          return (...args: unknown[]) => dead ? new Promise(() => {}) : Reflect.apply(value, t, args);
         },
       });
     const operator = createOperator({
@@ -62,14 +64,14 @@ export class World {
       secrets: gate(this.secrets.port),
       entropy: { bytes: (n) => Uint8Array.from({ length: n }, () => Math.floor(this.#random.next() * 256)) },
       provider: gate(createSimulatedProvider(this.cloud, { clock: this.clock })),
-      recorder: { record: (event) => void (dead.yes || this.events.push(event)) },
+      recorder: { record: (event) => void (dead || this.events.push(event)) },
       clock: this.clock,
       random: this.#random,
       log: {
-        log: (level, message, fields = {}) => void (dead.yes || this.lines.push({ level, message, fields })),
+        log: (level, message, fields = {}) => void (dead || this.lines.push({ level, message, fields })),
       },
       metrics: noMetrics,
-      onTransition: (t) => void (dead.yes || this.transitions.push(t)),
+      onTransition: (t) => void (dead || this.transitions.push(t)),
       ...deps,
     });
     const abort = new AbortController();
@@ -77,9 +79,9 @@ export class World {
     const process: Process = {
       operator,
       crash: () => {
-        dead.yes = true;
+        dead = true;
         abort.abort(new Error("crashed"));
-        for (const keeper of operator.supervisor.keepers) keeper.stop();
+        for (const runner of operator.supervisor.runners) runner.stop();
       },
       stop: async () => {
         abort.abort(new Error("stopped"));
@@ -93,36 +95,71 @@ export class World {
     return process;
   }
 
-  /** Lets `ms` milliseconds pass. */
+  /** Advances virtual time. */
   async run(ms: number): Promise<void> {
     await this.clock.advance(ms);
   }
 
-  /** Lets time pass until `condition` holds; fails when it does not within `limitMs` of virtual time. */
+  /** Advances virtual time until `condition` holds. Throws after `limitMs`. */
   async until(what: string, condition: () => boolean, limitMs = 120_000, stepMs = 100): Promise<void> {
     for (let passed = 0; !condition(); passed += stepMs) {
       if (passed > limitMs) {
-        throw new Error(`${what}: not within ${limitMs} ms of virtual time\n${this.describe()}`);
+        throw new Error(
+          `Timed out after ${limitMs} ms of virtual time waiting for: ${what}\n${this.describe()}`,
+        );
       }
       await this.run(stepMs);
     }
   }
 
-  /** A resource of the namespace `default`. */
+  /** Like `until`, but describes a timeout with the source text of `condition`. */
+  waitFor(condition: () => boolean, limitMs?: number, stepMs?: number): Promise<void> {
+    return this.until(String(condition), condition, limitMs, stepMs);
+  }
+
+  /** Waits until a condition has the expected `status/reason`. */
+  reaches(
+    name: string,
+    type: ConditionType,
+    expected: string,
+    limitMs?: number,
+    stepMs?: number,
+  ): Promise<void> {
+    const reached = () => this.condition(name, type) === expected;
+    return this.until(`${name} to have ${type}=${expected}`, reached, limitMs, stepMs);
+  }
+
+  /** Waits until a resource no longer exists. */
+  gone(name: string, limitMs?: number, stepMs?: number): Promise<void> {
+    return this.until(`${name} to be deleted`, () => this.get(name) === undefined, limitMs, stepMs);
+  }
+
+  /** Deletes a resource and waits until it no longer exists. */
+  delete(name: string, limitMs?: number, stepMs?: number): Promise<void> {
+    this.cluster.delete("default", name);
+    return this.gone(name, limitMs, stepMs);
+  }
+
+  /** Returns the fields of each log line with the given code. */
+  logged(code: LogCode): LogFields[] {
+    return this.lines.map((line) => line.fields).filter((fields) => fields.code === code);
+  }
+
+  /** Returns a resource in the `default` namespace. */
   get(name: string): ExternalDatabase | undefined {
     return this.cluster.read("default", name);
   }
 
-  /** A condition as `status/reason`. */
-  condition(name: string, type: "Ready" | "Synced" | "WithinQuota"): string {
+  /** Returns a condition as `status/reason`. */
+  condition(name: string, type: ConditionType): string {
     const c = this.get(name)?.status?.conditions?.find((c) => c.type === type);
     return c === undefined ? "none" : `${c.status}/${c.reason}`;
   }
 
-  /** Waits until a resource is Available and in step. */
+  /** Waits until the resources are Ready and Synced. */
   async available(...names: string[]): Promise<void> {
     await this.until(
-      `${names.join(", ")} in step`,
+      `${names.join(", ")} to be available`,
       () =>
         names.every((n) =>
           this.condition(n, "Ready") === "True/Available" && this.condition(n, "Synced") === "True/Available"
@@ -130,26 +167,26 @@ export class World {
     );
   }
 
-  /** Mutating calls that took effect, as `verb id`. */
+  /** Returns the mutations that took effect, as `verb id`. */
   effects(): string[] {
     return this.cloud.ledger.effects({ by: "api" }).map((e) => `${e.kind} ${e.id}`);
   }
 
-  /** S1 and S2 over the cloud's own books: one live database per UID at most, none without a CR. */
+  /** Asserts that there are no duplicate or orphaned databases. */
   assertSafe(): void {
     const uids = new Set(this.cluster.all().map((o) => o.metadata.uid));
     for (const [uid, live] of this.cloud.liveByUid()) {
-      assert(live.length <= 1, `S1: ${live.length} live databases for UID ${uid}`);
-      assert(uids.has(uid), `S2: a database without resource, UID ${uid}`);
+      assert(live.length <= 1, `${live.length} live databases for UID ${uid}`);
+      assert(uids.has(uid), `orphaned database with UID ${uid}`);
     }
   }
 
-  /** Ends all processes. */
+  /** Kills all processes. */
   end(): void {
     for (const process of this.#processes) process.crash();
   }
 
-  /** What a failing test wants to see. */
+  /** Dumps the resources, recent log lines and mutations for a failure message. */
   describe(): string {
     const objects = this.cluster.all().map((o) =>
       JSON.stringify({
@@ -163,7 +200,7 @@ export class World {
   }
 }
 
-/** Runs `body` in a world and ends the world. */
+/** Runs `body` in a new world and stops all operators afterward. */
 export async function inWorld(
   cloud: Partial<SimulatedCloudOptions>,
   body: (world: World) => Promise<void>,

@@ -1,7 +1,6 @@
 /**
- * Breaches, each with the alerts that it must raise and no other, and worlds in which none may be raised.
- *
- * Each runs the whole operator in virtual time; what Prometheus would scrape comes from it.
+ * Healthy and failing scenarios, each with the exact alerts that it must raise. The operator runs in virtual
+ * time.
  *
  * @module
  */
@@ -16,35 +15,33 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { inWorld, type World } from "../world.ts";
 import { Scrapes, type Series } from "./series.ts";
 
-/** One scenario. */
 export interface Scenario {
   readonly name: string;
-  /** All the alerts that fire at some time of it. */
+  /** Every alert that fires during the scenario. */
   readonly fires: readonly string[];
   readonly minutes: number;
   readonly cloud?: Partial<SimulatedCloudOptions>;
   readonly deps?: Partial<OperatorDeps>;
-  /** Instances that are scraped; the first runs the operator. @default ["a"] */
+  /** The scraped instances. The first is the leader. Defaults to one instance. */
   readonly instances?: readonly string[];
   /** Called before each minute. */
-  minute?(stage: Stage, minute: number): Promise<void> | void;
-  /** Changes what an instance's scrape gives, where a breach cannot be made in virtual time. */
-  alter?(text: string, minute: number): string;
+  minute?(context: ScenarioContext, minute: number): Promise<void> | void;
+  /** Edits the scraped text, for problems that cannot be simulated, such as high memory use. */
+  editScrape?(text: string, minute: number): string;
 }
 
-/** What a scenario acts on. */
-export interface Stage {
+export interface ScenarioContext {
   readonly world: World;
   readonly metrics: PrometheusMetrics;
   phase: Phase;
-  /** Makes databases `db-0` … and waits until they are in step. */
+  /** Creates resources named `db-0`, `db-1` and so on, and waits until they are available. */
   fleet(count: number): Promise<void>;
 }
 
 const MINUTE = 60_000;
 
-/** What was scraped in a scenario, once a minute, of the metrics in `wanted`. */
-export async function played(
+/** Runs a scenario and scrapes the metrics in `wanted` once per minute. */
+export async function runScenario(
   scenario: Scenario,
   wanted: ReadonlySet<string>,
 ): Promise<{ readonly series: readonly Series[]; readonly minutes: number }> {
@@ -56,7 +53,7 @@ export async function played(
     const metrics = createMetrics({ loop, lostLogLines: () => 0 });
     const standby = createMetrics({ lostLogLines: () => 0 });
     const { operator } = world.start({ metrics, ...scenario.deps });
-    const stage: Stage = {
+    const context: ScenarioContext = {
       world,
       metrics,
       phase: "working",
@@ -66,18 +63,18 @@ export async function played(
         await world.available(...names);
       },
     };
-    metrics.attach(() => readOperator(operator, stage.phase, world.clock));
+    metrics.attach(() => readOperator(operator, context.phase, world.clock));
     standby.attach(() => ({ leading: false, synced: false, actors: [], accounts: [] }));
     const end = world.clock.monotonic() + minutes * MINUTE;
     for (let minute = 0; world.clock.monotonic() < end; minute++) {
       const due = world.clock.monotonic() + MINUTE;
-      await scenario.minute?.(stage, minute);
+      await scenario.minute?.(context, minute);
       await world.run(Math.max(0, due - world.clock.monotonic()));
       const texts: Record<string, string> = {};
       for (const [i, instance] of instances.entries()) {
-        const of: PrometheusMetrics = i === 0 ? metrics : standby;
-        const text = await of.render();
-        texts[instance] = scenario.alter?.(text, minute) ?? text;
+        const source: PrometheusMetrics = i === 0 ? metrics : standby;
+        const text = await source.render();
+        texts[instance] = scenario.editScrape?.(text, minute) ?? text;
       }
       scrapes.add(texts);
     }
@@ -87,13 +84,13 @@ export async function played(
   return { series: result, minutes };
 }
 
-const at = (when: number, act: (stage: Stage) => Promise<void> | void) => (stage: Stage, minute: number) =>
-  minute === when ? act(stage) : undefined;
+const at =
+  (when: number, act: (context: ScenarioContext) => Promise<void> | void) =>
+  (context: ScenarioContext, minute: number) => minute === when ? act(context) : undefined;
 
-/** All of them. */
 export const SCENARIOS: readonly Scenario[] = [
   {
-    name: "a healthy fleet with edits, a repaired drift, deletions, a short outage and a short throttling",
+    name: "normal operation with edits, drift, deletions, a short outage and brief throttling",
     fires: [],
     minutes: 180,
     instances: ["a", "b"],
@@ -111,15 +108,15 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   { name: "an operator without resources", fires: [], minutes: 60 },
   {
-    name: "nobody leads",
+    name: "no replica is the leader",
     fires: ["ExternalDatabaseNotLeading"],
     minutes: 60,
     instances: ["a", "b"],
-    minute: at(20, (stage) => void (stage.phase = "standby")),
+    minute: at(20, (context) => void (context.phase = "standby")),
   },
-  { name: "no process is there", fires: ["ExternalDatabaseOperatorDown"], minutes: 20, instances: [] },
+  { name: "no replica is running", fires: ["ExternalDatabaseOperatorDown"], minutes: 20, instances: [] },
   {
-    name: "the Kubernetes API is silent",
+    name: "the Kubernetes API is unreachable",
     fires: ["ExternalDatabaseKubernetesUnreachable"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
@@ -137,13 +134,13 @@ export const SCENARIOS: readonly Scenario[] = [
     minutes: 30,
     minute: at(0, ({ world }) => {
       world.cluster.fault = ({ verb }) => {
-        if (verb === "list") throw new KubeError("forbidden", "no rights");
+        if (verb === "list") throw new KubeError("forbidden", "permission denied");
       };
     }),
   },
   {
-    name: "the account cannot be listed",
-    fires: ["ExternalDatabaseNoList"],
+    name: "polls start failing",
+    fires: ["ExternalDatabasePollStale"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(3);
@@ -151,8 +148,8 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the account was never listed",
-    fires: ["ExternalDatabaseNoList"],
+    name: "no poll ever succeeds",
+    fires: ["ExternalDatabasePollStale"],
     minutes: 40,
     minute: at(0, ({ world }) => {
       world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.unavailable } });
@@ -170,7 +167,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "edits wait for the account's turn",
+    name: "the rate limiter delays updates",
     fires: ["ExternalDatabaseQueueSlow"],
     minutes: 90,
     deps: { ratePerSecond: 0.3 },
@@ -183,7 +180,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "creates are refused",
+    name: "the provider rejects new databases",
     fires: ["ExternalDatabaseCreatesFailing"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
@@ -195,8 +192,8 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "a resource waits for a person",
-    fires: ["ExternalDatabaseWaitsForPerson"],
+    name: "drift needs manual action",
+    fires: ["ExternalDatabaseNeedsAttention"],
     minutes: 90,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(3);
@@ -205,7 +202,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "many databases turn absent together",
+    name: "many databases go missing at once",
     fires: ["ExternalDatabaseMassAbsence"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
@@ -223,7 +220,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "databases lose their resources",
+    name: "a resource is force-deleted",
     fires: ["ExternalDatabaseOrphans"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
@@ -248,7 +245,7 @@ export const SCENARIOS: readonly Scenario[] = [
     minute: at(5, ({ world }) => void world.cluster.create("default", "slow")),
   },
   {
-    name: "most of the work fails",
+    name: "most operations fail",
     fires: ["ExternalDatabaseReconcileErrors"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
@@ -264,7 +261,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the operator fails on a resource",
+    name: "an actor crashes",
     fires: ["ExternalDatabaseActorCrashes"],
     minutes: 40,
     async minute({ world, fleet }, minute) {
@@ -278,7 +275,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the event loop is late",
+    name: "the event loop is blocked",
     fires: ["ExternalDatabaseEventLoopLag"],
     minutes: 60,
     async minute({ world }, minute) {
@@ -290,14 +287,14 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the memory is nearly used up",
+    name: "resident memory is near the limit",
     fires: ["ExternalDatabaseMemory"],
     minutes: 40,
-    alter: (text, minute) =>
+    editScrape: (text, minute) =>
       minute < 10 ? text : text.replace(/^(process_resident_memory_bytes) \S+$/m, "$1 1000000000"),
   },
   {
-    name: "the certificate is near its end",
+    name: "the certificate expires soon",
     fires: ["ExternalDatabaseCertificate"],
     minutes: 30,
     minute: at(0, ({ world, metrics }) => metrics.certificate(world.clock.now() + 5 * 86_400_000)),
@@ -320,15 +317,15 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "access cannot be reviewed",
+    name: "access reviews fail",
     fires: ["ExternalDatabaseAccessReviewsFail"],
     minutes: 40,
-    minute: (stage, minute) => stage.metrics.access(minute < 10 ? "allowed" : "failed"),
+    minute: (context, minute) => context.metrics.access(minute < 10 ? "allowed" : "failed"),
   },
   {
-    name: "the heap is nearly used up",
+    name: "the heap is near its limit",
     fires: ["ExternalDatabaseMemory"],
     minutes: 40,
-    alter: (text, minute) => minute < 10 ? text : text.replace(/^(deno_heap_limit_bytes) \S+$/m, "$1 1"),
+    editScrape: (text, minute) => minute < 10 ? text : text.replace(/^(deno_heap_limit_bytes) \S+$/m, "$1 1"),
   },
 ];

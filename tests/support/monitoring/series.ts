@@ -1,29 +1,28 @@
 /**
- * Turns scrapes of the metrics, taken at even intervals, into series as `promtool test rules` reads them.
+ * Converts periodic scrapes into input series for `promtool test rules`.
  *
  * @module
  */
 
-/** One series with a value, or none (`_`), for each scrape. */
+/** A series with one value per scrape. `_` marks a missing sample. */
 export interface Series {
   readonly series: string;
   readonly values: string;
 }
 
-/** Gathers the scrapes of one scenario; several processes may be scraped at each tick. */
+/** Collects the scrapes of one scenario. */
 export class Scrapes {
   readonly #values = new Map<string, string[]>();
   #ticks = 0;
 
-  /** `startedAt` is the wall time that becomes 0, in seconds: promtool's time begins at the epoch. */
+  /** `startedAt` (Unix seconds) is subtracted from timestamps, because promtool's clock starts at zero. */
   constructor(private readonly startedAt: number, private readonly wanted: ReadonlySet<string>) {}
 
-  /** How many ticks there were. */
   get ticks(): number {
     return this.#ticks;
   }
 
-  /** Takes in what one tick's scrapes gave: the text of each process, by its instance. */
+  /** Records one scrape of every instance. `texts` is keyed by instance name. */
   add(texts: Readonly<Record<string, string>>): void {
     for (const [instance, text] of Object.entries(texts)) {
       for (const line of text.split("\n")) {
@@ -45,7 +44,6 @@ export class Scrapes {
     this.#ticks++;
   }
 
-  /** The series so far. */
   series(): Series[] {
     return Array.from(this.#values, ([series, values]) => ({ series, values: values.join(" ") }));
   }

@@ -1,0 +1,332 @@
+/**
+ * A resource can adopt or observe an existing database.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+/** Provisions a resource, deletes it with the Retain policy, and returns the database ID. */
+async function provisionAndRetain(world: World, name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) {
+  await provision(world, name, { deletionPolicy: "Retain", ...spec });
+  const { id } = databaseOf(world, name);
+  world.cluster.delete("default", name);
+  await world.gone(name);
+  assert(world.cloud.get(id)?.tags[TAG.retained] !== undefined);
+  return id;
+}
+
+Deno.test("adopting a retained database takes one tag write and emits one Event", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const id = await provisionAndRetain(world);
+    const mark = world.cloud.ledger.mark();
+    const events = world.events.length;
+    const { uid } = world.cluster.create("default", "orders", { providerId: id }).metadata;
+    await world.available("orders");
+    const calls = world.cloud.ledger.mutatingCalls(mark);
+    assertEquals(calls.map((c) => [c.verb, c.id]), [["modify", id]]);
+    const { tags, sizeGb, version } = databaseOf(world, "orders");
+    assertEquals([tags[TAG.uid], tags[TAG.retained], sizeGb, version], [uid, undefined, 20, "14.2"]);
+    assertEquals(world.events.slice(events).filter((e) => e.reason === "Adopted").length, 1);
+    assertEquals(world.get("orders")?.status?.adopted, true);
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+    world.cluster.delete("default", "orders"); // Adopted databases default to Retain.
+    await world.gone("orders");
+    assertEquals(world.cloud.get(id)?.tags[TAG.retained], uid);
+  }));
+
+Deno.test("drift in an adopted database is only reported unless driftPolicy is Repair", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert({ sizeGb: 20, version: "13.1" });
+    world.cluster.create("default", "orders", { providerId: id, sizeGb: 50 });
+    await world.reaches("orders", "Synced", "False/DriftReported");
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+    assertEquals([databaseOf(world, "orders").sizeGb, databaseOf(world, "orders").version], [20, "13.1"]);
+    world.cluster.edit("default", "orders", { driftPolicy: "Repair" });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(databaseOf(world, "orders").id, id);
+  }));
+
+Deno.test("a missing adopted database is reported and never recreated", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert();
+    await provision(world, "orders", { providerId: id });
+    world.cloud.remove(id);
+    await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
+    await world.run(5 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.createEffects(), []);
+  }));
+
+for (
+  const [label, fault] of [
+    ["succeeds without a response", { answer: "lost", effect: "done" }],
+    ["is lost without effect", { answer: "lost", effect: "none" }],
+    ["takes effect late", { answer: "lost", effect: "late" }],
+    ["is refused as busy", { answer: { status: 409, code: "InvalidState", message: "busy" } }],
+  ] as const
+) {
+  Deno.test(`an adoption completes exactly once if its tag write ${label}`, () =>
+    inWorld({}, async (world) => {
+      world.start({ allowAdoption: true });
+      const { id } = world.cloud.insert();
+      world.cloud.faults.add({ verbs: ["modify"], times: 1, fault });
+      await provision(world, "orders", { providerId: id });
+      assertEquals(databaseOf(world, "orders").id, id);
+      assertEquals(world.events.filter((e) => e.reason === "Adopted").length, 1);
+      assertEquals(world.cloud.ledger.createEffects(), []);
+      world.assertSafe();
+    }));
+}
+
+Deno.test("an adoption completes after a crash at any point", async () => {
+  for (let at = 0; at < 1_500; at += 50) {
+    await inWorld({ latencyMs: 200 }, async (world) => {
+      world.cluster.latencyMs = 20;
+      const first = world.start({ allowAdoption: true });
+      await world.run(500);
+      const { id } = world.cloud.insert();
+      world.cluster.create("default", "orders", { providerId: id });
+      await world.run(at);
+      first.crash();
+      world.start({ allowAdoption: true });
+      await world.available("orders");
+      assertEquals(databaseOf(world, "orders").id, id);
+      assertEquals(world.cloud.ledger.createEffects(), []);
+      world.assertSafe();
+    });
+  }
+});
+
+Deno.test("an unknown spec.providerId is reported until it is corrected", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    world.cluster.create("default", "orders", { providerId: "db-nowhere" });
+    await world.reaches("orders", "Synced", "False/CreateFailed");
+    assertMatch(message(world, "orders"), /db-nowhere/);
+    await world.run(600_000);
+    assertEquals(world.cloud.ledger.mutatingCalls(), []);
+    const { id } = world.cloud.insert();
+    world.cluster.edit("default", "orders", { providerId: id });
+    await world.available("orders");
+    assertEquals(databaseOf(world, "orders").id, id);
+  }));
+
+for (const instead of ["another", "none"] as const) {
+  Deno.test(`a database is not deleted if spec.providerId changed to ${instead} while it was being adopted`, () =>
+    inWorld({ latencyMs: 1_000 }, async (world) => {
+      world.start({ allowAdoption: true });
+      await world.run(3_000);
+      const { id } = world.cloud.insert();
+      const other = world.cloud.insert().id;
+      world.cluster.create("default", "orders", { providerId: id });
+      await world.waitFor(() => world.cloud.ledger.calls({ verb: "modify" }).length > 0, 20_000, 50);
+      world.cluster.edit("default", "orders", { providerId: instead === "another" ? other : undefined });
+      await world.run(120_000);
+      world.cluster.delete("default", "orders");
+      await world.run(600_000);
+      assert(
+        world.cloud.get(id) !== undefined,
+        "the preexisting database was deleted: " + world.describe(),
+      );
+    }));
+}
+
+for (const late of ["killed", "wiped"] as const) {
+  Deno.test(`an adopted database is retained after spec.providerId is unset and its record is lost (${late})`, () =>
+    inWorld({ latencyMs: 500 }, async (world) => {
+      const first = world.start({ allowAdoption: true });
+      await world.run(3_000);
+      const { id } = world.cloud.insert();
+      world.cluster.create("default", "orders", { providerId: id });
+      if (late === "killed") {
+        await world.waitFor(() => world.cloud.get(id)?.tags[TAG.uid] !== undefined, 20_000, 10);
+        first.crash();
+        assertEquals(world.get("orders")?.status?.providerId, undefined);
+        world.cluster.edit("default", "orders", { providerId: undefined });
+        world.start({ allowAdoption: true });
+      } else {
+        await world.available("orders");
+        world.cluster.edit("default", "orders", { providerId: undefined });
+        await world.run(10_000);
+        world.cluster.setStatus("default", "orders", {});
+      }
+      world.cluster.delete("default", "orders");
+      await world.run(600_000);
+      assertEquals(world.get("orders"), undefined);
+      assert(world.cloud.get(id) !== undefined, "it was deleted: " + world.describe());
+    }));
+}
+
+Deno.test("changing spec.providerId during an adoption releases the first database", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await world.run(1_000);
+    const [one, two] = [world.cloud.insert().id, world.cloud.insert().id];
+    // The tag write succeeds, but the read that verifies it fails.
+    const endFault = world.cloud.faults.add({
+      verbs: ["get"],
+      skip: 1,
+      id: one,
+      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+    });
+    world.cluster.create("default", "orders", { providerId: one });
+    await world.waitFor(() => world.cloud.get(one)?.tags[TAG.uid] !== undefined, 30_000, 10);
+    await world.run(1_000);
+    world.cluster.edit("default", "orders", { providerId: two });
+    await world.run(30_000);
+    endFault();
+    await world.run(600_000);
+    const { metadata, status } = world.get("orders")!;
+    assertEquals(status?.providerId, two);
+    assertEquals([one, two].map((id) => world.cloud.get(id)?.tags[TAG.retained]), [metadata.uid, undefined]);
+  }));
+
+/** Sets `spec.providerId` to another database while the create request is in flight. */
+async function setProviderIdDuringCreate(world: World): Promise<{ readonly other: string }> {
+  const other = world.cloud.insert().id;
+  world.cluster.create("default", "orders");
+  await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
+  assertEquals(world.get("orders")?.status?.providerId, undefined);
+  world.cluster.edit("default", "orders", { providerId: other });
+  return { other };
+}
+
+Deno.test("setting spec.providerId during a create does not mark the new database as adopted", () =>
+  inWorld({ latencyMs: 2_000 }, async (world) => {
+    world.start();
+    const { other } = await setProviderIdDuringCreate(world);
+    await world.reaches("orders", "Synced", "False/Conflict");
+    const { id } = databaseOf(world, "orders");
+    assertEquals([id === other, world.get("orders")?.status?.adopted], [false, undefined]);
+    assertStringIncludes(message(world, "orders"), other);
+    await world.reaches("orders", "Ready", "True/Available", 2 * POLL_INTERVAL);
+    world.cloud.edit(id, { sizeGb: 30 });
+    world.cluster.edit("default", "orders", { sizeGb: 40, providerId: undefined }); // Defaults to Repair.
+    await world.waitFor(() => world.cloud.get(id)?.sizeGb === 40, 2 * POLL_INTERVAL);
+    await world.delete("orders", 2 * POLL_INTERVAL);
+    assertEquals(world.cloud.get(id), undefined, "the created database must be deleted");
+    assertEquals(world.cloud.get(other)?.tags[TAG.uid], undefined);
+    world.assertSafe();
+  }));
+
+Deno.test("unsetting spec.providerId resolves the conflict with the created database", () =>
+  inWorld({ latencyMs: 2_000 }, async (world) => {
+    world.start();
+    await setProviderIdDuringCreate(world);
+    await world.reaches("orders", "Synced", "False/Conflict");
+    world.cluster.edit("default", "orders", { providerId: undefined });
+    await world.available("orders");
+  }));
+
+for (const effect of ["done", "late", "none"] as const) {
+  Deno.test(`a create with a lost response (effect: ${effect}) is resolved before an adoption starts`, () =>
+    inWorld({ latencyMs: 2_000 }, async (world) => {
+      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+      world.start({ allowAdoption: effect === "none" });
+      const { other } = await setProviderIdDuringCreate(world);
+      await world.waitFor(() => {
+        const synced = world.condition("orders", "Synced");
+        return synced === "False/Conflict" || synced === "True/Available";
+      }, 4 * POLL_INTERVAL);
+      assertEquals(databaseOf(world, "orders").id === other, effect === "none");
+      assertEquals(world.cloud.ledger.createEffects().length, effect === "none" ? 0 : 1);
+      world.assertSafe();
+    }));
+
+  Deno.test(`deletion cleans up a create with a lost response (effect: ${effect}) even if spec.providerId is set`, () =>
+    inWorld({ latencyMs: 2_000 }, async (world) => {
+      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+      world.start();
+      const { other } = await setProviderIdDuringCreate(world);
+      await world.delete("orders", 4 * POLL_INTERVAL);
+      assertEquals(world.cloud.databases().map((d) => [d.id, d.tags[TAG.uid]]), [[other, undefined]]);
+    }));
+}
+
+Deno.test("after a crash, the operator looks for a database it created before it uses spec.providerId", async () => {
+  for (let at = 0; at < 6_000; at += 500) {
+    await inWorld({ latencyMs: 2_000 }, async (world) => {
+      const first = world.start();
+      await setProviderIdDuringCreate(world);
+      await world.run(at);
+      first.crash();
+      world.start();
+      await world.waitFor(() => {
+        const synced = world.condition("orders", "Synced");
+        return synced === "False/Conflict" || synced === "True/Available";
+      }, 4 * POLL_INTERVAL);
+      world.assertSafe();
+      await world.delete("orders", 4 * POLL_INTERVAL);
+      assertEquals(world.cloud.databases().length, 1, "only the preexisting database remains");
+    });
+  }
+});
+
+for (const deletionPolicy of ["Delete", "Retain"] as const) {
+  for (const lost of ["tag write", "verifying read"] as const) {
+    Deno.test(`policy ${deletionPolicy} applies to an adopted database after the response to the ${lost} is lost`, () =>
+      inWorld({}, async (world) => {
+        const db = world.cloud.insert({ state: "Available", tags: {}, endpoint: "db.example:5432" });
+        world.start({ allowAdoption: true });
+        await world.run(1_000);
+        if (lost === "tag write") world.cloud.faults.loseAnswer("modify", 1);
+        world.cluster.create("default", "orders", { providerId: db.id, deletionPolicy });
+        await world.waitFor(() => world.cloud.get(db.id)?.tags[TAG.uid] !== undefined, 5_000, 5);
+        if (lost === "verifying read") world.cloud.faults.loseAnswer("get", 1);
+        await world.delete("orders", 200_000);
+        const left = world.cloud.get(db.id);
+        if (deletionPolicy === "Delete") assertEquals(left, undefined, "S2");
+        else assertEquals(typeof left?.tags[TAG.retained], "string", "marked as retained");
+      }));
+  }
+}
+
+Deno.test("ObserveOnly databases never count toward a mass absence", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start({ allowAdoption: true });
+    const names = [..."abcdef"];
+    const ids = names.map((name) => world.cloud.insert({ name }).id);
+    names.forEach((name, n) =>
+      world.cluster.create("default", name, { managementPolicy: "ObserveOnly", providerId: ids[n] })
+    );
+    await world.available(...names);
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(operator.breaker.isOpen, false, "while the databases exist");
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+    for (const id of ids) world.cloud.remove(id);
+    await world.waitFor(
+      () => names.every((name) => world.condition(name, "Synced") === "False/ExternalMissing"),
+      3 * POLL_INTERVAL,
+    );
+    assertEquals(operator.breaker.isOpen, false, "after the databases are deleted");
+    assertEquals(world.cloud.ledger.mutatingCalls(), []);
+    assertEquals(world.lines.filter((l) => l.level === "error"), []);
+  }));
+
+Deno.test("switching from ObserveOnly to Full adopts the database without waiting for the consistency window", () =>
+  inWorld({ readLagMs: 60_000 }, async (world) => {
+    world.start();
+    await world.run(1_000);
+    await provision(world, "first", { deletionPolicy: "Retain" });
+    const id = world.get("first")!.status!.providerId!;
+    await world.delete("first");
+    world.cluster.create("default", "orders", { providerId: id, managementPolicy: "ObserveOnly" });
+    await world.waitFor(() => world.get("orders")?.status?.observeOnly === true, 10_000);
+    world.cluster.edit("default", "orders", { managementPolicy: "Full" });
+    const startedAt = world.clock.monotonic();
+    await world.waitFor(
+      () => world.cloud.get(id)?.tags["db.my.domain/uid"] === world.get("orders")!.metadata.uid,
+      300_000,
+      100,
+    );
+    const took = world.clock.monotonic() - startedAt;
+    assert(took < 5_000, `it took ${took} ms`);
+  }));

@@ -1,0 +1,290 @@
+/**
+ * Each class has its own credentials, rate limit and circuit breaker, and its databases stay in its account.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { NotSentError } from "../../../src/account/client.ts";
+import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
+import { createNoProvider } from "../../../src/providers/none.ts";
+import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { GOLD, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
+import { message, provision } from "../../support/fleet.ts";
+
+Deno.test("rotated class credentials are used immediately, even during backoff", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    accounts.tokens.set("gold", "first");
+    classes.write(OWN_NAMESPACE, "gold-token", { token: "first" });
+    classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold-token" } });
+    accounts.start();
+    await provision(world, "a", { className: "gold" });
+    assertEquals(classes.followed, [`${OWN_NAMESPACE}/gold-token`], "only the referenced Secret is watched");
+    accounts.tokens.set("gold", "second");
+    world.cluster.create("default", "b", { className: "gold" });
+    await world.waitFor(() => world.condition("b", "Synced").startsWith("False"), 200_000);
+    await world.waitFor(() => classes.condition("gold", "Ready") === "False/Unauthorized", 200_000);
+    await world.run(60_000); // Let the backoff grow.
+    classes.write(OWN_NAMESPACE, "gold-token", { token: "second" });
+    await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 10_000);
+    await world.waitFor(() => accounts.names("gold").length === 2, 5_000);
+    await world.available("a", "b");
+    classes.erase(OWN_NAMESPACE, "gold-token");
+    await world.waitFor(() => classes.condition("gold", "Ready") === "False/CredentialsMissing", 10_000);
+    await world.run(20_000);
+    assertEquals(accounts.names("gold"), ["a", "b"], "missing credentials must not affect databases");
+    const lines = JSON.stringify([world.lines, world.events, classes.get("gold"), world.get("a")]);
+    for (const token of ["first", "second"]) {
+      assert(!lines.includes(`"${token}"`), "a token leaked");
+    }
+  }));
+
+Deno.test("invalid class parameters are reported until they are fixed", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", { provider: "simulated" });
+    accounts.start();
+    world.cluster.create("default", "a", { className: "gold" });
+    await world.waitFor(() => classes.condition("gold", "Accepted") === "False/Invalid", 10_000);
+    assertMatch(classes.get("gold")?.status?.conditions?.[0]?.message ?? "", /parameters\.cloud is missing/);
+    await world.reaches("a", "Synced", "False/ClassMissing");
+    assertMatch(message(world, "a"), /parameters\.cloud is missing/);
+    classes.apply("gold", GOLD);
+    await world.available("a");
+    await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 20_000);
+    const writes = classes.writes.length;
+    await world.run(300_000);
+    assertEquals(classes.writes.length, writes, "an idle class must not be written");
+  }));
+
+Deno.test("pointing a class at another account causes conflicts and no mutations", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", GOLD);
+    accounts.start();
+    for (const name of ["a", "b"]) world.cluster.create("default", name, { className: "gold" });
+    await world.available("a", "b");
+    classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
+    world.cluster.edit("default", "a", { sizeGb: 40 });
+    world.cluster.delete("default", "b");
+    await world.reaches("a", "Synced", "False/Conflict");
+    await world.run(400_000);
+    assertEquals([accounts.names("gold"), accounts.names("other")], [["a", "b"], []]);
+    assertEquals(accounts.cloud("other").ledger.effects({ by: "api" }), []);
+    classes.apply("gold", GOLD);
+    await world.gone("b");
+    await world.available("a");
+    assertEquals(accounts.names("gold"), ["a"]);
+  }));
+
+Deno.test("orphans are detected in class accounts", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", { ...GOLD, defaults: { pollInterval: "10s" } });
+    const { operator } = accounts.start();
+    await provision(world, "a", { className: "gold" });
+    world.cluster.vanish("default", "a");
+    await world.waitFor(() => operator.orphans.orphans.length === 1, 60_000);
+    assertEquals(accounts.names("gold"), ["a"]);
+  }));
+
+Deno.test("without a default account, a resource waits for a class", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", GOLD);
+    accounts.start({ provider: createNoProvider("none") });
+    world.cluster.create("default", "a");
+    await provision(world, "b", { className: "gold" });
+    await world.reaches("a", "Synced", "False/ClassMissing");
+    assertMatch(message(world, "a"), /class/i);
+    assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
+    classes.apply("gold", GOLD, { isDefault: true });
+    await world.available("a");
+    assertEquals([accounts.names("gold"), world.cloud.databases()], [["a", "b"], []]);
+    assertEquals(world.logged("ProviderUnreachable"), []);
+  }));
+
+Deno.test("after a class changes, mutations wait until its account is verified", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", GOLD);
+    const { operator } = accounts.start();
+    await provision(world, "a", { className: "gold" });
+    accounts.cloud("other").configure({ latencyMs: 4_000 });
+    classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
+    await world.waitFor(() => accounts.opened.includes("other"), 5_000, 10);
+    const [runtime] = [...operator.classes.accounts()];
+    const request = {
+      name: "x",
+      engine: "postgres",
+      version: "14",
+      sizeGb: 20,
+      tags: {},
+      clientToken: "x-1",
+    };
+    const { signal } = new AbortController();
+    const create = () => runtime!.client.create(request, "create", signal, () => {});
+    await assertRejects(create, NotSentError);
+    await world.waitFor(() => runtime!.identity.info?.account === "account-other", 10_000);
+    const created = create();
+    await world.run(10_000);
+    assertEquals((await created).value.name, "x");
+  }));
+
+const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
+
+Deno.test("each account has its own circuit breaker", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    const often = { defaults: { pollInterval: "10s" } };
+    classes.apply("gold", { ...GOLD, ...often });
+    classes.apply("silver", { ...SILVER, ...often });
+    const { operator } = accounts.start();
+    const many = ["a", "b", "c", "d", "e"];
+    for (const name of many) world.cluster.create("default", name, { className: "gold" });
+    for (const name of ["x", "y"]) world.cluster.create("default", name, { className: "silver" });
+    await world.available(...many, "x", "y");
+    for (const { id } of accounts.cloud("gold").databases()) accounts.cloud("gold").remove(id);
+    await world.waitFor(
+      () => many.every((n) => world.condition(n, "Synced") === "False/MassAbsence"),
+      90_000,
+    );
+    assertEquals([...operator.classes.accounts()].map((s) => [s.name, s.breaker.isOpen]), [
+      ["gold", true],
+      ["silver", false],
+    ]);
+    const [lost] = accounts.cloud("silver").databases();
+    accounts.cloud("silver").remove(lost!.id);
+    await world.waitFor(() => accounts.names("silver").length === 2, 420_000);
+    await world.available("x", "y");
+    assertEquals(accounts.names("gold"), [], "nothing is recreated while the breaker is open");
+  }));
+
+Deno.test("each account has its own rate limit", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", { ...GOLD, rateLimit: { perSecond: 2, concurrency: 1 } });
+    classes.apply("silver", SILVER);
+    const { operator } = accounts.start();
+    for (let n = 0; n < 8; n++) {
+      world.cluster.create("default", `g${n}`, { className: "gold" });
+      world.cluster.create("default", `s${n}`, { className: "silver" });
+    }
+    await world.waitFor(() => accounts.names("silver").length === 8, 3_000);
+    assert(accounts.names("gold").length < 8, "gold is limited to two calls per second");
+    const [slow] = [...operator.classes.accounts()].filter((s) => s.name === "gold");
+    slow!.limiter.pause(60_000);
+    world.cluster.create("default", "late", { className: "silver" });
+    await world.waitFor(() => accounts.names("silver").includes("late"), 2_000);
+    classes.apply("gold", GOLD);
+    await world.available(...Array.from({ length: 8 }, (_, n) => `g${n}`), "late");
+  }));
+
+Deno.test("deleting an unused class closes its provider", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    let opened = 0;
+    let closed = 0;
+    classes.apply("gold", { provider: "simulated" });
+    world.start({
+      classes: {
+        port: classes,
+        ownNamespace: OWN_NAMESPACE,
+        createProvider: () => {
+          opened++;
+          const inner = createSimulatedProvider(accounts.cloud("gold"), { clock: world.clock });
+          return { ...inner, close: () => Promise.resolve(void closed++) };
+        },
+      },
+    });
+    await world.run(20_000);
+    classes.remove("gold");
+    await world.run(120_000);
+    assertEquals([opened, closed], [1, 1]);
+  }));
+
+/** Metadata edits to apply while the create is in flight. */
+const METADATA_EDITS = {
+  "the finalizer and class annotation are removed": { finalizers: undefined, annotations: undefined },
+  "the finalizer is removed": { finalizers: undefined },
+  "the class annotation is removed": { annotations: undefined },
+  "the class annotation is changed": { annotations: { [PINNED_CLASS]: "silver" } },
+} as const;
+
+for (const [what, change] of Object.entries(METADATA_EDITS)) {
+  for (const latencyMs of [600, 3_000]) {
+    for (const flags of ["configured", "none"] as const) {
+      Deno.test(`a database stays in its class if ${what} during a ${latencyMs} ms create (default account: ${flags})`, () =>
+        withAccounts(async (accounts) => {
+          const { world, classes } = accounts;
+          classes.apply("silver", SILVER);
+          classes.apply("gold", GOLD, { isDefault: true });
+          accounts.start(flags === "none" ? { provider: createNoProvider("none") } : {});
+          await world.run(5_000);
+          accounts.cloud("gold").configure({ latencyMs });
+          world.cluster.create("default", "a");
+          const finalized = () => (world.get("a")?.metadata.finalizers?.length ?? 0) > 0;
+          await world.waitFor(finalized, 20_000, 10);
+          await world.run(50);
+          world.cluster.meta("default", "a", change);
+          await world.waitFor(
+            () => world.condition("a", "Ready") === "True/Available" && finalized(),
+            60_000,
+          );
+          assertEquals(world.get("a")?.status?.className, "gold");
+          assertEquals(
+            [accounts.names("gold"), accounts.names("silver"), world.cloud.databases()],
+            [["a"], [], []],
+          );
+          await world.delete("a", 200_000);
+          assertEquals(accounts.names("gold"), []);
+        }));
+    }
+  }
+}
+
+Deno.test("adding a class annotation does not move a database out of the default account", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("gold", GOLD);
+    accounts.start();
+    await world.run(5_000);
+    world.cloud.configure({ latencyMs: 2_000 });
+    world.cluster.create("default", "a");
+    await world.waitFor(() => world.get("a")?.metadata.finalizers !== undefined, 20_000, 10);
+    world.cluster.annotate("default", "a", { [PINNED_CLASS]: "gold", [ANNOTATION.reconcile]: "now" });
+    await world.available("a");
+    assertEquals([accounts.names("gold"), world.cloud.databases().length], [[], 1]);
+    assertEquals(world.get("a")?.status?.className, undefined);
+    await world.delete("a", 200_000);
+    assertEquals(world.cloud.databases(), []);
+  }));
+
+for (const action of ["change", "delete"] as const) {
+  Deno.test(`a pending ${action} is canceled when the class switches to another account`, () =>
+    withAccounts(async (accounts) => {
+      const { world, classes } = accounts;
+      const { clock } = world;
+      for (const account of ["gold", "other"]) {
+        accounts.clouds.set(account, new SimulatedCloud({ clock, random: { next: () => 0.5 }, account }));
+      }
+      classes.apply("gold", GOLD);
+      accounts.start();
+      await provision(world, "orders", { className: "gold" });
+      const id = world.get("orders")!.status!.providerId!;
+      // IDs are only unique within an account, so the same ID can refer to an unrelated database.
+      assertEquals(accounts.cloud("other").insert({ tags: {} }).id, id);
+      await world.run(10_000);
+      const reads = () => accounts.cloud("gold").ledger.calls({ verb: "get" }).length;
+      const before = reads();
+      accounts.cloud("gold").faults.add({ verbs: ["get"], id, times: 1, fault: { delayMs: 3_000 } });
+      if (action === "change") world.cluster.edit("default", "orders", { sizeGb: 50 });
+      else world.cluster.delete("default", "orders");
+      await world.waitFor(() => reads() > before, 60_000, 10);
+      classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
+      await world.run(60_000);
+      const sent = accounts.cloud("other").ledger.mutatingCalls().map((c) => `${c.verb} ${c.id}`);
+      assertEquals(sent, [], world.describe());
+    }));
+}

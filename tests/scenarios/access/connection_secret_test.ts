@@ -1,0 +1,627 @@
+/**
+ * The operator publishes connection details in a Secret and keeps them correct.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
+import {
+  ANNOTATION,
+  MANAGED_BY,
+  OPERATOR_NAME,
+  SECRET_ANNOTATION,
+  SECRET_OWNER_LABEL,
+} from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import type { NewSecret, StoredSecret } from "../../../src/kube/secrets_port.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  updates,
+} from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const NAME = "orders-connection";
+
+const KEY = { namespace: "default", name: NAME };
+
+/** Provisions `orders` with a connection Secret. */
+async function provisionWithSecret(
+  world: World,
+  spec: Parameters<World["cluster"]["create"]>[2] = {},
+): Promise<void> {
+  world.cluster.create("default", "orders", { connectionSecretRef: {}, ...spec });
+  await world.available("orders");
+}
+
+/** Returns whether the database accepts the password in the Secret. */
+function logsIn(world: World, name = NAME): boolean {
+  const { password } = world.secrets.read(name) ?? {};
+  return password !== undefined && world.cloud.loginWorks(databaseOf(world, "orders").id, password);
+}
+
+Deno.test("the Secret has all Service Binding keys and needs no provider call besides the create", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const { id, endpoint = "" } = databaseOf(world, "orders");
+    const [host = "", port = ""] = endpoint.split(":");
+    const secret = world.secrets.store.get(KEY);
+    const { password, uri, ...rest } = world.secrets.read(NAME) ?? {};
+    assertEquals(rest, {
+      type: "postgresql",
+      provider: "simulated",
+      host,
+      port,
+      database: "orders",
+      username: "dbadmin",
+    });
+    assertMatch(password ?? "", /^[A-Za-z0-9]{32}$/);
+    assertEquals(uri, `postgresql://dbadmin:${password}@${endpoint}/orders`);
+    assertEquals(secret.type, "servicebinding.io/postgresql");
+    assertEquals(secret.metadata.labels?.[MANAGED_BY], OPERATOR_NAME);
+    const { metadata, status } = world.get("orders") ?? {};
+    assertEquals(secret.metadata.labels?.[SECRET_OWNER_LABEL], metadata?.uid);
+    assertEquals(secret.metadata.ownerReferences, undefined);
+    assertEquals(status?.binding, {
+      name: NAME,
+      id,
+      revision: secret.metadata.annotations?.[SECRET_ANNOTATION.revision] ?? "",
+    });
+    assert(logsIn(world));
+    assertEquals([world.effects(), updates(world)], [[`create ${id}`], []]);
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+  }));
+
+Deno.test("the operator never accesses Secrets if no resource requests one", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals([world.secrets.calls, world.cluster.writes.length], [[], 3]);
+    assertEquals(world.get("orders")?.status?.binding, undefined);
+  }));
+
+Deno.test("a Secret is created by default if the provider requires passwords", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    world.start();
+    await provision(world);
+    assert(logsIn(world));
+  }));
+
+Deno.test("no database is created until its Secret can be written", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.secrets.fault = ({ verb, phase }) => {
+      if (verb === "create" && phase === "before") {
+        throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
+      }
+    };
+    world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    await world.waitFor(() => world.condition("orders", "Ready").endsWith("/SecretPending"));
+    assertStringIncludes(message(world, "orders", "Ready"), "secrets is forbidden");
+    await world.run(MINUTE);
+    assertEquals(world.effects(), []);
+    world.secrets.fault = () => {};
+    await world.available("orders");
+    assert(logsIn(world));
+  }));
+
+Deno.test("the password works after the create response is lost", () =>
+  inWorld({ clientTokens: false }, async (world) => {
+    world.start();
+    world.cloud.faults.add(
+      { verbs: ["create"], times: 1, fault: { answer: "lost", effect: "done" } },
+    );
+    await provisionWithSecret(world);
+    assert(logsIn(world));
+    assertEquals(world.effects().filter((e) => e.startsWith("create")).length, 1);
+  }));
+
+for (
+  const [damage, act] of Object.entries<(world: World) => void>({
+    "deleted": ({ secrets }) => secrets.store.delete(KEY, undefined, "user"),
+    "missing its password": ({ secrets }) => secrets.store.edit(KEY, { password: undefined }),
+    "given another password": ({ secrets }) => secrets.store.edit(KEY, { password: btoa("hunter2") }),
+    "missing its revision": ({ secrets }) =>
+      void secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/annotations" }], "user"),
+  })
+) {
+  Deno.test(`a Secret that is ${damage} is rebuilt within seconds with a new, working password`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provisionWithSecret(world);
+      const before = world.secrets.read(NAME)?.["password"];
+      act(world);
+      await world.waitFor(
+        () => (world.secrets.read(NAME)?.["password"] ?? before) !== before && logsIn(world),
+        10_000,
+      );
+      await world.available("orders");
+      assertEquals(updates(world).length, 1);
+      await assertQuiet(world, 5 * POLL_INTERVAL);
+    }));
+}
+
+Deno.test("a missing key, a wrong URI and a missing label are repaired without changing the password", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const before = world.secrets.read(NAME);
+    for (const key of ["host", "type", "uri"]) {
+      world.secrets.store.edit(KEY, { [key]: undefined });
+      await world.waitFor(() => world.secrets.read(NAME)?.[key] !== undefined, 10_000);
+    }
+    world.secrets.store.edit(KEY, { uri: btoa("mysql://elsewhere") });
+    await world.waitFor(() => world.secrets.read(NAME)?.["uri"] === before?.["uri"], 10_000);
+    world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/labels" }], "user");
+    await world.waitFor(
+      () => world.secrets.store.get(KEY).metadata.labels?.[MANAGED_BY] === OPERATOR_NAME,
+      10_000,
+    );
+    assertEquals([world.secrets.read(NAME), updates(world)], [before, []]);
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+  }));
+
+Deno.test("an unrelated Secret with the same name is reported and left unchanged", () =>
+  inWorld({}, async (world) => {
+    world.start();
+
+    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
+    const { data } = world.secrets.store.get(KEY);
+    world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    await world.reaches("orders", "Ready", "False/SecretConflict");
+    assertStringIncludes(message(world, "orders", "Ready"), NAME);
+    await world.run(30 * MINUTE);
+    assertEquals([world.secrets.store.get(KEY).data, world.effects()], [data, []]);
+    const reads = world.secrets.calls.filter((c) => c === `get ${NAME}`).length;
+    assert(reads < 12, `${reads} reads in half an hour`);
+    world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
+    await world.available("orders");
+    assert(logsIn(world, "orders-login"));
+    assertEquals(world.secrets.store.get(KEY).data, data);
+  }));
+
+Deno.test("resolving a Secret conflict emits a Normal Event", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const { uid } = world.secrets.store.get(KEY).metadata;
+    world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/labels" }, {
+      op: "remove",
+      path: "/metadata/annotations",
+    }], "user");
+    await world.reaches("orders", "Ready", "False/SecretConflict");
+    world.secrets.store.delete(KEY, uid, "user");
+    await world.available("orders");
+    const reported = world.events.map((e) => `${e.type} ${e.reason}`);
+    assertEquals(reported.filter((t) => t.startsWith("Warning")), ["Warning SecretConflict"]);
+    assertEquals(reported.at(-1), "Normal Available");
+  }));
+
+Deno.test("if two resources request the same Secret, the second reports its owner and waits", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world, { connectionSecretRef: { name: "login" } });
+    const before = world.secrets.read("login");
+    world.cluster.create("default", "bills", { connectionSecretRef: { name: "login" } });
+    await world.reaches("bills", "Ready", "False/SecretConflict");
+    assertStringIncludes(message(world, "bills", "Ready"), "orders");
+    assertEquals(world.secrets.read("login"), before);
+    await world.delete("orders");
+    world.secrets.store.collectLater();
+    await world.reaches("bills", "Ready", "True/Available", 11 * MINUTE);
+  }));
+
+/** Copies a Secret and its metadata to another namespace, as replication tools do. */
+function copyOf({ metadata, type, data }: StoredSecret): NewSecret {
+  const { labels, annotations, ownerReferences } = metadata;
+  const copy = { name: metadata.name, namespace: "team", labels, annotations, ownerReferences };
+  return { metadata: copy, type: type ?? "Opaque", data: data ?? {} };
+}
+
+Deno.test("a deleted Secret is rebuilt even if another namespace has a copy", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const secret = world.secrets.store.get(KEY);
+    const copy = world.secrets.store.create(copyOf(secret), "user");
+    await world.run(10_000);
+    world.secrets.store.delete(KEY, secret.metadata.uid, "user");
+    await world.waitFor(() => world.secrets.store.find(KEY) !== undefined, MINUTE);
+    await world.available("orders");
+    assert(logsIn(world));
+    assertEquals(world.secrets.store.get(copy.metadata), copy);
+  }));
+
+Deno.test("creating, editing or deleting a copy of the Secret in another namespace has no effect", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provisionWithSecret(world);
+    const old = world.secrets.store.get(KEY);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.run(MINUTE);
+    await world.available("orders");
+    const rotated = world.secrets.store.get(KEY);
+    const before = world.cloud.ledger.mutatingCalls().length;
+    const requests = () => world.secrets.calls.filter((c) => !c.startsWith("list")).length;
+    const asked = requests();
+    const { metadata } = world.secrets.store.create(copyOf(old), "user");
+    await world.run(MINUTE);
+    world.secrets.store.patch(metadata, [{ op: "remove", path: "/data/password" }], "user");
+    await world.run(MINUTE);
+    first.crash();
+    world.start(); // The new process lists the copy too.
+    await world.run(2 * POLL_INTERVAL);
+    world.secrets.store.delete(metadata, metadata.uid, "user");
+    await world.run(MINUTE);
+    assertEquals([world.cloud.ledger.mutatingCalls().length, requests()], [before, asked]);
+    assertEquals(world.secrets.store.get(KEY), rotated);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assert(logsIn(world));
+  }));
+
+Deno.test("an owner reference to another resource does not cause the Secret to be deleted", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    await provision(world, "other");
+    const { metadata } = world.secrets.store.get(KEY);
+    const { apiVersion, kind } = world.get("other")!;
+    const { uid } = world.get("other")?.metadata ?? {};
+    assert(uid !== undefined);
+    const added = { apiVersion, kind, name: "other", uid, controller: false };
+    world.secrets.store.patch(KEY, [
+      { op: "add", path: "/metadata/ownerReferences", value: [added] },
+    ], "user");
+    const effects = world.effects().length;
+    await world.run(30 * MINUTE);
+    assertEquals(world.secrets.store.find(KEY)?.metadata.uid, metadata.uid);
+    assertEquals(world.effects().length, effects);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+  }));
+
+Deno.test("a new endpoint reaches the status and the Secret within one poll", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const before = world.secrets.read(NAME);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.edit(id, { endpoint: "standby.example:6432" });
+    await world.waitFor(() => world.secrets.read(NAME)?.["host"] === "standby.example", POLL_INTERVAL * 1.2);
+    await world.available("orders");
+    const after = world.secrets.read(NAME);
+    assertEquals([after?.["port"], after?.["password"]], ["6432", before?.["password"]]);
+    assertStringIncludes(after?.["uri"] ?? "", "@standby.example:6432/");
+    assertEquals(world.get("orders")?.status?.endpoint, "standby.example:6432");
+    assertEquals(updates(world), []);
+  }));
+
+Deno.test("each value of the rotation annotation rotates the password once", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const before = world.secrets.read(NAME)?.["password"] ?? "";
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1", 10_000);
+    await world.available("orders");
+    assertNotEquals(world.secrets.read(NAME)?.["password"], before);
+    assert(logsIn(world) && !world.cloud.loginWorks(databaseOf(world, "orders").id, before));
+    assertEquals(world.events.filter((e) => e.reason === "PasswordRotated").length, 1);
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+    assertEquals(updates(world).length, 1);
+  }));
+
+Deno.test("a slow password change is sent once and published only after it takes effect", () =>
+  inWorld({ modifyMs: 60_000 }, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.reaches("orders", "Ready", "False/SecretPending", 10_000);
+    assert(logsIn(world), "the previous password stays published");
+    await world.available("orders");
+    assert(logsIn(world));
+    assertEquals(updates(world).length, 1);
+  }));
+
+Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>
+  inWorld({ effectBoundMs: 20_000 }, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const sent: number[] = [];
+    world.cloud.faults.add(
+      { verbs: ["modify"], times: 2, fault: { answer: "lost", effect: "done" } },
+    );
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.available("orders");
+    await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
+    assert(logsIn(world));
+    for (const call of world.cloud.ledger.mutatingCalls()) if (call.verb === "modify") sent.push(call.at);
+    for (let i = 1; i < sent.length; i++) assert((sent[i] ?? 0) - (sent[i - 1] ?? 0) >= 20_000, `${sent}`);
+  }));
+
+Deno.test("renaming the Secret moves the password, and removing the reference archives it", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    const password = world.secrets.read(NAME)?.["password"];
+    world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
+    await world.waitFor(() => world.get("orders")?.status?.binding?.name === "login", 10_000);
+    await world.available("orders");
+    assertEquals([world.secrets.read("login")?.["password"], world.secrets.read(NAME)], [
+      password,
+      undefined,
+    ]);
+    world.cluster.edit("default", "orders", { connectionSecretRef: undefined } as never);
+    await world.waitFor(() => world.get("orders")?.status?.binding === undefined, 10_000);
+    assertEquals([world.secrets.read("login"), updates(world)], [undefined, []]);
+    assertEquals(world.secrets.store.all().map((s) => logsIn(world, s.metadata.name)), [true], "archived");
+    await world.available("orders");
+    await assertQuiet(world, 5 * POLL_INTERVAL);
+  }));
+
+Deno.test("a restart only lists Secrets and changes no password or status", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provisionWithSecret(world);
+    const { resourceVersion } = world.get("orders")?.metadata ?? {};
+    first.crash();
+    world.secrets.calls.length = 0;
+    world.start();
+    await world.run(3 * POLL_INTERVAL);
+    assertEquals(world.secrets.calls.filter((c) => c !== "list *"), []);
+    assertEquals([world.get("orders")?.metadata.resourceVersion, updates(world)], [resourceVersion, []]);
+  }));
+
+Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provisionWithSecret(world);
+    first.crash();
+    world.secrets.store.delete(KEY, undefined, "user");
+    world.start();
+    await world.waitFor(() => world.secrets.read(NAME) !== undefined && logsIn(world), 5 * MINUTE);
+    await world.available("orders");
+  }));
+
+Deno.test("a Secret deleted during a password change is rebuilt", () =>
+  inWorld({ latencyMs: 400 }, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.waitFor(() => updates(world).length > 0, POLL_INTERVAL, 5);
+    world.secrets.store.delete(KEY, undefined, "user");
+    await world.waitFor(() => world.secrets.read(NAME) !== undefined && logsIn(world), POLL_INTERVAL);
+    await world.available("orders");
+  }));
+
+/** Fails all Secret lists until the returned function is called. */
+function refuseLists(world: World): () => void {
+  let refused = true;
+  world.secrets.fault = ({ verb }) => {
+    if (verb === "list" && refused) throw new KubeError("unavailable", "service unavailable");
+  };
+  return () => refused = false;
+}
+
+Deno.test("a Secret deleted before the first Secret list succeeds is rebuilt", () =>
+  inWorld({}, async (world) => {
+    const allowLists = refuseLists(world);
+    world.start();
+    await provisionWithSecret(world);
+    world.secrets.store.delete(KEY, undefined, "user");
+    await world.run(1_000);
+    allowLists();
+    await world.waitFor(() => world.secrets.read(NAME) !== undefined && logsIn(world), POLL_INTERVAL);
+    await world.available("orders");
+  }));
+
+Deno.test("a Secret rolled back by a cluster restore before the first list is repaired", () =>
+  inWorld({}, async (world) => {
+    const allowLists = refuseLists(world);
+    world.start();
+    await provisionWithSecret(world);
+    const last = world.secrets.store.since(0).at(-1);
+    world.secrets.store.restore((last?.at ?? 0) - 1, 0);
+    assert(world.secrets.read(NAME) !== undefined && !("host" in (world.secrets.read(NAME) ?? {})));
+    allowLists();
+    await world.waitFor(() => "host" in (world.secrets.read(NAME) ?? {}), POLL_INTERVAL);
+    await world.available("orders");
+    assert(logsIn(world));
+  }));
+
+for (const paused of [false, true]) {
+  Deno.test(
+    `a ${
+      paused ? "paused " : ""
+    }resource with a Secret conflict stays unready after a restart during an outage`,
+    () =>
+      inWorld({ passwords: "always" }, async (world) => {
+        const first = world.start();
+        await provision(world);
+        world.secrets.store.delete(KEY, undefined, "user");
+        world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
+        const reported = () => world.condition("orders", "Ready");
+        await world.waitFor(() => reported() === "False/SecretConflict", POLL_INTERVAL);
+        // Remove the binding, as if the Secret had never been written.
+        const { binding: _, ...status } = world.get("orders")?.status ?? {};
+        first.crash();
+        world.cluster.setStatus("default", "orders", status);
+        if (paused) world.cluster.edit("default", "orders", { paused: true });
+        const denied = { status: 403, code: "Forbidden", message: "no" };
+        const end = world.cloud.faults.add({ verbs: ["info"], fault: { answer: denied, effect: "none" } });
+        world.start();
+        for (let i = 0; i < 100; i++) {
+          await world.run(POLL_INTERVAL / 50);
+          assert(!reported()?.startsWith("True"), reported());
+        }
+        end();
+        world.cluster.edit("default", "orders", { paused: false });
+        await world.waitFor(() => reported() === "False/SecretConflict", 2 * POLL_INTERVAL);
+      }),
+  );
+}
+
+/** Returns the verbs of the provider calls that carried a password. */
+function passwords(world: World): string[] {
+  return world.cloud.ledger.mutatingCalls().filter((c) => JSON.stringify(c).includes("masterPassword"))
+    .map((c) => c.verb);
+}
+
+Deno.test("an adopted database keeps its password unless a Secret is requested", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    const found = world.cloud.insert({ name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 });
+    world.start({ allowAdoption: true });
+    await provision(world, "orders", { providerId: found.id });
+    assertEquals([passwords(world), world.secrets.store.all()], [[], []]);
+    world.cluster.edit("default", "orders", { connectionSecretRef: {} });
+    await world.waitFor(() => world.get("orders")?.status?.binding?.revision !== undefined);
+    await world.available("orders");
+    assert(logsIn(world));
+  }));
+
+Deno.test("deletion finishes when the operator has lost its permissions on Secrets", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provisionWithSecret(world);
+    world.secrets.calls.length = 0;
+    world.secrets.fault = () => {
+      throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
+    };
+    await world.delete("orders");
+    assertEquals(world.secrets.store.all().length, 1);
+  }));
+
+Deno.test("deletion finishes in a terminating namespace that rejects the Secret", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.secrets.fault = ({ verb }) => {
+      if (verb === "create") {
+        throw new KubeError("forbidden", "the namespace is being terminated", { status: 403 });
+      }
+    };
+    world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    await world.waitFor(() => world.condition("orders", "Ready").endsWith("/SecretPending"));
+    await world.delete("orders");
+    assertEquals(world.effects(), []);
+  }));
+
+Deno.test("a default Secret name that is too long is reported as an invalid spec", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const name = "o".repeat(250);
+    world.cluster.create("default", name, { connectionSecretRef: {} });
+    await world.reaches(name, "Ready", "False/InvalidSpec");
+    assertStringIncludes(message(world, name, "Ready"), "spec.connectionSecretRef.name");
+    world.cluster.edit("default", name, { connectionSecretRef: { name: "login" } });
+    await world.available(name);
+  }));
+
+Deno.test("passwords never appear in logs, Events, status or the call ledger", () =>
+  inWorld({}, async (world) => {
+    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    let echoes = 0;
+    // Every other request fails with an error that echoes the password.
+    const echo = (password: string | undefined) => {
+      if (password === undefined || echoes++ % 2 === 1) return;
+      throw new ProviderError("rejected", `The password ${password} is too short`, { code: password });
+    };
+    world.start({
+      provider: {
+        ...inner,
+        create: (request, o) => {
+          echo(request.password);
+          return inner.create(request, o);
+        },
+        modify: (id, request, o) => {
+          echo(request.password);
+          return inner.modify(id, request, o);
+        },
+      },
+    });
+    const known = new Set<string>();
+    world.secrets.store.listen(({ object }) => {
+      const password = object.data?.["password"];
+      if (password !== undefined) known.add(atob(password));
+    });
+    await provisionWithSecret(world);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
+    world.secrets.store.delete(KEY, undefined, "user");
+    await world.waitFor(() => world.secrets.read(NAME) !== undefined && logsIn(world));
+    assert(known.size >= 3 && echoes >= 6, `${known.size} passwords, ${echoes} sent`);
+    const reported = JSON.stringify([
+      world.lines,
+      world.events,
+      world.transitions,
+      world.cluster.all(),
+      world.cluster.writes,
+      world.cloud.ledger.calls(),
+      world.cloud.ledger.effects(),
+    ]);
+    assertStringIncludes(reported, "is too short");
+    for (const password of known) {
+      assertEquals(reported.includes(password), false, "a password leaked");
+      assertEquals(reported.includes(btoa(password)), false, "a password leaked in base64");
+    }
+  }));
+
+/** Provisions `orders`, makes its Secret immutable and returns the password. */
+async function immutable(world: World): Promise<string> {
+  world.start();
+  world.cluster.create("default", "orders", { connectionSecretRef: {} });
+  await world.available("orders");
+  world.secrets.store.patch(KEY, [{ op: "add", path: "/immutable", value: true }], "user");
+  await world.run(5_000);
+  return world.secrets.read(KEY.name)?.password ?? "";
+}
+
+Deno.test("an immutable Secret that is up to date is left alone", () =>
+  inWorld({}, async (world) => {
+    await immutable(world);
+    const { resourceVersion } = world.secrets.store.get(KEY).metadata;
+    await world.run(10 * MINUTE);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    assertEquals(world.secrets.store.get(KEY).metadata.resourceVersion, resourceVersion);
+  }));
+
+Deno.test("an immutable Secret blocks password rotation until it is deleted", () =>
+  inWorld({}, async (world) => {
+    const password = await immutable(world);
+    const effects = world.effects().length;
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.reaches("orders", "Synced", "False/SecretConflict", MINUTE);
+    assertStringIncludes(message(world, "orders"), KEY.name);
+    const before = world.cluster.writes.length;
+    await world.run(30 * MINUTE);
+    const writes = world.cluster.writes.length - before;
+    assert(writes <= 8, `${writes} status writes in half an hour`);
+    assertEquals(world.effects().length, effects, "a password must be stored before it is sent");
+    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, password), true);
+
+    const { uid } = world.secrets.store.get(KEY).metadata;
+    world.secrets.store.delete(KEY, uid, "user");
+    await world.waitFor(() => world.secrets.read(KEY.name) !== undefined, MINUTE);
+    await world.available("orders");
+    const rotated = world.secrets.read(KEY.name)?.password ?? "";
+    assertNotEquals(rotated, password);
+    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, rotated), true);
+  }));
+
+Deno.test("renaming the Secret resolves a conflict with an immutable Secret", () =>
+  inWorld({}, async (world) => {
+    await immutable(world);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+    await world.reaches("orders", "Synced", "False/SecretConflict", MINUTE);
+    world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
+    await world.waitFor(() => world.secrets.read("login") !== undefined, MINUTE);
+    await world.available("orders");
+    const password = world.secrets.read("login")?.password ?? "";
+    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, password), true);
+    await world.waitFor(() => world.secrets.store.find(KEY) === undefined, MINUTE);
+  }));

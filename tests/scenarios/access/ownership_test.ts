@@ -1,0 +1,550 @@
+/**
+ * A resource cannot take or change a database that it does not own.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/assert";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { sleep } from "../../../src/util/wait.ts";
+import { GOLD, withAccounts } from "../../support/accounts.ts";
+import { assertWithin } from "../../support/crash_points.ts";
+import { databaseOf, fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
+
+/** Creates the resource "orders" and returns the ID of its database. */
+async function createOrders(world: World): Promise<string> {
+  await provision(world, "orders", { deletionPolicy: "Retain" });
+  return recordedId(world, "orders")!;
+}
+
+for (const clientTokens of [true, false]) {
+  const outcome = clientTokens
+    ? "the proven original, not its copy"
+    : "nothing if no database is provably the original";
+  Deno.test(`a resource that lost its status records ${outcome}`, () =>
+    inWorld({ clientTokens }, async (world) => {
+      const operator = world.start();
+      const id = await createOrders(world);
+      operator.crash();
+      world.cloud.copy(id);
+      world.cluster.setStatus("default", "orders", {});
+      world.start();
+      await world.run(3 * MINUTE);
+      assertEquals(recordedId(world, "orders"), clientTokens ? id : undefined);
+      assertEquals(world.cloud.databases().length, 2);
+    }));
+}
+
+async function assertAdoptionRefused(world: World, namespace: string, providerId: string): Promise<void> {
+  const before = world.effects();
+  world.cluster.create(namespace, "adopter", { providerId });
+  await world.run(3 * MINUTE);
+  const conditions = world.cluster.read(namespace, "adopter")?.status?.conditions;
+  assertEquals(conditions?.find(({ type }) => type === "Synced")?.reason, "Conflict");
+  assertEquals(world.effects(), before);
+}
+
+Deno.test("another namespace cannot adopt a retained database without a grant", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: false });
+    const id = await createOrders(world);
+    await world.delete("orders");
+    await assertAdoptionRefused(world, "other", id);
+  }));
+
+Deno.test("a copy cannot be adopted without a grant, even in the same namespace", () =>
+  inWorld({ clientTokens: true }, async (world) => {
+    world.start({ allowAdoption: false });
+    const copy = world.cloud.copy(await createOrders(world));
+    await assertAdoptionRefused(world, "default", copy.id);
+  }));
+
+Deno.test("a grant does not override a live owner", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await assertAdoptionRefused(world, "other", await createOrders(world));
+  }));
+
+const UNMANAGED = { name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20, tags: {} };
+
+Deno.test("repointing marks the previous database as retained", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const previous = await createOrders(world);
+    const { id } = world.cloud.insert(UNMANAGED);
+    const { metadata } = world.cluster.edit("default", "orders", { providerId: id });
+    await world.waitFor(() => recordedId(world, "orders") === id);
+    assertEquals(world.cloud.databases().find((d) => d.id === previous)?.tags[TAG.retained], metadata.uid);
+  }));
+
+Deno.test("a recreated resource reports its retained database instead of creating an empty one", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await createOrders(world);
+    await world.delete("orders");
+    world.cluster.create("default", "orders", {});
+    await world.run(3 * MINUTE);
+    assertEquals(world.condition("orders", "Synced"), "False/DatabaseExists");
+    assertEquals(world.cloud.databases().length, 1);
+  }));
+
+Deno.test("a database tagged for another cluster is not recorded, even with the resource's UID", () =>
+  inWorld({ clientTokens: false }, async (world) => {
+    const { metadata: { uid } } = world.cluster.create("default", "orders", {});
+    world.cluster.meta("default", "orders", { finalizers: [FINALIZER] });
+    const { id } = world.cloud.insert({ ...UNMANAGED, tags: { [TAG.uid]: uid, [TAG.cluster]: "other" } });
+    world.start();
+    await world.run(3 * MINUTE);
+    assertNotEquals(recordedId(world, "orders"), id);
+  }));
+
+Deno.test("a delayed delete never removes a database that another resource has adopted", () =>
+  inWorld({ effectBoundMs: 60_000 }, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world);
+    const id = world.get("orders")!.status!.providerId!;
+    world.cloud.faults.lateEffect("delete", 1, 45_000);
+    world.cluster.delete("default", "orders");
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "delete" }).length > 0, 20_000, 10);
+    // The user changes the policy after the delete was sent.
+    world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
+    const { uid } = world.cluster.create("default", "invoices", { providerId: id }).metadata;
+    await world.run(180_000);
+    const deleted = world.cloud.ledger.effects({ kind: "delete", by: "api" });
+    assertEquals(deleted.filter((e) => e.tags[TAG.uid] === uid).length, 0, world.describe());
+    assertEquals(world.get("orders"), undefined);
+  }));
+
+Deno.test("a delayed retained tag does not let a third resource take the database from its new owner", () =>
+  inWorld({ effectBoundMs: 60_000 }, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world, "orders", { deletionPolicy: "Retain" });
+    const id = world.get("orders")!.status!.providerId!;
+    // The first tag write takes effect late. The retry succeeds immediately.
+    world.cloud.faults.lateEffect("modify", 1, 50_000);
+    await world.delete("orders", 40_000);
+    const { uid } = world.cluster.create("default", "invoices", { providerId: id }).metadata;
+    await world.available("invoices");
+    await world.run(120_000);
+    assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid);
+    world.cluster.create("other", "thief", { providerId: id });
+    await world.run(60_000);
+    assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid, "the database must stay with its owner");
+  }));
+
+Deno.test("a stale retained tag does not let another namespace take a database from its owner", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world);
+    const { uid } = world.get("orders")!.metadata;
+    const id = world.get("orders")!.status!.providerId!;
+    // Imitates a deletion with Retain, followed by a cluster restore that brought the resource back.
+    world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.retained]: uid } });
+    world.cluster.create("other", "thief", { providerId: id });
+    await world.run(120_000);
+    assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid);
+  }));
+
+function synced(world: World, namespace: string, name: string) {
+  const found = world.cluster.read(namespace, name)?.status?.conditions?.find((c) => c.type === "Synced");
+  return { state: `${found?.status}/${found?.reason}`, message: found?.message ?? "" };
+}
+
+Deno.test("an annotation cannot take another namespace's database, and the error does not reveal the owner", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world, "team-db");
+    const { id, tags } = databaseOf(world, "team-db");
+    world.cluster.create("attacker", "thief", { providerId: id, deletionPolicy: "Delete" }, {
+      annotations: { "db.my.domain/adopt-from": tags[TAG.uid]! },
+    });
+    await world.waitFor(() => synced(world, "attacker", "thief").state === "False/Conflict");
+    const { message } = synced(world, "attacker", "thief");
+
+    assertNotMatch(message, new RegExp(`${tags[TAG.uid]}|team-db`));
+    await world.run(2 * POLL_INTERVAL);
+    world.cluster.delete("attacker", "thief");
+    await world.waitFor(() => world.cluster.read("attacker", "thief") === undefined);
+    assertEquals(databaseOf(world, "team-db").tags, tags);
+    assertEquals(world.condition("team-db", "Synced"), "True/Available");
+  }));
+
+Deno.test("another namespace can adopt a database after its owner releases it", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world, "team-db", { deletionPolicy: "Retain" });
+    const { id } = databaseOf(world, "team-db");
+    world.cluster.create("heirs", "heir", { providerId: id });
+    await world.waitFor(() => synced(world, "heirs", "heir").state === "False/Conflict");
+    world.cluster.delete("default", "team-db");
+    await world.waitFor(() => synced(world, "heirs", "heir").state === "True/Available", 2 * POLL_INTERVAL);
+    assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
+  }));
+
+const DELETED_UID = "00000000-0000-4000-8000-00000000dead";
+
+Deno.test("adopting from another cluster requires a grant", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const { id } = world.cloud.insert({
+      tags: {
+        [TAG.uid]: DELETED_UID,
+        [TAG.crName]: "far",
+        [TAG.namespace]: "away",
+        [TAG.cluster]: "cluster-2",
+      },
+    });
+    world.cluster.create("default", "heir", { providerId: id });
+    await world.reaches("heir", "Synced", "False/Conflict");
+    assertNotMatch(synced(world, "default", "heir").message, new RegExp(`away|${DELETED_UID}`));
+    await first.stop();
+    world.start({ allowAdoption: true });
+    await world.available("heir");
+    assertEquals(databaseOf(world, "heir").id, id);
+  }));
+
+Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
+  inWorld({ latencyMs: 100 }, async (world) => {
+    const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
+    let changes = 0;
+    world.start({
+      allowAdoption: true,
+      provider: {
+        ...provider,
+        // Delay the second tag write until the first has been verified.
+        modify: async (id, request, options) => {
+          if (++changes === 2) await sleep(world.clock, 2_000, options.signal);
+          return await provider.modify(id, request, options);
+        },
+      },
+    });
+    const { id } = world.cloud.insert();
+    const names = ["orders", "invoices"];
+    const uids = names.map((n) => world.cluster.create("default", n, { providerId: id }).metadata.uid);
+    await world.run(60_000);
+    const owners = world.cloud.ledger.effects({ kind: "modify" }).map((e) => e.tags[TAG.uid]);
+    const owner = world.cloud.get(id)?.tags[TAG.uid] ?? "";
+    assertEquals(owners, [owner], "the tags must be written only once");
+    const synced = names.map((n) => world.condition(n, "Synced"));
+    const won = uids.indexOf(owner);
+    assertEquals([synced[won], synced[1 - won]], ["True/Available", "False/Conflict"]);
+  }));
+
+Deno.test("an adoption waits while another resource's tag write can still take effect", () =>
+  inWorld({ latencyMs: 50, effectBoundMs: 30_000 }, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert();
+    world.cloud.configure({ lateEffects: 1 }); // The request fails, but the tags are written later.
+    world.cluster.create("default", "orders", { providerId: id });
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "modify" }).length > 0, 60_000);
+    await world.run(5_000);
+    world.cloud.configure({ lateEffects: 0 });
+    // Imitates a restore from a backup that does not contain the resource.
+    world.cluster.vanish("default", "orders");
+    const { uid } = world.cluster.create("default", "invoices", { providerId: id }).metadata;
+    await world.reaches("invoices", "Synced", "True/Available", 300_000);
+    await world.run(60_000);
+    assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid);
+    assertEquals(world.condition("invoices", "Synced"), "True/Available");
+  }));
+
+Deno.test("a tenant cannot delete a retained database through a less restrictive class", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    classes.apply("production", { ...GOLD, allowed: { deletionPolicies: ["Retain"] } });
+    classes.apply("development", GOLD);
+    accounts.start();
+    await provision(world, "orders", { className: "production" });
+    const providerId = world.get("orders")?.status?.providerId;
+    await world.delete("orders");
+    world.cluster.create("default", "orders", {
+      className: "development",
+      providerId,
+      deletionPolicy: "Delete",
+    });
+    await world.run(60_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+    await world.delete("orders");
+    assertEquals(accounts.names("gold"), ["orders"]);
+    await provision(world, "orders", { className: "production", providerId });
+  }));
+
+Deno.test("a new resource does not adopt an instance that a switchover retired", () =>
+  inWorld({}, async (world) => {
+    const { id } = world.cloud.insert({
+      name: "orders",
+      tags: { [TAG.uid]: "previous", [TAG.cluster]: "other", [TAG.original]: "orders" },
+    });
+    const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
+    world.start({
+      allowAdoption: true,
+      provider: {
+        ...provider,
+        get: async (...args) => ({ ...await provider.get(...args), identifier: "orders-old1" }),
+      },
+    });
+    world.cluster.create("default", "orders", { providerId: id });
+    await world.run(60_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+    assertEquals(world.effects(), []);
+  }));
+
+Deno.test("a spec restored into another cluster creates a database only with ifExists Create", () =>
+  inWorld({}, async (world) => {
+    const first = world.start({ clusterId: "first" });
+    await provision(world);
+    const old = world.get("orders")!;
+    first.crash();
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders"); // The second cluster starts empty.
+    const restored = world.cluster.create("default", "orders");
+    assert(restored.metadata.uid !== old.metadata.uid);
+    world.start({ clusterId: "second" });
+    await world.reaches("orders", "Synced", "False/DatabaseExists");
+    world.cluster.edit("default", "orders", { ifExists: "Create" });
+    await world.available("orders");
+    assert(world.get("orders")?.status?.providerId !== old.status?.providerId);
+    await world.delete("orders");
+    assertEquals(world.cloud.databases().map((d) => [d.id, d.state]), [[
+      old.status?.providerId,
+      "Available",
+    ]]);
+  }));
+
+Deno.test("a database with an owner cannot be adopted, and the error does not reveal the owner", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world, "owner");
+    const { id, tags } = databaseOf(world, "owner");
+    world.cluster.create("default", "thief", { providerId: id });
+    await world.reaches("thief", "Synced", "False/Conflict");
+    assertNotMatch(message(world, "thief"), new RegExp(`default/owner|${tags[TAG.uid]}`));
+    assertEquals(world.condition("thief", "Ready"), "False/Conflict");
+    await world.run(1_800_000);
+    assertEquals(databaseOf(world, "owner").tags, tags);
+    assertEquals(world.condition("owner", "Synced"), "True/Available");
+  }));
+
+/** Provisions a resource, deletes it with the Retain policy, and returns the database ID. */
+async function provisionAndRetain(world: World, name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) {
+  await provision(world, name, { deletionPolicy: "Retain", ...spec });
+  const { id } = databaseOf(world, name);
+  world.cluster.delete("default", name);
+  await world.gone(name);
+  assert(world.cloud.get(id)?.tags[TAG.retained] !== undefined);
+  return id;
+}
+
+Deno.test("an orphan from this cluster can be adopted, but an orphan from another cluster cannot", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const { tags } = world.cloud.get(await provisionAndRetain(world))!;
+    const orphan = (cluster: string) =>
+      world.cloud.insert({
+        clientToken: cluster === "cluster-1" ? "00000000-0000-4000-8000-00000000dead-1" : undefined,
+        tags: {
+          [TAG.incarnation]: "1",
+          [TAG.namespaceUid]: tags[TAG.namespaceUid]!,
+          [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
+          [TAG.crName]: "lost",
+          [TAG.namespace]: "default",
+          [TAG.cluster]: cluster,
+        },
+      }).id;
+    const here = orphan("cluster-1"), there = orphan("cluster-2");
+    world.cluster.create("default", "finder", { providerId: here });
+    world.cluster.create("default", "stranger", { providerId: there });
+    await world.available("finder");
+    await world.reaches("stranger", "Synced", "False/Conflict");
+    assertEquals(world.cloud.get(there)?.tags[TAG.uid], "00000000-0000-4000-8000-00000000dead");
+  }));
+
+Deno.test("an adoption waits while the previous owner cannot be read", () =>
+  inWorld({}, async (world) => {
+    world.cluster.fault = ({ verb, key }) => {
+      if (verb === "get" && key?.name === "lost") {
+        throw new KubeError("server", "etcd is down", { status: 500 });
+      }
+    };
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert({
+      tags: {
+        [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
+        [TAG.crName]: "lost",
+        [TAG.namespace]: "default",
+        [TAG.cluster]: "cluster-1",
+      },
+    });
+    world.cluster.create("default", "finder", { providerId: id });
+    await world.run(120_000);
+    assertEquals(world.cloud.ledger.mutatingCalls(), []);
+    world.cluster.fault = () => {};
+    await world.available("finder");
+  }));
+
+Deno.test("a resource that lost an adoption conflict never changes or deletes the database", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert();
+    await provision(world, "first", { providerId: id });
+    const { tags } = databaseOf(world, "first");
+    world.cluster.create("default", "second", { providerId: id, deletionPolicy: "Delete", sizeGb: 99 });
+    await world.reaches("second", "Synced", "False/Conflict");
+    assertNotMatch(message(world, "second"), /default\/first/);
+    const mark = world.cloud.ledger.mark();
+    await world.run(1_800_000);
+    await world.delete("second");
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(databaseOf(world, "first").tags, tags);
+    assertEquals(world.condition("first", "Ready"), "True/Available");
+  }));
+
+Deno.test("exactly one of two concurrent adopters wins, even across a restart", async () => {
+  for (let at = 0; at < 1_000; at += 100) {
+    await inWorld({ latencyMs: 200 }, async (world) => {
+      const process = world.start({ allowAdoption: true });
+      await world.run(500);
+      const { id } = world.cloud.insert();
+      for (const name of ["a", "b"]) {
+        world.cluster.create("default", name, { providerId: id, deletionPolicy: "Delete" });
+      }
+      await world.run(at);
+      process.crash();
+      world.start({ allowAdoption: true });
+      const settled = (name: string) => world.condition(name, "Synced");
+      await world.waitFor(
+        () => [settled("a"), settled("b")].toSorted().join() === "False/Conflict,True/Available",
+        3 * POLL_INTERVAL,
+      );
+      const loser = settled("a") === "False/Conflict" ? "a" : "b";
+      world.cluster.delete("default", loser);
+      await world.run(2 * POLL_INTERVAL);
+      assert(world.cloud.get(id) !== undefined, "the loser's deletion touches nothing");
+      assertEquals(world.cloud.databases().length, 1);
+    });
+  }
+});
+
+Deno.test("resources restored into a new cluster with ifExists Create leave the old databases untouched", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const names = await fleet(world, 10);
+    const before = world.cloud.databases().map((d) => [d.id, JSON.stringify(d.tags)]);
+    await first.stop();
+    for (const name of names) {
+      // Restored resources have new UIDs and no status.
+      const { spec } = world.get(name)!;
+      world.cluster.meta("default", name, { finalizers: [] });
+      world.cluster.delete("default", name);
+      world.cluster.create("default", name, { ...spec, ifExists: "Create" });
+    }
+    world.start({ clusterId: "cluster-2" });
+    await world.available(...names);
+    for (const [id, tags] of before) assertEquals(JSON.stringify(world.cloud.get(id!)?.tags), tags);
+    assertEquals(world.cloud.databases().length, 20);
+  }));
+
+Deno.test("a resource restored into a new cluster cannot take over a database through spec.providerId", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    await first.stop();
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders");
+    world.cluster.create("default", "orders", { providerId: id });
+    world.start({ clusterId: "cluster-2" });
+    await world.reaches("orders", "Synced", "False/Conflict");
+    await world.run(1_800_000);
+    assertEquals(world.cloud.get(id)?.tags, tags);
+  }));
+
+Deno.test("a cloned cluster with its own --cluster-id reports conflicts and changes nothing", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const names = await fleet(world, 5);
+    await first.stop();
+    const mark = world.cloud.ledger.mark();
+    world.start({ clusterId: "cluster-2" });
+    for (const name of names) world.cluster.edit("default", name, { sizeGb: 50 });
+    await world.waitFor(
+      () => names.every((n) => world.condition(n, "Synced") === "False/Conflict"),
+      2 * POLL_INTERVAL,
+    );
+    world.cluster.delete("default", names[0]!);
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assert(world.get(names[0]!) !== undefined, "the deletion must be blocked");
+  }));
+
+Deno.test("a resource with no ID records the original, reports an older copy and creates nothing", () =>
+  inWorld({}, async (world) => {
+    world.cluster.create("default", "orders", {}, { finalizers: [FINALIZER] });
+    const { uid } = world.get("orders")!.metadata;
+    const tags = { [TAG.uid]: uid, [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
+    const copy = world.cloud.insert({ tags });
+    await world.run(1_000);
+    const original = world.cloud.insert({ tags, clientToken: `${uid}-1` });
+    world.start();
+    await world.waitFor(() => world.get("orders")?.status?.copies?.length === 1, 20_000);
+    assertEquals(world.get("orders")?.status?.providerId, original.id);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertEquals(world.get("orders")?.status?.copies, [copy.id]);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    await world.run(1_500_000);
+    assertEquals(world.cloud.ledger.mutatingCalls(), []);
+    world.cloud.remove(copy.id);
+    await world.waitFor(() => !world.get("orders")?.status?.copies?.length, 400_000);
+    assertWithin(world, { writes: 6, calls: 60, mutations: 0 });
+  }));
+
+Deno.test("an older database with the same UID tag does not replace the recorded one", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { metadata, status } = world.get("orders")!;
+    world.cloud.insert({
+      createdAt: 0,
+      tags: {
+        [TAG.uid]: metadata.uid,
+        [TAG.cluster]: "cluster-1",
+        [TAG.managedBy]: "externaldatabase-operator",
+      },
+    });
+    await world.waitFor(() => world.get("orders")?.status?.copies?.length === 1, 400_000);
+    assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+  }));
+
+Deno.test("an unrelated database with the same name is left alone", () =>
+  inWorld({}, async (world) => {
+    const foreign = world.cloud.insert({ name: "orders", tags: { [TAG.crName]: "orders" } });
+    world.start();
+    await provision(world);
+    assert(world.get("orders")?.status?.providerId !== foreign.id);
+    await world.delete("orders");
+    assertEquals(world.cloud.databases().map((d) => d.id), [foreign.id]);
+  }));
+
+Deno.test("an ObserveOnly resource stops reporting a database that another namespace adopts", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true, pollIntervalMs: 30_000 });
+    await world.run(2_000);
+    const { id } = world.cloud.insert();
+    world.cluster.create("default", "look", { providerId: id, managementPolicy: "ObserveOnly" });
+    await world.reaches("look", "Ready", "True/Available", 30_000);
+    world.cluster.create("other", "owner", { providerId: id, driftPolicy: "Repair" });
+    await world.waitFor(() => world.cluster.read("other", "owner")?.status?.providerId === id, 30_000);
+    await world.reaches("look", "Synced", "False/Conflict", 90_000);
+    world.cluster.edit("other", "owner", { sizeGb: 77 });
+    await world.run(180_000);
+    assert(
+      !JSON.stringify(world.get("look")?.status).includes("77"),
+      JSON.stringify(world.get("look")?.status),
+    );
+  }));

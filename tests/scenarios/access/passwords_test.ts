@@ -1,0 +1,220 @@
+/**
+ * Passwords survive rotation, deletion, adoption and repointing.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { ANNOTATION, FINALIZER, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { MINUTE, updates } from "../../support/fleet.ts";
+import { inWorld, type Process, type World } from "../../support/world.ts";
+
+interface Original {
+  readonly id: string;
+  readonly password: string;
+  readonly process: Process;
+}
+
+async function create(world: World, name: string, spec: Partial<ExternalDatabaseSpec>): Promise<string> {
+  world.cluster.create("default", name, spec);
+  await world.available(name);
+  return world.get(name)!.status!.providerId!;
+}
+
+const KEY = { namespace: "default", name: "orders-connection" };
+
+function published(world: World, name = KEY.name): string | undefined {
+  return world.secrets.read(name)?.["password"];
+}
+
+/** Runs a test that starts with a Ready resource named `orders`, whose deletion policy is Retain. */
+function test(name: string, body: (world: World, original: Original) => Promise<void>): void {
+  Deno.test(
+    name,
+    () =>
+      inWorld({ passwords: "always", modifyMs: 2_000, effectBoundMs: MINUTE }, async (world) => {
+        const process = world.start({ allowAdoption: true });
+        const id = await create(world, "orders", { deletionPolicy: "Retain" });
+        await body(world, { id, password: published(world)!, process });
+      }),
+  );
+}
+
+function rotate(world: World): void {
+  world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
+}
+
+test("a refused rotation leaves the old password published", async (world, { id, password }) => {
+  const answer = { status: 400, code: "InvalidParameter", message: "refused" };
+  world.cloud.faults.add({ verbs: ["modify"], fault: { answer, effect: "none" } });
+  rotate(world);
+  await world.run(5 * MINUTE);
+  assertEquals(published(world), password);
+  assert(world.cloud.loginWorks(id, password));
+});
+
+test(
+  "after a crash, the same pending password is published within seconds",
+  async (world, { id, password, process }) => {
+    rotate(world);
+    await world.waitFor(() => updates(world).length > 0);
+    process.crash();
+    const pending = world.secrets.read(KEY.name)!["pending-password"]!;
+    assertEquals(published(world), password);
+    world.start();
+    await world.waitFor(() => published(world) === pending, 15_000);
+    await world.run(3 * MINUTE);
+    assert(world.cloud.loginWorks(id, pending));
+    assertEquals(world.secrets.read(KEY.name)!["pending-password"], undefined);
+  },
+);
+
+async function remove(world: World): Promise<void> {
+  await world.delete("orders");
+  world.secrets.store.collectLater();
+  await world.run(5_000);
+}
+
+function allPasswords(world: World): (string | undefined)[] {
+  return world.secrets.store.all().map(({ metadata }) => published(world, metadata.name));
+}
+
+test("the Secret is deleted after the database and before the finalizer", async (world, { id }) => {
+  const attempts: unknown[] = [];
+  world.secrets.fault = ({ verb, phase }) => {
+    if (verb !== "delete" || phase !== "before") return;
+    attempts.push([world.cloud.get(id), world.get("orders")?.metadata.finalizers]);
+    if (attempts.length === 1) throw new KubeError("unavailable", "service unavailable");
+  };
+  world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
+  await remove(world);
+  assertEquals(attempts, [[undefined, [FINALIZER]], [undefined, [FINALIZER]]]);
+  assertEquals(allPasswords(world), []);
+});
+
+test("abandoning a database keeps its Secret", async (world, { password }) => {
+  const { metadata } = world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
+  world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: metadata.uid });
+  await remove(world);
+  assertEquals(published(world), password);
+});
+
+test("deleting an ObserveOnly resource keeps its Secret", async (world, { id, password }) => {
+  world.cluster.edit("default", "orders", {
+    managementPolicy: "ObserveOnly",
+    providerId: id,
+    deletionPolicy: "Delete",
+  });
+  await world.run(MINUTE);
+  await remove(world);
+  assertEquals(published(world), password);
+});
+
+/** Restarts the operator with a resource watch that delivers each event five seconds late. */
+async function restartWithLag(world: World, process: Process): Promise<void> {
+  process.crash();
+  const watch = world.cluster.watch.bind(world.cluster);
+  world.cluster.watch = async function* (request) {
+    for await (const event of watch(request)) {
+      await new Promise<void>((resolve) => world.clock.setTimeout(resolve, 5_000));
+      yield event;
+    }
+  };
+  world.start();
+  await world.run(3 * MINUTE);
+}
+
+test(
+  "deleting a resource and its Secret while the watch lags keeps the password",
+  async (world, { id, password, process }) => {
+    await restartWithLag(world, process);
+    world.secrets.store.delete(KEY, undefined, "user");
+    await remove(world);
+    assert(world.cloud.loginWorks(id, password));
+    assertEquals(allPasswords(world), []);
+  },
+);
+
+test("a resize that was reverted while the watch lags is not sent", async (world, { process }) => {
+  await restartWithLag(world, process);
+  const { sizeGb } = world.get("orders")!.spec;
+  world.cluster.edit("default", "orders", { sizeGb: 500 });
+  await world.run(1_000);
+  world.cluster.edit("default", "orders", { sizeGb });
+  await world.run(MINUTE);
+  assertEquals(updates(world), []);
+});
+
+test(
+  "an owner reference from an earlier release is replaced by the marker",
+  async (world, { password, process }) => {
+    process.crash();
+    const { apiVersion, kind, metadata: { name, uid } } = world.get("orders")!;
+    world.secrets.store.patch(KEY, [
+      {
+        op: "add",
+        path: "/metadata/ownerReferences",
+        value: [{ apiVersion, kind, name, uid, controller: true }],
+      },
+      { op: "remove", path: "/metadata/labels/db.my.domain~1uid" },
+      { op: "remove", path: "/metadata/annotations/db.my.domain~1resource" },
+      { op: "remove", path: "/metadata/annotations/db.my.domain~1provider-id" },
+    ], "user");
+    world.start();
+    await world.run(3 * MINUTE);
+    const { labels, ownerReferences } = world.secrets.store.get(KEY).metadata;
+    assertEquals([labels?.[SECRET_OWNER_LABEL], ownerReferences], [uid, []]);
+    assertEquals([published(world), updates(world)], [password, []]);
+  },
+);
+
+for (const name of ["orders", "renamed"]) {
+  test(`an adopter named ${name} reuses the kept password`, async (world, { id, password }) => {
+    await remove(world);
+    await create(world, name, name === "orders" ? { ifExists: "Adopt" } : { providerId: id });
+    assertEquals(published(world, world.get(name)!.status!.binding!.name), password);
+    assert(world.cloud.loginWorks(id, password));
+  });
+}
+
+test("an adopter issues a new password if no Secret was kept", async (world, { id }) => {
+  await remove(world);
+  world.secrets.store.delete(KEY, undefined, "user");
+  await create(world, "orders", { providerId: id });
+  assert(world.cloud.loginWorks(id, published(world)!));
+});
+
+test("deleting a resource that never got a database leaves the kept Secret", async (world, { password }) => {
+  await remove(world);
+  world.cluster.create("default", "orders");
+  await world.run(MINUTE);
+  await remove(world);
+  assertEquals(published(world), password);
+});
+
+for (const spec of [{ engine: "postgres" }, { engine: "mysql", version: "8.0" }]) {
+  test(
+    `a new ${spec.engine} database archives the kept Secret of another database`,
+    async (world, { password }) => {
+      await remove(world);
+      const id = await create(world, "orders", { ...spec, ifExists: "Create" });
+      assertNotEquals(published(world), password);
+      assert(world.cloud.loginWorks(id, published(world)!));
+      await remove(world);
+      assertEquals(allPasswords(world), [password]);
+    },
+  );
+}
+
+test("repointing archives the password, and repointing back restores it", async (world, { id, password }) => {
+  const target = world.cloud.insert({ name: "restored", engine: "postgres", version: "14.2", sizeGb: 20 });
+  for (const providerId of [target.id, id]) {
+    world.cluster.edit("default", "orders", { providerId });
+    await world.run(MINUTE);
+    await world.available("orders");
+    assert(world.cloud.loginWorks(providerId, published(world)!));
+    assert(allPasswords(world).includes(password) && world.cloud.loginWorks(id, password));
+  }
+  assertEquals(allPasswords(world).length, 3);
+});

@@ -1,0 +1,298 @@
+/**
+ * Credentials for the wrong account never cause a duplicate or leaked database.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld } from "../../support/world.ts";
+
+Deno.test("credentials for another account cause a conflict and no mutations", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world); // A single database cannot open the circuit breaker.
+    const { id } = databaseOf(world, "orders");
+    const mark = world.cloud.ledger.mark();
+    world.cloud.configure({ account: "another" });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+    assertMatch(message(world, "orders"), /another.*simulated|simulated.*another/);
+    await world.run(3_600_000);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    world.cloud.configure({ account: "simulated" });
+    await world.waitFor(() => world.cloud.get(id)?.sizeGb === 50, 2 * POLL_INTERVAL);
+    await world.available("orders");
+    assertEquals(databaseOf(world, "orders").id, id);
+    world.assertSafe();
+  }));
+
+Deno.test("nothing is recreated, no matter when the account changes", async () => {
+  for (let at = 0; at < POLL_INTERVAL + 60_000; at += 7_000) {
+    await inWorld({}, async (world) => {
+      world.start();
+      await provision(world, "slow");
+      await provision(world, "quick", { pollInterval: "10s" });
+      await world.run(at);
+      world.cloud.configure({ account: "another" });
+      await world.run(POLL_INTERVAL + 90_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 2, `changed after ${at} ms`);
+      for (const name of ["slow", "quick"]) assertEquals(world.condition(name, "Synced"), "False/Conflict");
+    });
+  }
+});
+
+Deno.test("a deleted resource keeps its finalizer until the original account is back", async () => {
+  for (const wait of [0, 1_000, 20_000, 120_000]) {
+    await inWorld({}, async (world) => {
+      world.start();
+      await provision(world);
+      world.cloud.configure({ account: "another" });
+      await world.run(wait);
+      world.cluster.delete("default", "orders");
+      await world.run(2 * POLL_INTERVAL);
+      assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER], `deleted after ${wait} ms`);
+      assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+      world.cloud.configure({ account: "simulated" });
+      await world.gone("orders", POLL_INTERVAL);
+      assertEquals(world.cloud.databases(), []);
+    });
+  }
+});
+
+Deno.test("a restart with credentials for another account changes nothing", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const names = await fleet(world, 3);
+    await first.stop();
+    const mark = world.cloud.ledger.mark();
+    world.cloud.configure({ account: "another" });
+    world.start();
+    await world.run(3 * POLL_INTERVAL);
+    for (const name of names) assertEquals(world.condition(name, "Synced"), "False/Conflict");
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+  }));
+
+Deno.test("nothing is recreated or finalized while the account cannot be verified", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await fleet(world, 2, { pollInterval: "10s" });
+    const mark = world.cloud.ledger.mark();
+    const endFault = world.cloud.faults.add({ verbs: ["info"], fault: { answer: "lost", effect: "none" } });
+    world.cloud.configure({ account: "another" });
+    await world.run(60_000);
+    world.cluster.delete("default", "db-001");
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(world.cluster.all().length, 2);
+    endFault();
+    await world.reaches("db-000", "Synced", "False/Conflict", 60_000);
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(world.cluster.all().length, 2);
+  }));
+
+Deno.test("a copy in another account is not recorded if the account changes between two identity checks", () =>
+  inWorld({ latencyMs: 40 }, async (world) => {
+    world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    const copy = world.cloud.insert({ tags: { ...tags }, account: "another" });
+    const { account } = world.cloud.settings;
+    const { ledger } = world.cloud;
+    const checks = () => ledger.calls({ verb: "info" }).filter((c) => c.outcome === "ok").length;
+    const before = checks();
+    await world.waitFor(() => checks() > before, 2 * POLL_INTERVAL, 10);
+    // Fail the identity check that the missing database triggers. The next check sees the original account.
+    world.cloud.faults.refuse("info", { status: 500, code: "InternalError", message: "no" }, 1);
+    world.cloud.configure({ account: "another" });
+    const mark = ledger.mark();
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
+    const lookedUp = () =>
+      ledger.calls({ since: mark }).some((c) => c.verb === "list" && c.uid !== undefined);
+    await world.waitFor(lookedUp, 4_000, 5);
+    await world.run(30);
+    world.cloud.configure({ account });
+    const down = { status: 503, code: "Unavailable", message: "down" };
+    world.cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: { answer: down, effect: "none" } });
+    await world.run(POLL_INTERVAL);
+    assert(
+      ledger.calls({ since: mark }).filter((c) => c.verb === "get").length > 1,
+      "the database must be read again",
+    );
+    const named = new Set(world.cluster.writes.map((w) => w.object.status?.providerId));
+    assert(!named.has(copy.id), "the copy must never be recorded");
+    assertEquals(world.get("orders")?.status?.providerId, id);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+  }));
+
+Deno.test("a deletion finishes and leaves a copy alone whenever the credentials change", async () => {
+  for (let at = 0; at < 12_000; at += 500) {
+    await inWorld({ latencyMs: 1_000, jitter: 0.5 }, async (world) => {
+      world.start({ missingGraceMs: 0 });
+      await provision(world);
+      const { id, tags } = databaseOf(world, "orders");
+      const copy = world.cloud.insert({ tags: { ...tags } });
+      world.cloud.remove(id);
+      world.cluster.delete("default", "orders");
+      await world.run(at);
+      world.cloud.configure({ account: "another" });
+      await world.run(POLL_INTERVAL);
+      world.cloud.configure({ account: "simulated" });
+      await world.gone("orders", 2 * POLL_INTERVAL);
+      assertEquals(world.cloud.databases().map((d) => d.id), [copy.id], `changed after ${at} ms`);
+    });
+  }
+});
+
+Deno.test("a stale resource does not let a copy in another account replace the recorded database", async () => {
+  let late = 0;
+  for (let ms = 0; ms < 3_000; ms += 50) {
+    await inWorld({ latencyMs: 400 }, async (world) => {
+      const first = world.start();
+      await provision(world);
+      const { id, tags } = databaseOf(world, "orders");
+      const copy = world.cloud.insert({ tags: { ...tags }, account: "another" });
+      const { status = {} } = world.get("orders") ?? {};
+      first.crash();
+      world.cloud.configure({ account: "another" });
+      world.cluster.setStatus("default", "orders", {}); // Imitates a stale list from before the ID was recorded.
+      world.start();
+      const mark = world.cloud.ledger.mark();
+      const lookedUp = () => world.cloud.ledger.calls({ since: mark }).some((c) => c.uid !== undefined);
+      await world.waitFor(lookedUp, 60_000, 5);
+      await world.run(ms);
+      if (world.get("orders")?.status?.providerId !== undefined) return; // Too late for this race.
+      late++;
+      world.cluster.setStatus("default", "orders", status);
+      await world.run(POLL_INTERVAL);
+      assertEquals(world.get("orders")?.status?.providerId, id, `${ms} ms after the lookup`);
+      assert(world.cloud.get(copy.id) !== undefined);
+    });
+  }
+  assert(late > 5, `only ${late} runs hit the race`);
+});
+
+Deno.test("a wiped status during a brief account change does not cause a duplicate database", () =>
+  inWorld({ provisionMs: 500 }, async (world) => {
+    const first = world.start();
+    await provision(world);
+    first.crash();
+    const down = world.cloud.faults.add({
+      verbs: ["list"],
+      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+    });
+    world.start();
+    await world.run(70_000);
+    const own = world.cloud.settings.account;
+    const asked = () => world.cloud.ledger.calls({ verb: "info" }).length;
+    const before = asked();
+    await world.waitFor(() => asked() > before, 120_000, 10).catch(() => {});
+    await world.run(1_000);
+    world.cloud.settings.account = "another";
+    world.cluster.setStatus("default", "orders", {});
+    down();
+    await world.run(40_000);
+    world.cloud.settings.account = own;
+    await world.run(300_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
+  }));
+
+Deno.test("a wiped status during a brief account change does not skip the retained tag", () =>
+  inWorld({ provisionMs: 500 }, async (world) => {
+    const first = world.start();
+    await provision(world, "orders", { deletionPolicy: "Retain" });
+    const { uid } = world.get("orders")!.metadata;
+    first.crash();
+    const down = world.cloud.faults.add({
+      verbs: ["list"],
+      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+    });
+    world.start();
+    await world.run(71_000);
+    const own = world.cloud.settings.account;
+    world.cloud.settings.account = "another";
+    world.cluster.setStatus("default", "orders", {});
+    world.cluster.delete("default", "orders");
+    down();
+    await world.run(40_000);
+    world.cloud.settings.account = own;
+    await world.run(600_000);
+    assertEquals(world.cloud.databases().map((d) => d.tags[TAG.retained]), [uid], world.describe());
+  }));
+
+Deno.test("an actor crash and a wiped status do not cause a duplicate in another account", () =>
+  inWorld({ provisionMs: 500 }, async (world) => {
+    world.start();
+    await provision(world);
+    const good = world.get("orders")!.status!;
+    const malformed = { ...good, conditions: 7 } as unknown as ExternalDatabaseStatus;
+    world.cluster.setStatus("default", "orders", malformed);
+    world.cluster.edit("default", "orders", { sizeGb: 30 });
+    const crashed = () => world.logged("ActorCrashed").length > 0;
+    await world.waitFor(crashed, 60_000, 10);
+    world.cloud.settings.account = "another";
+    world.cluster.setStatus("default", "orders", {});
+    await world.run(600_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
+  }));
+
+for (const ends of ["actor crashed", "process restarted"] as const) {
+  Deno.test(`an unrecorded database is not duplicated in another account after the ${ends}`, () =>
+    inWorld({ provisionMs: 500 }, async (world) => {
+      const first = world.start();
+      world.cluster.fault = ({ verb, phase }) => {
+        if (verb === "patchStatus" && phase === "before") throw new KubeError("unavailable", "try later");
+      };
+      world.cluster.create("default", "orders");
+      await world.waitFor(() => world.cloud.ledger.createEffects().length > 0, 20_000, 10);
+      await world.run(30_000);
+      if (ends === "actor crashed") {
+        world.cluster.setStatus("default", "orders", { conditions: 7 } as unknown as ExternalDatabaseStatus);
+        world.cluster.edit("default", "orders", { sizeGb: 30 });
+        const crashed = () => world.logged("ActorCrashed").length > 0;
+        await world.waitFor(crashed, 60_000, 10);
+        world.cluster.setStatus("default", "orders", {});
+      } else {
+        first.crash();
+        world.start();
+      }
+      await world.run(70_000);
+      const own = world.cloud.settings.account;
+      world.cloud.settings.account = "another";
+      await world.run(200_000);
+      world.cluster.fault = () => {};
+      await world.run(400_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
+      assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+      world.cloud.settings.account = own;
+      await world.available("orders");
+    }));
+}
+
+Deno.test("the finalizer stays if the account changes during deletion", async () => {
+  for (const deleteMs of [2_000, 600_000]) {
+    for (const beforeMs of [0, 30, 1_000]) {
+      await inWorld({ deleteMs, latencyMs: 20 }, async (world) => {
+        world.start();
+        await provision(world);
+        world.cluster.delete("default", "orders");
+        await world.run(beforeMs);
+        world.cloud.configure({ account: "another" });
+        await world.run(300_000);
+        const remaining = world.cloud.databases().length;
+        // Even if the delete was accepted, only the original account can confirm that it finished.
+        assert(
+          world.get("orders") !== undefined,
+          `${deleteMs}, ${beforeMs}: finalized under another account with ${remaining} databases left`,
+        );
+        world.cloud.configure({ account: "simulated" });
+        await world.gone("orders", 800_000);
+        assertEquals(world.cloud.databases(), []);
+      });
+    }
+  }
+});

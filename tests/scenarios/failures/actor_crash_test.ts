@@ -1,0 +1,155 @@
+/**
+ * Malformed resources and actor crashes affect only one resource.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
+import { databaseOf, fleet, message, MINUTE, provision } from "../../support/fleet.ts";
+import { assertCleanLifecycle } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+/** Specs that the current schema rejects but an older CRD could have stored. */
+const INVALID_SPECS: Readonly<Record<string, unknown>> = {
+  "a missing spec": undefined,
+  "a null spec": null,
+  "a spec that is a string": "postgres",
+  "a version that is a number": { engine: "postgres", version: 14, sizeGb: 20 },
+  "an engine that is a list": { engine: ["postgres"], version: "14.2", sizeGb: 20 },
+  "a poll interval of ninety days": { engine: "postgres", version: "14.2", sizeGb: 20, pollInterval: "90d" },
+  "a poll interval that is a number": { engine: "postgres", version: "14.2", sizeGb: 20, pollInterval: 5 },
+  "a poll interval of zero": { engine: "postgres", version: "14.2", sizeGb: 20, pollInterval: "0s" },
+};
+
+for (const [label, spec] of Object.entries(INVALID_SPECS)) {
+  Deno.test(`${label} is reported as invalid and does not block deletion`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provision(world, "good");
+      await provision(world, "old");
+      const { id } = databaseOf(world, "old");
+      const put = (name: string) => world.cluster.replaceSpec("default", name, spec);
+      put("old");
+      world.cluster.create("default", "new");
+      put("new");
+      const mark = world.cloud.ledger.mark();
+      await world.run(10 * MINUTE);
+      for (const name of ["old", "new"]) {
+        assertEquals(world.condition(name, "Synced"), "False/InvalidSpec", name);
+      }
+      assertEquals(world.condition("old", "Ready"), "True/Available", "the database is still usable");
+      assert(world.cloud.ledger.calls({ since: mark }).length < 30, "too many provider calls");
+      assertEquals(world.logged("ActorCrashed"), []);
+      assertEquals(world.condition("good", "Synced"), "True/Available");
+      for (const name of ["old", "new"]) world.cluster.delete("default", name);
+      await world.waitFor(() => world.get("old") === undefined && world.get("new") === undefined);
+      assertEquals(world.cloud.get(id), undefined);
+      world.assertSafe();
+    }));
+}
+
+Deno.test("a crashing actor restarts with backoff and does not affect other resources", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    const names = await fleet(world, 5);
+    const bad = names[0]!;
+    const good = world.get(bad)!.status!;
+    world.cluster.setStatus("default", bad, { ...good, conditions: 7 } as unknown as ExternalDatabaseStatus);
+    world.cluster.edit("default", bad, { sizeGb: 50 });
+    const crashes = () => world.logged("ActorCrashed").length;
+    await world.run(10 * MINUTE);
+    assert(crashes() >= 5 && crashes() <= 25, `${crashes()} crashes in ten minutes`);
+    for (const name of names.slice(1)) {
+      world.cluster.edit("default", name, { sizeGb: 30 });
+    }
+    await world.waitFor(() => names.slice(1).every((n) => databaseOf(world, n).sizeGb === 30));
+    world.cluster.setStatus("default", bad, good);
+    await world.waitFor(() => databaseOf(world, bad).sizeGb === 50, 70_000);
+    await world.available(...names);
+    assertEquals(operator.supervisor.size, 5);
+    world.assertSafe();
+  }));
+
+const statusWrites = (world: World, name: string) =>
+  world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
+
+Deno.test("an actor crash is reported once as ActorFailed and cleared after recovery", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    const [bad, other] = await fleet(world, 2);
+    const { uid } = world.get(bad!)!.metadata;
+    const real = operator.breaker.isBlocked.bind(operator.breaker);
+    operator.breaker.isBlocked = (of) => {
+      if (of === uid) throw new Error("injected defect");
+      return real(of);
+    };
+    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    await world.reaches(bad!, "Synced", "Unknown/ActorFailed", 5_000);
+    assertMatch(message(world, bad!), /injected defect/);
+    assertEquals(world.condition(other!, "Ready"), "True/Available");
+    await world.run(5 * MINUTE);
+    const writes = statusWrites(world, bad!);
+    await world.run(10 * MINUTE);
+    assertEquals(statusWrites(world, bad!), writes, "the same crash is not written again");
+    operator.breaker.isBlocked = real;
+    await world.reaches(bad!, "Synced", "True/Available", 70_000);
+    assertEquals(world.condition(bad!, "Ready"), "True/Available");
+    assertEquals(world.get(bad!)?.status?.lastHandledReconcile, "1");
+  }));
+
+Deno.test("force-removing a resource stops its crashing actor", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    const [bad] = await fleet(world, 3);
+    const { uid } = world.get(bad!)!.metadata;
+    const real = operator.breaker.isBlocked.bind(operator.breaker);
+    operator.breaker.isBlocked = (of) => {
+      if (of === uid) throw new Error("a defect");
+      return real(of);
+    };
+    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    await world.run(MINUTE);
+    world.cluster.meta("default", bad!, { finalizers: [] });
+    world.cluster.delete("default", bad!);
+    await world.run(MINUTE);
+    assertEquals(operator.supervisor.size, 2);
+    const crashes = world.logged("ActorCrashed").length;
+    await world.run(10 * MINUTE);
+    assertEquals(world.logged("ActorCrashed").length, crashes);
+  }));
+
+Deno.test("an actor that crashes during a create waits out the consistency window", () =>
+  inWorld({ clientTokens: false, readLagMs: 5_000, effectBoundMs: 60_000 }, async (world) => {
+    world.start();
+    await world.run(600_000); // Wait until the startup consistency window has passed.
+    world.cloud.faults.lateEffect("create", 1, 55_000);
+    world.cluster.create("default", "orders");
+    const creates = () => world.cloud.ledger.calls({ verb: "create" }).length;
+    await world.waitFor(() => creates() === 1, 5_000);
+    world.cluster.setStatus("default", "orders", { conditions: 7 } as unknown as ExternalDatabaseStatus);
+    const crashed = () => world.logged("ActorCrashed").length > 0;
+    await world.waitFor(crashed, 40_000);
+    world.cluster.setStatus("default", "orders", {} as ExternalDatabaseStatus);
+    await world.run(300_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 1, "a duplicate database was created");
+    await world.available("orders");
+    assert(creates() >= 1);
+    world.assertSafe();
+  }));
+
+Deno.test("an actor that crashes before recording the ID finds its database despite read lag", async () => {
+  for (const clientTokens of [true, false]) {
+    await inWorld({ clientTokens, readLagMs: 20_000, latencyMs: 2_000 }, async (world) => {
+      world.start();
+      await world.run(120_000); // Wait until the startup consistency window has passed.
+      world.cluster.create("default", "orders");
+      await world.run(1_500);
+      const { status } = world.get("orders")!;
+      world.cluster.setStatus("default", "orders", { ...status, conditions: 1 as never }); // Crashes the actor.
+      await world.waitFor(() => world.logged("ActorCrashed").length > 0);
+      world.cluster.setStatus("default", "orders", {});
+      await assertCleanLifecycle(world, clientTokens ? "tokens" : "no tokens");
+    });
+  }
+});

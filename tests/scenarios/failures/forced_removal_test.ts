@@ -1,0 +1,461 @@
+/**
+ * A resource can disappear without being finalized: a user strips the finalizer, or a DELETE races with the
+ * patch that adds it (the resource "vanishes"). The operator deletes the database only if its ID was never
+ * recorded. Otherwise it reports an orphan.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { databaseOf, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { CLOUDS } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+Deno.test("an orphaned database is reported once and never deleted", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    const mark = world.cloud.ledger.mark();
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders");
+    await world.run(1_000);
+    assert(
+      world.lines.some((l) => l.level === "error" && l.fields.providerId === id),
+      "the ID must be logged immediately",
+    );
+    assertEquals(operator.orphans.orphans, []);
+    await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans[0]?.id, id);
+    await world.run(5 * POLL_INTERVAL);
+    const lines = world.logged("OrphanFound");
+    assertEquals(lines.length, 1, "the orphan must be logged once");
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(world.cloud.get(id)?.tags, tags);
+    world.cloud.remove(id);
+    await world.waitFor(() => operator.orphans.orphans.length === 0, 2 * POLL_INTERVAL);
+  }));
+
+Deno.test("an orphan is reported only after two polls", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders");
+    await world.run(100);
+    const lists = () => world.cloud.ledger.calls({ verb: "list" }).length;
+    for (const reported of [0, 1]) {
+      const before = lists();
+      operator.poller.requestPoll();
+      await world.waitFor(() => lists() === before + 1, 5_000);
+      await world.run(500);
+      assertEquals(operator.orphans.orphans.length, reported);
+    }
+  }));
+
+Deno.test("retained databases and those of other clusters or unwatched namespaces are not orphans", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start({ namespaces: ["default"] });
+    const insert = (more: Record<string, string>) =>
+      world.cloud.insert({
+        tags: {
+          [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
+          [TAG.crName]: "gone",
+          [TAG.namespace]: "default",
+          [TAG.cluster]: "cluster-1",
+          [TAG.managedBy]: "externaldatabase-operator",
+          ...more,
+        },
+      });
+    insert({ [TAG.namespace]: "elsewhere" });
+    insert({ [TAG.cluster]: "cluster-2" });
+    insert({ [TAG.retained]: "00000000-0000-4000-8000-00000000dead" });
+    insert({ [TAG.managedBy]: "someone" });
+    const real = insert({});
+    await world.run(5 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans.map((d) => d.id), [real.id]);
+  }));
+
+Deno.test("no orphan is reported while resources cannot be listed or read", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world);
+    first.crash();
+    let failing: "list" | "get" | undefined = "list";
+    world.cluster.fault = ({ verb }) => {
+      if (verb === failing) throw new KubeError("unavailable", "service unavailable", { status: 503 });
+    };
+    const { operator } = world.start();
+    await world.run(5 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans, [], "resources are not listed yet");
+    failing = undefined;
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans, [], "the resource exists");
+    failing = "get";
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders");
+    await world.run(5 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans, [], "a failed read does not prove that the resource is gone");
+    failing = undefined;
+    await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
+  }));
+
+Deno.test("a resource that reuses an orphan's name with ifExists Create gets a new database", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cluster.breakWatches();
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    world.cluster.delete("default", "orders");
+    world.cluster.create("default", "orders", { ifExists: "Create" });
+    world.cluster.compact();
+    await world.available("orders");
+    assert(databaseOf(world, "orders").id !== id);
+    await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
+    assertEquals(operator.orphans.orphans[0]?.id, id);
+    assertEquals(world.cloud.get(id)?.state, "Available");
+    assertEquals(operator.supervisor.size, 1);
+  }));
+
+Deno.test("creating and removing many resources leaks no runners or timers", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world, "stays");
+    await world.run(10_000);
+    const timers = world.clock.pending;
+    for (let generation = 0; generation < 15; generation++) {
+      const names = Array.from({ length: 20 }, (_, i) => `g${generation}-${i}`);
+      for (const [i, name] of names.entries()) {
+        // Include invalid specs and failing adoptions.
+        world.cluster.create(
+          "default",
+          name,
+          i % 5 === 0 ? { sizeGb: 0 } : i % 5 === 1 ? { providerId: "no" } : {},
+        );
+      }
+      await world.run(generation % 3 === 0 ? 300 : 12_000);
+      for (const name of names) {
+        if (names.indexOf(name) % 7 === 0) world.cluster.meta("default", name, { finalizers: [] });
+        world.cluster.delete("default", name);
+      }
+      await world.waitFor(() => world.cluster.all().length === 1, POLL_INTERVAL);
+      await world.run(1_000);
+      assertEquals(operator.supervisor.size, 1, `generation ${generation}`);
+    }
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals([operator.supervisor.backlog, operator.limiter.depth, operator.limiter.running], [
+      0,
+      0,
+      0,
+    ]);
+    assertEquals(operator.breaker.isOpen, false);
+    assertEquals(world.condition("stays", "Ready"), "True/Available");
+    // The remaining timers belong to the operator's loops, the watch and one idle actor.
+    assert(world.clock.pending <= timers + 1, `${world.clock.pending} timers, ${timers} at first`);
+  }));
+
+/** Creates `orders` and removes it `ms` milliseconds after its finalizer is added. */
+async function vanishAfter(world: World, ms: number, spec: Parameters<World["cluster"]["create"]>[2] = {}) {
+  world.cluster.latencyMs = 10;
+  const process = world.start({ pollIntervalMs: 30_000 });
+  await world.run(1_000);
+  world.cluster.create("default", "orders", spec);
+  await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
+  await world.run(ms);
+  const recorded = world.get("orders")?.status?.providerId;
+  world.cluster.vanish("default", "orders");
+  return { process, recorded };
+}
+
+const errors = (world: World) => world.lines.filter((line) => line.level === "error");
+
+for (const { label, settings } of CLOUDS) {
+  Deno.test(`a resource that vanishes before its ID is recorded leaves no database (${label})`, async () => {
+    let made = 0;
+    for (const lost of [false, true]) {
+      for (let ms = 0; ms < 120; ms += 3) {
+        await inWorld({ ...settings, latencyMs: 40 }, async (world) => {
+          if (lost) world.cloud.faults.loseAnswer("create");
+          const { process, recorded } = await vanishAfter(world, ms);
+          if (recorded !== undefined) return;
+          await world.run(180_000);
+          made += world.cloud.ledger.createEffects().length;
+          assertEquals(world.cloud.databases(), [], `vanished after ${ms} ms, response lost: ${lost}`);
+          assertEquals([process.operator.supervisor.size, process.operator.orphans.orphans, errors(world)], [
+            0,
+            [],
+            [],
+          ]);
+        });
+      }
+    }
+    assert(made > 10, `only ${made} were created before their resource vanished`);
+  });
+}
+
+Deno.test("a vanished resource's database is kept if its ID was recorded or its policy is Retain", async () => {
+  const cases = [[400, {}], [30, { deletionPolicy: "Retain" }]] as const;
+  for (const [ms, spec] of cases) {
+    await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+      const { process, recorded } = await vanishAfter(world, ms, spec);
+      assertEquals(recorded !== undefined, ms === 400);
+      await world.run(180_000);
+      assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
+      assertEquals(process.operator.orphans.orphans.length, 1);
+      assert(errors(world).length > 0);
+    });
+  }
+});
+
+Deno.test("a vanished resource's database is kept if the write of its ID had an unknown outcome", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+    let records = 0;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "before") return;
+      records++;
+      // The write may have succeeded before a cluster restore removed the resource.
+      world.cluster.vanish("default", "orders");
+      throw new KubeError("network", "the connection was closed");
+    };
+    world.cluster.latencyMs = 10;
+    const process = world.start({ pollIntervalMs: 30_000 });
+    await world.run(1_000);
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => records === 1, 5_000, 1);
+    await world.run(180_000);
+    assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
+    assertEquals([process.operator.orphans.orphans.length, process.operator.supervisor.size], [1, 0]);
+  }));
+
+Deno.test("a vanished resource's database is kept if a rejected write of its ID cannot be verified", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+    let reads = 0;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (phase !== "before") return;
+      if (verb === "patchStatus" && reads === 0) {
+        world.cluster.vanish("default", "orders");
+        world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
+      }
+      if (verb === "get" && reads++ === 0) throw new KubeError("network", "the connection was reset");
+    };
+    world.cluster.latencyMs = 10;
+    const process = world.start({ pollIntervalMs: 30_000 });
+    await world.run(1_000);
+    const first = world.cluster.create("default", "orders").metadata.uid;
+    await world.run(180_000);
+    assert(reads > 0, "the resource must be read again");
+    const made = world.cloud.ledger.createEffects().filter((e) => e.uid === first).map((e) => e.id);
+    assertEquals(made.length, 1);
+    assertEquals(world.cloud.databases().filter((d) => made.includes(d.id)).length, 1);
+    assertEquals(process.operator.orphans.orphans.map((o) => o.id), made);
+    assert(errors(world).length > 0);
+  }));
+
+Deno.test("a vanished resource's database is deleted if a read confirms that its ID was never recorded", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+    let writes = 0;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "before" || writes++ > 0) return;
+      world.cluster.vanish("default", "orders");
+      world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
+    };
+    world.cluster.latencyMs = 10;
+    const process = world.start({ pollIntervalMs: 30_000 });
+    await world.run(1_000);
+    const first = world.cluster.create("default", "orders").metadata.uid;
+    await world.run(180_000);
+    const made = world.cloud.ledger.createEffects().filter((e) => e.uid === first).map((e) => e.id);
+    assertEquals(made.length, 1);
+    assertEquals(world.cloud.databases().filter((d) => made.includes(d.id)), []);
+    assertEquals([process.operator.orphans.orphans, errors(world)], [[], []]);
+  }));
+
+for (const ms of [0, 15, 2_000]) {
+  Deno.test(`a vanished resource's database is kept if its recorded ID was wiped after ${ms} ms`, () =>
+    inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+      world.cluster.latencyMs = 10;
+      const process = world.start({ pollIntervalMs: 30_000 });
+      await world.run(1_000);
+      world.cluster.create("default", "orders");
+      const recorded = () => world.get("orders")?.status?.providerId !== undefined;
+      await world.waitFor(recorded, 5_000, 1);
+      await world.run(ms);
+      world.cluster.fault = ({ verb, phase }) => {
+        if (verb === "patchStatus" && phase === "before") {
+          throw new KubeError("throttled", "too many requests");
+        }
+      };
+      world.cluster.setStatus("default", "orders", {});
+      await world.run(1_000);
+      world.cluster.vanish("default", "orders");
+      await world.run(180_000);
+      assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
+      assertEquals([process.operator.orphans.orphans.length, process.operator.supervisor.size], [1, 0]);
+    }));
+}
+
+Deno.test("cleanup after a vanished resource survives slow provisioning, errors and outages", async () => {
+  await inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+    const { process } = await vanishAfter(world, 30);
+    world.cloud.faults.refuse("delete", { status: 500, code: "InternalError", message: "no" }, 3);
+    await world.run(20_000);
+    const end = world.cloud.faults.outage({ status: 503, code: "Unavailable", message: "down" });
+    await world.run(60_000);
+    end();
+    await world.run(180_000);
+    assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
+    assertEquals(process.operator.orphans.orphans, []);
+  });
+});
+
+Deno.test("cleanup after a vanished resource finishes if the database disappears first", async () => {
+  let gone = 0;
+  for (let ms = 0; ms < 600; ms += 20) {
+    await inWorld({ latencyMs: 200, readLagMs: 0, provisionMs: 100 }, async (world) => {
+      const { process } = await vanishAfter(world, 150);
+      await world.waitFor(() => world.cloud.databases()[0]?.state === "Available", 2_000, 10);
+      await world.run(ms);
+      const [database] = world.cloud.databases();
+      if (database?.state !== "Available") return;
+      gone++;
+      world.cloud.remove(database.id);
+      const counted: string[] = [];
+      const { breaker: absences } = process.operator;
+      const absent = absences.recordMissing.bind(absences);
+      absences.recordMissing = (uid) => {
+        counted.push(uid);
+        absent(uid);
+      };
+      await world.run(480_000); // Includes the grace period for a missing database.
+      const defects = world.lines.filter((l) => l.fields["class"] === "bug").map((l) => l.message);
+      assertEquals([defects, counted, process.operator.supervisor.size], [[], [], 0], `gone after ${ms} ms`);
+    });
+  }
+  assert(gone > 10, `only ${gone} runs hit the race`);
+});
+
+Deno.test("a vanished resource's database is kept while the CRD is being deleted", async () => {
+  await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+    const { process } = await vanishAfter(world, 30);
+    world.cluster.crd = "terminating";
+    await world.run(180_000);
+    assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
+    assertEquals([world.cloud.databases().length, process.operator.supervisor.size], [1, 0]);
+  });
+});
+
+Deno.test("a database is not deleted because a stale list omitted its resource", async () => {
+  await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+    world.cluster.latencyMs = 10;
+    const process = world.start({ pollIntervalMs: 30_000 });
+    await world.run(1_000);
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
+    // Imitates a list from a lagging API server.
+    process.operator.supervisor.onGone(world.get("orders")!);
+    await world.run(60_000);
+    assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
+  });
+});
+
+Deno.test("cleanup after a vanished resource stops if the database loses its UID tag", () =>
+  inWorld({ latencyMs: 40 }, async (world) => {
+    const unavailable = { status: 503, code: "Unavailable", message: "Service unavailable" };
+    world.cloud.faults.add({ verbs: ["delete"], forMs: 60_000, fault: { answer: unavailable } });
+    const { process, recorded } = await vanishAfter(world, 30);
+    assertEquals(recorded, undefined);
+    await world.run(20_000);
+    const [made] = world.cloud.databases();
+    assert(made !== undefined && process.operator.supervisor.size === 1, "cleanup must be in progress");
+    const { "db.my.domain/uid": _uid, ...tags } = made.tags;
+    world.cloud.edit(made.id, { tags });
+    await world.run(600_000);
+    assertEquals(world.cloud.databases().map((d) => d.id), [made.id], "the database must be kept");
+    assertEquals(process.operator.supervisor.size, 0);
+    assert(world.logged("UnrecordedDatabaseDeleted").length > 0, "the cleanup must be logged");
+  }));
+
+Deno.test("cleanup after a vanished resource survives a temporary account change", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+    const { process, recorded } = await vanishAfter(world, 30);
+    assertEquals(recorded, undefined);
+    await world.run(8_000);
+    const { account } = world.cloud.settings;
+    world.cloud.configure({ account: "another" });
+    await world.run(65_000);
+    assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
+    world.cloud.configure({ account });
+    await world.run(240_000);
+    assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
+  }));
+
+Deno.test("cleanup after a vanished resource survives rejected status writes and an account change", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+    let records = 0;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "before") return;
+      records++;
+      throw new KubeError("throttled", "too many requests");
+    };
+    const process = world.start({ pollIntervalMs: 30_000 });
+    await world.run(1_000);
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => records > 0, 5_000, 1);
+    world.cluster.vanish("default", "orders");
+    await world.run(8_000);
+    const { account } = world.cloud.settings;
+    world.cloud.configure({ account: "another" });
+    await world.run(65_000);
+    assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
+    world.cloud.configure({ account });
+    await world.run(240_000);
+    assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
+  }));
+
+for (const vanishes of [true, false]) {
+  Deno.test(
+    `cleanup of a lost create waits for the original account after the resource ${
+      vanishes ? "vanishes" : "is deleted"
+    }`,
+    () =>
+      inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+        const down = { status: 503, code: "Unavailable", message: "down" };
+        world.cloud.faults.loseAnswer("create");
+        const process = world.start({ pollIntervalMs: 30_000 });
+        await world.run(1_000);
+        const end = world.cloud.faults.add({ verbs: ["list"], fault: { answer: down, effect: "none" } });
+        world.cluster.create("default", "orders");
+        await world.waitFor(() => world.cloud.databases().length > 0, 60_000, 1);
+        await world.run(1_000);
+        if (vanishes) world.cluster.vanish("default", "orders");
+        else world.cluster.delete("default", "orders");
+        await world.run(5_000);
+        const { account } = world.cloud.settings;
+        world.cloud.configure({ account: "another" });
+        end();
+        await world.run(120_000);
+        assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
+        if (!vanishes) assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+        world.cloud.configure({ account });
+        await world.run(300_000);
+        assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
+      }),
+  );
+}
+
+Deno.test("removing the finalizer by force leaves the database and reports it as an orphan", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    const id = world.get("orders")!.status!.providerId!;
+    world.cluster.delete("default", "orders");
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    assertEquals(world.get("orders"), undefined);
+    await world.run(1_200_000);
+    assertEquals(operator.orphans.orphans.map((d) => d.id), [id]);
+    assert(world.lines.some((l) => l.level === "error" && l.fields.providerId === id));
+    assertEquals(world.cloud.get(id)?.state, "Available");
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+  }));

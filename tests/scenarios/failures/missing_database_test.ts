@@ -1,0 +1,486 @@
+/**
+ * A missing database is recreated only after its absence is confirmed. If many go missing together (a mass
+ * absence), the circuit breaker blocks recreation and finalizer removal.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertQuiet, databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { withFinalizerCheck } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+/** The tags that a database was created with. */
+function originalTags(id: string, world: World): Record<string, string> {
+  return { ...world.cloud.ledger.effects({ kind: "create" }).find((e) => e.id === id)?.tags };
+}
+
+/**
+ * Hides all databases from lists and, if `byId` is set, from reads. Returns a function that restores them.
+ */
+function hideDatabases(world: World, byId: boolean): () => void {
+  const all = world.cloud.databases();
+  for (const record of all) {
+    world.cloud.edit(record.id, { tags: {} });
+    if (byId) Object.assign(record, { account: "elsewhere" });
+  }
+  const tags = new Map(all.map((r) => [r.id, originalTags(r.id, world)]));
+  return () => {
+    for (const record of all) {
+      if (byId) Object.assign(record, { account: "simulated" });
+      world.cloud.edit(record.id, { tags: tags.get(record.id) ?? {} });
+    }
+  };
+}
+
+/** Faults that make an account look empty. Each returns a function that ends the fault. */
+const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void>> = {
+  "404 for every database": (world) =>
+    world.cloud.faults.add({ verbs: ["get", "modify", "delete"], fault: { answer: REFUSALS.notFound } }),
+  "404 for every database while lists fail": (world) => {
+    const gets = world.cloud.faults.add({ verbs: ["get"], fault: { answer: REFUSALS.notFound } });
+    // Lookups by UID succeed and find nothing. The bulk list fails, so it cannot count the missing databases.
+    for (const { metadata: { uid }, status } of world.cluster.all()) {
+      world.cloud.edit(status!.providerId!, { tags: {} });
+      world.cloud.faults.add({ verbs: ["list"], uid, fault: {} });
+    }
+    world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.unavailable } });
+    return () => {
+      gets();
+      world.cloud.faults.clear();
+      for (const { id } of world.cloud.databases()) world.cloud.edit(id, { tags: originalTags(id, world) });
+    };
+  },
+  "an empty list": (world) => hideDatabases(world, false),
+  "an empty account under the same name": (world) => hideDatabases(world, true),
+};
+
+for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
+  const absent = label !== "an empty list"; // A database that only lost its tags is a conflict.
+  Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      const names = await fleet(world, 30);
+      const mark = world.cloud.ledger.mark();
+      const endFault = inject(world);
+      // These three resources read their databases before the next bulk list.
+      world.cluster.edit("default", names[0]!, { pollInterval: "10s" });
+      world.cluster.edit("default", names[1]!, { sizeGb: 50 });
+      world.cluster.annotate("default", names[2]!, { [ANNOTATION.reconcile]: "1" });
+      await world.run(POLL_INTERVAL + 60_000);
+      world.cluster.delete("default", names[3]!);
+      await world.run(4 * POLL_INTERVAL);
+      assertEquals(world.cloud.ledger.effects({ by: "api", since: mark }), []);
+      assertEquals(world.cluster.all().length, 30);
+      for (const { metadata } of world.cluster.all()) assertEquals(metadata.finalizers, [FINALIZER]);
+      if (absent) {
+        const alerts = world.logged("CircuitBreakerOpened");
+        assert(alerts.length <= 1, `${alerts.length} alerts`);
+        if (!label.startsWith("404")) {
+          for (const name of names) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
+        }
+      }
+      endFault();
+      await world.gone(names[3]!, 3 * POLL_INTERVAL);
+      const rest = names.filter((n) => n !== names[3]);
+      await world.waitFor(
+        () => rest.every((n) => world.condition(n, "Synced") === "True/Available"),
+        3 * POLL_INTERVAL,
+      );
+      assertEquals(world.cloud.ledger.createEffects().length, 30);
+      assertEquals(world.cloud.get(world.get(names[1]!)!.status!.providerId!)?.sizeGb, 50);
+      world.assertSafe();
+    }));
+}
+
+for (const deletionPolicy of ["Delete", "Retain"] as const) {
+  Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
+    for (const before of [0, 2 * POLL_INTERVAL]) {
+      await inWorld({}, async (world) => {
+        world.start();
+        const names = await fleet(world, 20, { deletionPolicy });
+        const endFault = hideDatabases(world, true);
+        await world.run(before);
+        for (const name of names) world.cluster.delete("default", name);
+        await world.run(3 * POLL_INTERVAL);
+        assertEquals(world.cluster.all().length, 20, `deleted ${before} ms after the account went empty`);
+        for (const name of names) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
+        endFault();
+        await world.waitFor(() => world.cluster.all().length === 0, 3 * POLL_INTERVAL);
+        const left = world.cloud.databases();
+        assertEquals(left.length, deletionPolicy === "Retain" ? 20 : 0);
+        assert(left.every((d) => d.tags[TAG.retained] !== undefined), "retained databases must be tagged");
+      });
+    }
+  });
+}
+
+Deno.test("deleted resources keep their finalizers across restarts while the account looks empty", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const names = await fleet(world, 20);
+    first.crash();
+    const endFault = hideDatabases(world, true);
+    for (const name of names) world.cluster.delete("default", name);
+    const second = world.start();
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.cluster.all().length, 20);
+    second.crash();
+    world.start();
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.cluster.all().length, 20, "after another restart");
+    endFault();
+    await world.waitFor(() => world.cluster.all().length === 0, 3 * POLL_INTERVAL);
+    assertEquals(world.cloud.databases(), []);
+  }));
+
+Deno.test("deletions that the operator requested before a crash do not count as a mass absence", async () => {
+  for (let at = 0; at < 4_000; at += 100) {
+    await inWorld({ latencyMs: 100 }, async (world) => {
+      world.cluster.latencyMs = 20;
+      const first = world.start();
+      const names = await fleet(world, 12);
+      for (const name of names) world.cluster.delete("default", name);
+      await world.run(at);
+      first.crash();
+      await world.run(10_000); // The provider finishes the deletions.
+      world.start();
+      await world.waitFor(() => world.cluster.all().length === 0, POLL_INTERVAL);
+      assertEquals(world.cloud.databases(), []);
+    });
+  }
+});
+
+Deno.test("the confirmation annotation releases one resource at a time from a mass absence", () =>
+  inWorld({}, async (world) => {
+    world.start({ missingGraceMs: 0 });
+    const names = await fleet(world, 10);
+    for (const record of world.cloud.databases()) world.cloud.remove(record.id);
+    await world.waitFor(
+      () => names.every((n) => world.condition(n, "Synced") === "False/MassAbsence"),
+      2 * POLL_INTERVAL,
+    );
+    world.cluster.annotate("default", names[0]!, { [ANNOTATION.confirmAbsence]: "yes" });
+    await world.available(names[0]!);
+    world.cluster.annotate("default", names[1]!, { [ANNOTATION.confirmAbsence]: "yes" });
+    world.cluster.delete("default", names[1]!);
+    await world.gone(names[1]!);
+    assertEquals(world.cloud.ledger.createEffects().length, 11, "only the confirmed database is recreated");
+    for (const name of names.slice(2)) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
+    assertEquals(world.get(names[0]!)?.status?.lastHandledConfirmation, "yes");
+    for (const name of names.slice(2)) {
+      world.cluster.annotate("default", name, { [ANNOTATION.confirmAbsence]: "yes" });
+    }
+    await world.available(names[0]!, ...names.slice(2));
+    world.assertSafe();
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+  }));
+
+Deno.test("a few missing databases are recreated, but many are not, even after a restart", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    const names = await fleet(world, 20);
+    for (const name of names.slice(0, 3)) world.cloud.remove(databaseOf(world, name).id);
+    await world.waitFor(() => world.cloud.ledger.createEffects().length === 23, 2 * POLL_INTERVAL);
+    await world.available(...names);
+    await world.run(2 * POLL_INTERVAL);
+    for (const name of names.slice(0, 8)) world.cloud.remove(databaseOf(world, name).id);
+    await world.reaches(names[0]!, "Synced", "False/MassAbsence", 2 * POLL_INTERVAL);
+    first.crash();
+    world.start();
+    await world.run(3 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.createEffects().length, 23);
+    assertEquals(world.condition(names[7]!, "Synced"), "False/MassAbsence");
+    assertEquals(world.condition(names[8]!, "Synced"), "True/Available");
+  }));
+
+Deno.test("in a large fleet, all missing databases are counted before any is recreated", () =>
+  inWorld({ latencyMs: 5 }, async (world) => {
+    world.start({ concurrency: 256 });
+    const names = await fleet(world, 1_200);
+    const gone = names.filter((_, i) => i % 10 === 9);
+    for (const name of gone) world.cloud.remove(databaseOf(world, name).id);
+    await world.run(2.5 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.createEffects().length, 1_200);
+    for (const name of gone) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
+    assertEquals(world.condition(names[0]!, "Synced"), "True/Available");
+  }));
+
+Deno.test("a confirmation given after a mass absence ended does not apply to the next one", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const names = await fleet(world, 30);
+    const [name = ""] = names;
+    world.cluster.edit("default", name, { driftPolicy: "Report", sizeGb: 50 });
+    await world.reaches(name, "Synced", "False/DriftReported");
+    const held = () => names.every((n) => world.condition(n, "Synced") === "False/MassAbsence");
+    const back = hideDatabases(world, true);
+    await world.waitFor(held, 5 * POLL_INTERVAL, 1_000);
+    back();
+    await world.reaches(name, "Synced", "False/DriftReported", 5 * POLL_INTERVAL, 1_000);
+    world.cluster.annotate("default", name, { [ANNOTATION.confirmAbsence]: "yes" });
+    await world.run(2 * POLL_INTERVAL);
+    hideDatabases(world, true);
+    await world.run(5 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.createEffects().length, names.length);
+    assert(held());
+  }));
+
+Deno.test("a database that recovered from failed provisioning is not replaced during a mass absence", () =>
+  inWorld({ provisionMs: 500 }, async (world) => {
+    world.start();
+    for (let n = 0; n < 10; n++) world.cluster.create("default", `db-${n}`);
+    await world.available(...Array.from({ length: 10 }, (_, n) => `db-${n}`));
+    world.cloud.settings.provisionFailures = 1;
+    // The delete request has no effect and its response is lost.
+    world.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { answer: "lost", effect: "none" } });
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "delete" }).length > 0, 60_000, 10);
+    world.cloud.settings.provisionFailures = 0;
+    const id = world.get("orders")!.status!.providerId!;
+    world.cloud.edit(id, { state: "Available", endpoint: `${id}.db.example:5432` });
+    await world.available("orders");
+    await world.run(120_000); // Long enough that the lost delete can no longer take effect.
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    // Temporarily hide every database in the account.
+    const blind = world.cloud.faults.add({
+      verbs: ["get"],
+      fault: { answer: { status: 404, code: "NotFound", message: "no such database" } },
+    });
+    const moved = world.cloud.databases();
+    for (const d of moved) Object.assign(d, { account: "elsewhere" });
+    await world.run(900_000);
+    assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
+    blind();
+    for (const d of moved) Object.assign(d, { account: "simulated" });
+    await world.run(900_000);
+    const others = Array.from({ length: 10 }, (_, n) => world.condition(`db-${n}`, "Synced"));
+    assertEquals(new Set(others), new Set(["True/Available"]));
+    assertEquals(world.get("orders")?.status?.providerId, id, world.describe());
+    assertEquals(world.cloud.databases().length, 11);
+  }));
+
+Deno.test("a database that went missing earlier does not keep the circuit breaker open", () =>
+  inWorld({ provisionMs: 500 }, async (world) => {
+    world.start();
+    const names = Array.from({ length: 10 }, (_, n) => `db-${n}`);
+    for (const name of names) world.cluster.create("default", name);
+    world.cluster.create("default", "lost", { onMissing: "Report" });
+    await world.available(...names, "lost");
+    world.cloud.remove(world.get("lost")!.status!.providerId!);
+    await world.run(2 * 3_600_000);
+    assertEquals(world.condition("lost", "Synced"), "False/ExternalMissing");
+    const moved = world.cloud.databases();
+    for (const d of moved) Object.assign(d, { account: "elsewhere" });
+    await world.run(900_000);
+    assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
+    for (const d of moved) Object.assign(d, { account: "simulated" });
+    await world.run(900_000);
+    assertEquals(world.condition("db-0", "Synced"), "True/Available");
+    world.cloud.remove(world.get("db-1")!.status!.providerId!);
+    world.cluster.delete("default", "db-1");
+    world.cloud.remove(world.get("db-2")!.status!.providerId!);
+    await world.run(3_600_000);
+    assertEquals([world.get("db-1"), world.condition("db-2", "Synced")], [undefined, "True/Available"]);
+  }));
+
+Deno.test("the circuit breaker closes when a relist shows that the affected resources are gone", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    const { supervisor, reflector } = operator;
+    const names = ["a", "b", "c", "d", "e"];
+    for (const n of names) world.cluster.create("default", n);
+    await world.available(...names);
+    await world.run(120_000);
+    for (const n of names) world.cloud.remove(world.get(n)!.status!.providerId!);
+    operator.poller.requestPoll();
+    await world.waitFor(() => operator.breaker.isOpen, 600_000);
+    // Drop the deletion events, so that only the relist reveals the deletions.
+    Object.assign(supervisor, { onGone: () => {} });
+    for (const n of names) {
+      const { uid } = world.get(n)!.metadata;
+      world.cluster.annotate("default", n, { "db.my.domain/abandon": uid });
+      world.cluster.delete("default", n);
+    }
+    await world.waitFor(() => names.every((n) => world.get(n) === undefined));
+    await world.run(10_000);
+    reflector.relist();
+    await world.run(10_000);
+    assertEquals([supervisor.size, operator.breaker.isOpen], [0, false]);
+  }));
+
+Deno.test("a resource that is force-removed during a read does not keep the circuit breaker open", () =>
+  inWorld({ latencyMs: 1_000 }, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    const { breaker: absences } = operator;
+    const { metadata: { uid }, status } = world.get("orders")!;
+    const reported: string[] = [];
+    const [absent, settled] = [absences.recordMissing.bind(absences), absences.forget.bind(absences)];
+    absences.recordMissing = (u) => (reported.push("absent"), absent(u));
+    absences.forget = (u) => (reported.push("settled"), settled(u));
+    world.cloud.remove(status!.providerId!);
+    const gets = () => world.cloud.ledger.calls({ verb: "get" }).length;
+    const before = gets();
+    world.cluster.delete("default", "orders");
+    await world.waitFor(() => gets() > before, 10_000, 1);
+    world.cluster.vanish("default", "orders");
+    await world.run(60_000);
+    assertEquals(operator.supervisor.has(uid), false);
+    // An unrelated mass absence starts and ends right afterward.
+    for (const other of ["a", "b", "c", "d"]) absences.recordMissing(other);
+    assertEquals(absences.isOpen, true);
+    for (const other of ["a", "b", "c", "d"]) absences.recordPresent(other);
+    assertEquals([absences.isOpen, absences.blocked], [false, 0], reported.join());
+  }));
+
+const TWENTY_POLLS = 20 * POLL_INTERVAL;
+
+Deno.test("a manually deleted database is confirmed missing, reported and recreated once", () =>
+  inWorld({}, async (world) => {
+    world.start({ missingGraceMs: 0 });
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.remove(id);
+    await world.waitFor(() => world.events.some((e) => e.reason === "ExternalMissing"), 2 * POLL_INTERVAL);
+    await world.waitFor(() => {
+      const now = world.get("orders")?.status?.providerId;
+      return now !== undefined && now !== id;
+    });
+    await world.available("orders");
+    assertEquals(world.get("orders")?.status?.incarnation, 2);
+    assertEquals(world.cloud.ledger.createEffects().length, 2);
+    assertEquals(databaseOf(world, "orders").tags[TAG.incarnation], "2");
+    const reads = world.cloud.ledger.calls({ verb: "get" }).filter((c) => c.id === id);
+    assert(reads.some((c) => c.outcome === "NotFound"), "the absence must be confirmed by ID");
+    const lookups = world.cloud.ledger.calls({ verb: "list" }).filter((c) => c.tags?.[TAG.uid] !== undefined);
+    assert(lookups.length > 0, "the absence must be confirmed by tag");
+    world.assertSafe();
+    await assertQuiet(world, TWENTY_POLLS);
+  }));
+
+Deno.test("after a restart, recreation waits for the consistency window", () =>
+  inWorld({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world) => {
+    const first = world.start();
+    await provision(world);
+    await world.run(60_000);
+    first.crash();
+    world.cloud.remove(databaseOf(world, "orders").id);
+    const from = world.clock.monotonic();
+    world.start();
+    await world.waitFor(() => world.cloud.ledger.createEffects().length === 2, 2 * POLL_INTERVAL);
+    assert(world.clock.monotonic() - from >= 50_000, `after ${world.clock.monotonic() - from} ms`);
+    await world.available("orders");
+    world.assertSafe();
+  }));
+
+Deno.test("a missing database is not recreated while onMissing is Report", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { onMissing: "Report" });
+    const { id, ...record } = databaseOf(world, "orders");
+    world.cloud.remove(id);
+    await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
+    assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
+    await world.run(30_000);
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(world.cloud.ledger.createEffects().length, 1);
+    world.cluster.edit("default", "orders", { onMissing: "Recreate" });
+    await world.available("orders");
+    assertEquals(world.cloud.ledger.createEffects().length, 2);
+    assert(record.tags[TAG.uid] !== undefined);
+    world.assertSafe();
+  }));
+
+Deno.test("a database that the provider is deleting is reported, then replaced once it is gone", () =>
+  inWorld({}, async (world) => {
+    world.start({ missingGraceMs: 0 });
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.edit(id, { state: "Deleting" });
+    await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * POLL_INTERVAL);
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.createEffects().length, 1, "the old database still exists");
+    world.cloud.remove(id);
+    await world.available("orders");
+    assertEquals(world.cloud.ledger.createEffects().length, 2);
+    world.assertSafe();
+  }));
+
+const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
+
+/** Creates the resource "orders" and returns the ID of its database. */
+async function createOrders(world: World): Promise<string> {
+  await provision(world, "orders", { deletionPolicy: "Retain" });
+  return recordedId(world, "orders")!;
+}
+
+Deno.test("a missing database is recreated only after the grace period", () =>
+  inWorld({}, async (world) => {
+    world.start({ missingGraceMs: 20 * MINUTE });
+    world.cloud.remove(await createOrders(world));
+    await world.run(19 * MINUTE);
+    assertEquals(world.cloud.databases().length, 0);
+    await world.run(15 * MINUTE);
+    assertEquals(world.cloud.databases().length, 1);
+  }));
+
+Deno.test("new databases that a lagging list omits do not count as a mass absence", () =>
+  withFinalizerCheck(
+    { readLagMs: 20_000, provisionMs: 500, deleteMs: 500, latencyMs: 100 },
+    async (world) => {
+      const initial = world.start();
+      world.cluster.create("default", "lost");
+      world.cluster.create("default", "deleted");
+      await world.available("lost", "deleted");
+      await world.run(60_000);
+      const names = Array.from({ length: 8 }, (_, i) => `db-${i}`);
+      for (const name of names) world.cluster.create("default", name);
+      await world.available(...names);
+      const { providerId } = world.get("lost")!.status!;
+      world.cloud.remove(providerId!);
+      world.cluster.delete("default", "deleted");
+      await world.waitFor(() => world.cloud.databases().length === 8, 5_000);
+      initial.crash(); // The next process did not send this delete.
+      assert(world.get("deleted") !== undefined);
+      world.start();
+      await world.gone("deleted", 90_000);
+      await world.waitFor(() =>
+        world.condition("lost", "Synced") === "True/Available" &&
+        world.get("lost")?.status?.providerId !== providerId, 400_000);
+      world.assertSafe();
+      assertEquals(world.cloud.ledger.createEffects().length, 11);
+    },
+  ));
+
+Deno.test("an account that briefly looks empty never causes a duplicate database", async () => {
+  for (const ms of [500, 2_000, 3_500, 5_000, 8_000, 15_000, 30_000, 59_000, 61_000, 120_000]) {
+    for (const quick of [true, false]) {
+      await inWorld({}, async (world) => {
+        world.start({ pollIntervalMs: 60_000 });
+        const names = Array.from({ length: 12 }, (_, i) => `db-${i}`);
+        for (const name of names) world.cluster.create("default", name, quick ? { pollInterval: "10s" } : {});
+        await world.available(...names);
+        await world.run(59_000);
+        const records = world.cloud.databases();
+        for (const record of records) Object.assign(record, { account: "elsewhere" });
+        for (const name of names.slice(0, 3)) {
+          world.cluster.annotate("default", name, { [ANNOTATION.reconcile]: "1" });
+        }
+        world.cluster.delete("default", names[4]!);
+        await world.run(ms);
+        for (const record of records) Object.assign(record, { account: "simulated" });
+        await world.waitFor(
+          () => names.every((n) => n === names[4] || world.condition(n, "Synced") === "True/Available"),
+          3 * POLL_INTERVAL,
+        );
+        await world.gone(names[4]!, 3 * POLL_INTERVAL);
+        await world.run(3 * MINUTE);
+        assertEquals(world.cloud.ledger.createEffects().length, 12, `empty for ${ms} ms`);
+        assertEquals(world.cloud.databases().length, 11);
+        world.assertSafe();
+      });
+    }
+  }
+});

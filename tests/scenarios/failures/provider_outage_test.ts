@@ -1,0 +1,302 @@
+/**
+ * Provider errors and throttling are reported and never damage a database.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
+import { type Fault, REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
+  "401": { fault: { answer: REFUSALS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
+  "403": { fault: { answer: REFUSALS.forbidden, effect: "none" }, reason: "Unauthorized" },
+  "500": { fault: { answer: REFUSALS.internalError, effect: "none" }, reason: "ObserveFailed" },
+  "503": { fault: { answer: REFUSALS.unavailable, effect: "none" }, reason: "ObserveFailed" },
+  "timeouts": { fault: { answer: "stall", effect: "none" }, reason: "ObserveFailed" },
+  "broken connections": { fault: { answer: "lost", effect: "none" }, reason: "ObserveFailed" },
+};
+
+for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
+  Deno.test(`a ten-minute outage (${label}) is reported, keeps endpoints and changes no database`, () =>
+    inWorld({}, async (world) => {
+      world.start({ pollIntervalMs: 60_000 });
+      const names = await fleet(world, 10);
+      await world.run(2 * MINUTE);
+      const endpoints = names.map((n) => world.get(n)?.status?.endpoint);
+      const mark = world.cloud.ledger.mark();
+      const writes = world.cluster.writes.length;
+      const startedAt = world.clock.monotonic();
+      const endFault = world.cloud.faults.add({ fault });
+      await world.waitFor(
+        () => names.every((n) => world.condition(n, "Synced") === `Unknown/${reason}`),
+        3 * MINUTE,
+      );
+      for (const name of names) assertEquals(world.condition(name, "Ready"), "True/Available");
+      const ready = () => names.map((n) => world.condition(n, "Ready"));
+      await world.waitFor(() => ready().every((r) => r.startsWith("Unknown/")), 5 * MINUTE);
+      const after = world.clock.monotonic() - startedAt;
+      assert(after >= 2 * MINUTE && after <= 4 * MINUTE, `Ready unknown after ${after} ms`);
+      await world.run(10 * MINUTE - after);
+      assertEquals(names.map((n) => world.get(n)?.status?.endpoint), endpoints);
+      assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+      assert(world.cluster.writes.length - writes <= 2 * names.length, "one write for Synced, one for Ready");
+      endFault();
+      await world.waitFor(() =>
+        names.every((n) =>
+          world.condition(n, "Synced") === "True/Available" &&
+          world.condition(n, "Ready") === "True/Available"
+        ), 62_000 // One backoff plus the timeout of the request in flight.
+      );
+      world.assertSafe();
+    }));
+}
+
+Deno.test("both conditions become Unknown when throttling blocks three polls", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 60_000 });
+    await provision(world, "orders");
+    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 290 }, 1);
+    const before = world.cluster.writes.length;
+    const reported = () => (["Ready", "Synced"] as const).map((type) => world.condition("orders", type));
+    await world.waitFor(() => reported()[0] === "Unknown/ProviderUnavailable", 5 * MINUTE);
+    assertEquals(reported()[1], "Unknown/ProviderUnavailable");
+    assertEquals(world.cluster.writes.length, before + 1);
+    await world.waitFor(() => reported().every((s) => s === "True/Available"), 6 * MINUTE);
+  }));
+
+Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 60_000 });
+    await provision(world, "orders", { pollInterval: "10m" });
+    const endFault = world.cloud.faults.outage(REFUSALS.unavailable);
+    await world.run(25 * MINUTE);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
+    await world.run(7 * MINUTE);
+    assertEquals(world.condition("orders", "Ready"), "Unknown/ProviderUnavailable");
+    endFault();
+    await world.available("orders");
+  }));
+
+Deno.test("slow lists are not treated as an outage", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 5_000 });
+    const names = await fleet(world, 5);
+    await world.run(MINUTE);
+    world.cloud.configure({ latencyMs: 18_000 });
+    await world.run(MINUTE);
+    const writes = world.cluster.writes.length;
+    await world.run(10 * MINUTE);
+    for (const name of names) assertEquals(world.condition(name, "Ready"), "True/Available");
+    assertEquals(world.cluster.writes.slice(writes), []);
+  }));
+
+Deno.test("a restart during an outage keeps Synced Unknown and preserves the endpoint", () =>
+  inWorld({}, async (world) => {
+    const first = world.start({ pollIntervalMs: 60_000 });
+    await provision(world);
+    const { endpoint } = world.get("orders")!.status!;
+    const endFault = world.cloud.faults.outage(REFUSALS.forbidden);
+    await world.reaches("orders", "Synced", "Unknown/Unauthorized", 5 * MINUTE);
+    first.crash();
+    const events = world.events.length;
+    world.start({ pollIntervalMs: 60_000 });
+    for (let n = 0; n < 60; n++) {
+      await world.run(1_000);
+      assert(world.condition("orders", "Synced").startsWith("Unknown/"), world.condition("orders", "Synced"));
+      assert(
+        !world.condition("orders", "Ready").startsWith("False"),
+        "a failed read must not set Ready to False",
+      );
+      assertEquals(world.get("orders")?.status?.endpoint, endpoint);
+    }
+    assertEquals(world.events.slice(events).filter((e) => e.reason === "Available"), []);
+    endFault();
+    await world.available("orders");
+  }));
+
+Deno.test("a single failed list causes no status write", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { resourceVersion } = world.get("orders")!.metadata;
+    for (let n = 0; n < 5; n++) {
+      world.cloud.faults.refuse("list", REFUSALS.unavailable, 1);
+      await world.run(1.2 * POLL_INTERVAL);
+    }
+    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
+  }));
+
+Deno.test("a 429 with Retry-After pauses the whole account, and work resumes afterward", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await fleet(world, 20);
+    await world.run(MINUTE);
+    world.cloud.faults.refuse("modify", { ...REFUSALS.throttled, retryAfterSeconds: 40 }, 1);
+    const names = world.cluster.all().map((o) => o.metadata.name);
+    world.cluster.edit("default", names[0]!, { sizeGb: 50 });
+    await world.run(1_000);
+    const mark = world.cloud.ledger.mark();
+    for (const name of names.slice(1)) world.cluster.edit("default", name, { sizeGb: 50 });
+    for (let i = 0; i < 10; i++) world.cluster.create("default", `new-${i}`);
+    await world.run(38_000);
+    assertEquals(world.cloud.ledger.calls({ since: mark }), [], "no calls are allowed during the pause");
+    await world.waitFor(() =>
+      names.every((n) => databaseOf(world, n).sizeGb === 50) &&
+      Array.from({ length: 10 }, (_, i) => world.condition(`new-${i}`, "Ready")).every((c) =>
+        c === "True/Available"
+      )
+    );
+    world.assertSafe();
+  }));
+
+Deno.test("all databases are created under a provider rate limit, with few rejected calls", () =>
+  inWorld({ ratePerSecond: 10, burst: 10 }, async (world) => {
+    world.start();
+    for (let i = 0; i < 100; i++) world.cluster.create("default", `db-${i}`);
+    const names = Array.from({ length: 100 }, (_, i) => `db-${i}`);
+    await world.waitFor(
+      () => names.every((n) => world.condition(n, "Ready") === "True/Available"),
+      600_000,
+      1_000,
+    );
+    const refused = world.cloud.ledger.calls().filter((c) => c.outcome === "Throttled").length;
+    const all = world.cloud.ledger.calls().length;
+    assert(refused < all / 2, `${refused} of ${all} calls were refused`);
+    assertEquals(world.cloud.ledger.createEffects().length, 100);
+    world.assertSafe();
+  }));
+
+Deno.test("a hundred failing resources do not slow down healthy ones", () =>
+  inWorld({ engines: { postgres: ["14", "15"] } }, async (world) => {
+    world.start({ concurrency: 8 });
+    await world.run(1_000);
+    for (let i = 0; i < 60; i++) world.cluster.create("default", `bad-${i}`, { version: "99" });
+    for (let i = 0; i < 20; i++) {
+      world.cluster.create("default", `nowhere-${i}`, { providerId: `db-none-${i}` });
+    }
+    for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
+    await world.run(30_000);
+    const startedAt = world.clock.monotonic();
+    const names = await fleet(world, 50);
+    const took = world.clock.monotonic() - startedAt;
+    assert(took < 12_000, `fifty healthy resources took ${took} ms`);
+    world.cluster.edit("default", names[0]!, { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, names[0]!).sizeGb === 50, 5_000);
+    const mark = world.cloud.ledger.mark();
+    await world.run(3_600_000);
+    const creates = world.cloud.ledger.calls({ verb: "create", since: mark }).length;
+    assert(creates <= 60 * 13, `${creates} rejected creates in an hour`);
+    world.cluster.edit("default", "bad-0", { version: "15.1" });
+    await world.available("bad-0");
+  }));
+
+/** Returns a provider whose lists report the databases in `bad` as unreadable. */
+function withUnreadable(world: World, bad: ReadonlyMap<string, UnreadableDatabase>): DatabaseProvider {
+  const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+  return {
+    ...inner,
+    async list(options) {
+      const page = await inner.list(options);
+      const isBad = (d: Database) => bad.has(d.id);
+      const unreadable = page.items.filter(isBad).map((d) => bad.get(d.id)!);
+      return { ...page, items: page.items.filter((d) => !isBad(d)), unreadable };
+    },
+  };
+}
+
+Deno.test("an unreadable database affects only its own resource and is not treated as missing", () =>
+  inWorld({}, async (world) => {
+    const bad = new Map<string, UnreadableDatabase>();
+    const { operator } = world.start({ provider: withUnreadable(world, bad) });
+    const names = await fleet(world, 10);
+    const [first, second] = names as [string, string];
+    const { id } = databaseOf(world, first);
+    const mark = world.cloud.ledger.mark();
+    bad.set(id, { id, message: `invalid database "${id}" (sizeGb: not a number)` });
+    await world.reaches(first, "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
+    const reported = world.get(first)?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
+    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    world.cloud.edit(databaseOf(world, second).id, { sizeGb: 5 }); // Other databases are still reconciled.
+    await world.waitFor(() => databaseOf(world, second).sizeGb === 20, 2 * POLL_INTERVAL);
+    await world.run(3 * POLL_INTERVAL);
+    for (const name of names.slice(1)) assertEquals(world.condition(name, "Synced"), "True/Available");
+    assertEquals([operator.breaker.isOpen, world.logged("DatabaseUnreadable").length], [false, 1]);
+    const reads = world.cloud.ledger.calls({ verb: "get", since: mark }).filter((c) => c.id === id);
+    assertEquals(reads, [], "an unreadable database must not trigger absence checks");
+    assertEquals(
+      world.cloud.ledger.effects({ by: "api", since: mark }).filter((e) =>
+        e.id === id || e.kind !== "modify"
+      ),
+      [],
+    );
+    bad.clear();
+    await world.reaches(first, "Synced", "True/Available", 2 * POLL_INTERVAL);
+    bad.set(id, { id, message: `"${id}" again` });
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.logged("DatabaseUnreadable").length, 2, "a recurrence is logged again");
+    world.assertSafe();
+  }));
+
+Deno.test("no database is treated as missing while a list contains an item without a valid ID", () =>
+  inWorld({}, async (world) => {
+    const bad = new Map<string, UnreadableDatabase>();
+    world.start({ provider: withUnreadable(world, bad) });
+    const names = await fleet(world, 10);
+    const [first, second] = names as [string, string];
+    const { id } = databaseOf(world, first);
+    const gone = databaseOf(world, second).id;
+    const mark = world.cloud.ledger.mark();
+    bad.set(id, { message: "invalid database (id: not a string)" });
+    world.cloud.remove(gone);
+    await world.run(3 * POLL_INTERVAL);
+    for (const name of [first, second]) {
+      assertEquals(world.condition(name, "Synced"), "Unknown/ObserveFailed");
+    }
+    for (const name of names.slice(2)) assertEquals(world.condition(name, "Synced"), "True/Available");
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(world.logged("DatabaseUnreadable").length, 1);
+    bad.clear();
+    await world.reaches(first, "Synced", "True/Available", 2 * POLL_INTERVAL);
+    await world.waitFor(() => world.get(second)?.status?.providerId !== gone, 3 * POLL_INTERVAL);
+  }));
+
+Deno.test("a lookup that finds an unreadable database is retried and creates nothing", () =>
+  inWorld({}, async (world) => {
+    const bad = new Map<string, UnreadableDatabase>();
+    const endFault = world.cloud.faults.add({ verbs: ["create"], fault: { answer: "lost" } });
+    const first = world.start({ provider: withUnreadable(world, bad) });
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.cloud.databases().length === 1);
+    first.crash();
+    endFault();
+    const { id } = world.cloud.databases()[0]!;
+    bad.set(id, { id, message: `invalid database "${id}" (sizeGb: not a number)` });
+    const mark = world.cloud.ledger.mark();
+    world.start({ provider: withUnreadable(world, bad) });
+    await world.run(3 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    const reported = world.get("orders")?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
+    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    bad.clear();
+    await world.waitFor(() => world.get("orders")?.status?.providerId === id, 2 * POLL_INTERVAL);
+    world.assertSafe();
+  }));
+
+Deno.test("a 429 without Retry-After causes increasing backoff", () =>
+  inWorld({ provisionMs: 100 }, async (world) => {
+    world.start();
+    await world.run(1_000);
+    world.cloud.faults.outage({ status: 429, code: "Throttled", message: "Slow down" }, 120_000);
+    for (let i = 0; i < 50; i++) world.cluster.create("default", `db-${i}`);
+    await world.run(1_000);
+    const mark = world.cloud.ledger.mark();
+    await world.run(100_000);
+    const calls = world.cloud.ledger.calls({ since: mark }).length;
+    assert(calls <= 12, `${calls} calls in a hundred seconds of 429`);
+    await world.available(...Array.from({ length: 50 }, (_, i) => `db-${i}`));
+    world.assertSafe();
+  }));

@@ -1,0 +1,582 @@
+/**
+ * The operator recovers from a wiped, edited, pruned or restored status.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { assertCleanLifecycle, assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+Deno.test("a removed finalizer is restored immediately", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    await world.waitFor(() => world.get("orders")?.metadata.finalizers?.[0] === FINALIZER, 1_000);
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+    assertEquals([databaseOf(world, "orders").id, world.cloud.ledger.createEffects().length], [id, 1]);
+  }));
+
+for (const tokens of [true, false]) {
+  for (const running of [true, false]) {
+    for (const what of ["status", "finalizer", "finalizer and status"] as const) {
+      if (what === "finalizer and status" && !running) continue; // Indistinguishable from a new resource.
+      const label = `${what} wiped, operator ${running ? "running" : "down"}, tokens: ${tokens}`;
+      Deno.test(`the ID and finalizer are restored without a create (${label})`, () =>
+        inWorld({ clientTokens: tokens, readLagMs: 5_000 }, async (world) => {
+          const first = world.start();
+          await provision(world);
+          const { id } = databaseOf(world, "orders");
+          await world.run(60_000);
+          if (!running) first.crash();
+          if (what !== "finalizer") world.cluster.setStatus("default", "orders", {});
+          if (what !== "status") world.cluster.meta("default", "orders", { finalizers: [] });
+          if (!running) world.start();
+          await world.waitFor(() => {
+            const { metadata, status } = world.get("orders")!;
+            return status?.providerId === id && metadata.finalizers?.[0] === FINALIZER;
+          });
+          await world.available("orders");
+          assertEquals(world.cloud.ledger.createEffects().length, 1);
+          assertEquals(acquisitions(world), what === "finalizer" ? ["Created"] : ["Created", "Recorded"]);
+          world.assertSafe();
+          await assertQuiet(world, 2 * POLL_INTERVAL);
+        }));
+    }
+  }
+}
+
+Deno.test("a recreated database is found again after a status wipe", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.remove(databaseOf(world, "orders").id);
+    await world.waitFor(() => world.get("orders")?.status?.incarnation === 2, 2 * POLL_INTERVAL);
+    await world.available("orders");
+    assertEquals(acquisitions(world), ["Created", "Created"]);
+    const { id } = databaseOf(world, "orders");
+    world.cluster.setStatus("default", "orders", {});
+    await world.waitFor(() => world.get("orders")?.status?.providerId === id);
+    await world.available("orders");
+    assertEquals(world.cloud.ledger.createEffects().length, 2);
+    world.assertSafe();
+  }));
+
+for (const hibernating of [false, true]) {
+  Deno.test(
+    `a status wipe does not reclaim a database that was retagged for another resource (hibernating: ${hibernating})`,
+    () =>
+      inWorld({}, async (world) => {
+        world.start({
+          allowAdoption: true,
+          pollIntervalMs: 60 * POLL_INTERVAL,
+          hibernateAfterMs: hibernating ? 10_000 : 3_600_000,
+        });
+        await provision(world);
+        const { id, tags } = databaseOf(world, "orders");
+        await world.run(60_000);
+        // Adoption refuses a database with a live owner, so an administrator moves the tags by hand.
+        world.cluster.create("default", "heir", { providerId: id, driftPolicy: "Report" });
+        const { uid } = world.get("heir")!.metadata;
+        world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "heir" } });
+        const named: (string | undefined)[] = [];
+        world.cluster.writes.length = 0;
+        world.cluster.setStatus("default", "orders", {});
+        await world.available("orders");
+        for (const { object } of world.cluster.writes) {
+          if (object.metadata.name === "orders") named.push(object.status?.providerId);
+        }
+        assertEquals(named.includes(id), false, `recorded IDs: ${named}`);
+        await world.waitFor(() => world.get("heir")?.status?.providerId === id, 2 * POLL_INTERVAL);
+        assertEquals(world.cloud.ledger.createEffects().length, 2);
+      }),
+  );
+}
+
+Deno.test("a status that names another resource's database changes nothing until it is cleared", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "victim");
+    await provision(world);
+    const mine = world.get("orders")!.status!;
+    const victim = databaseOf(world, "victim");
+    world.cluster.setStatus("default", "orders", { ...mine, providerId: victim.id });
+    world.cluster.edit("default", "orders", { sizeGb: 99 });
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+    assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create", "create"]);
+    world.cluster.setStatus("default", "orders", {});
+    await world.waitFor(() => world.get("orders")?.status?.providerId === mine.providerId, 2 * POLL_INTERVAL);
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 99, 2 * POLL_INTERVAL);
+    await world.available("orders", "victim");
+    assertEquals(databaseOf(world, "victim"), victim);
+    world.assertSafe();
+  }));
+
+for (const lost of [false, true]) {
+  Deno.test(
+    `ownership is checked again before a delayed write of the ID (create response lost: ${lost})`,
+    () =>
+      inWorld({}, async (world) => {
+        if (lost) world.cloud.faults.loseAnswer("create");
+        world.start();
+        await world.run(1_000);
+        let refused = 0;
+        world.cluster.fault = ({ verb, phase, key }) => {
+          if (verb !== "patchStatus" || phase !== "before" || key?.name !== "orders") return;
+          refused++;
+          throw new KubeError("forbidden", "externaldatabases is forbidden");
+        };
+        world.cluster.create("default", "orders");
+        await world.waitFor(() => refused > (lost ? 4 : 1), POLL_INTERVAL);
+        const [made] = world.cloud.databases();
+        assert(made !== undefined);
+        await provision(world, "bills");
+        const { uid } = world.get("bills")!.metadata;
+        world.cloud.edit(made.id, { tags: { ...made.tags, [TAG.uid]: uid, [TAG.crName]: "bills" } });
+        await world.run(120_000);
+        world.cluster.fault = () => {};
+        await world.reaches("orders", "Synced", "True/Available", POLL_INTERVAL);
+        const named = world.cluster.writes.filter((w) => w.key.name === "orders")
+          .map((w) => w.object.status?.providerId);
+        assert(!named.includes(made.id), "another resource's database was recorded");
+      }),
+  );
+}
+
+/** Fails the first database and waits for its replacement, which lists do not include yet. */
+async function replacedJustNow(world: World): Promise<{ first: string; then: ExternalDatabaseStatus }> {
+  world.cloud.settings.provisionFailures = 1;
+  world.cluster.create("default", "orders");
+  await world.waitFor(() => world.get("orders")?.status?.deletingProviderId !== undefined, 60_000, 10);
+  world.cloud.settings.provisionFailures = 0;
+  const first = world.get("orders")!.status!.providerId!;
+  await world.waitFor(
+    () => {
+      const id = world.get("orders")?.status?.providerId;
+      return id !== undefined && id !== first;
+    },
+    300_000,
+    10,
+  );
+  await world.run(1_000);
+  return { first, then: world.get("orders")!.status! };
+}
+
+const SLOW_LISTS = { readLagMs: 60_000, provisionMs: 500, deleteMs: 500 };
+
+for (const clientTokens of [true, false]) {
+  Deno.test(`resetting the ID to a deleted database does not cause a duplicate (tokens: ${clientTokens})`, () =>
+    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
+      world.start();
+      const { first, then } = await replacedJustNow(world);
+      world.cluster.setStatus("default", "orders", { ...then, providerId: first });
+      await world.run(300_000);
+      world.assertSafe();
+      assertEquals(world.cloud.databases().length, 1, world.describe());
+    }));
+}
+
+Deno.test("deletion leaves an unrecorded database alone, and reports it as an orphan", () =>
+  inWorld(SLOW_LISTS, async (world) => {
+    const { operator } = world.start();
+    const { first, then } = await replacedJustNow(world);
+    world.cluster.setStatus("default", "orders", { ...then, providerId: first });
+    world.cluster.delete("default", "orders");
+    await world.run(1_200_000);
+    assertEquals(world.get("orders"), undefined);
+    assertEquals(world.cloud.databases().map((d) => d.state), ["Available"], world.describe());
+    assertEquals(operator.orphans.orphans.map((o) => o.id), [then.providerId]);
+  }));
+
+for (const clientTokens of [true, false]) {
+  Deno.test(`clearing the ID and raising the incarnation does not cause a duplicate (tokens: ${clientTokens})`, () =>
+    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
+      world.start();
+      await world.run(1_000);
+      world.cluster.create("default", "orders");
+      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      const { providerId: _, ...rest } = world.get("orders")!.status!;
+      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
+      await world.run(300_000);
+      world.assertSafe();
+      assertEquals(world.cloud.databases().length, 1, world.describe());
+    }));
+}
+
+for (const clientTokens of [true, false]) {
+  Deno.test(`setting an unknown ID and then clearing it does not cause a duplicate (tokens: ${clientTokens})`, () =>
+    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
+      world.start();
+      await world.run(1_000);
+      world.cluster.create("default", "orders");
+      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      world.cluster.setStatus("default", "orders", {
+        ...world.get("orders")!.status!,
+        providerId: "db-gone",
+      });
+      await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
+      const { providerId: _, ...rest } = world.get("orders")!.status!;
+      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
+      await world.run(300_000);
+      world.assertSafe();
+      assertEquals(world.cloud.databases().length, 1, world.describe());
+    }));
+}
+
+Deno.test("Retain does not tag a database other than the recorded one", () =>
+  inWorld(SLOW_LISTS, async (world) => {
+    world.start();
+    await world.run(1_000);
+    world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
+    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+    await world.run(1_000);
+    world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status!, providerId: "db-gone" });
+    world.cluster.delete("default", "orders");
+    await world.run(600_000);
+    assertEquals(world.get("orders"), undefined);
+    assertEquals(world.cloud.databases().map((d) => d.tags[TAG.retained]), [undefined], world.describe());
+  }));
+
+/**
+ * Makes the API server prune `status.deletingProviderId`, as an older CRD would. Counts requests other than
+ * watches.
+ */
+function pruneDeletingProviderId(world: World): { requests: number } {
+  const { cluster } = world;
+  const patch = cluster.patchStatus.bind(cluster);
+  cluster.patchStatus = (key, operations, options) =>
+    patch(key, operations.filter(({ path }) => path !== "/status/deletingProviderId"), options);
+  const seen = { requests: 0 };
+  cluster.fault = ({ verb, phase }) => void (phase === "before" && verb !== "watch" && seen.requests++);
+  return seen;
+}
+
+Deno.test("deletion finishes if the API server prunes status.deletingProviderId", () =>
+  inWorld({}, async (world) => {
+    const seen = pruneDeletingProviderId(world);
+    world.start();
+    await provision(world);
+    seen.requests = 0;
+    await world.delete("orders", 60_000);
+    assertEquals(world.cloud.databases(), []);
+    assert(seen.requests < 40, `${seen.requests} requests`);
+  }));
+
+Deno.test("failed provisioning does not loop if the API server prunes status.deletingProviderId", () =>
+  inWorld({}, async (world) => {
+    const seen = pruneDeletingProviderId(world);
+    world.cloud.configure({ provisionFailures: 1 });
+    world.start();
+    world.cluster.create("default", "orders");
+    await world.run(60_000);
+    assert(seen.requests < 120, `${seen.requests} requests`);
+  }));
+
+for (const kind of ["network", "notFound"] as const) {
+  Deno.test(`a ${kind} error from before a cluster restore does not stop reconciliation`, () =>
+    inWorld({}, async (world) => {
+      let hold: (() => void) | undefined;
+      let armed = false;
+      const cluster = new Proxy(world.cluster, {
+        get: (t, property) => {
+          const value = Reflect.get(t, property);
+          if (typeof value !== "function") return value;
+          if (property === "patchStatus" && armed) {
+            return async () => {
+              armed = false;
+              await new Promise<void>((resolve) => hold = resolve);
+              throw new KubeError(kind, "response from before the restore", { status: 404 });
+            };
+          }
+          return value.bind(t);
+        },
+      });
+      const { operator } = world.start({ cluster });
+      const { supervisor } = operator;
+      await provision(world);
+      await world.run(5_000);
+      const now = world.get("orders")!;
+      const uid = now.metadata.uid;
+      // Deliver an edit that triggers a status write. The restore will undo this edit.
+      armed = true;
+      supervisor.onUpsert({
+        ...now,
+        spec: { ...now.spec, paused: true },
+        metadata: { ...now.metadata, generation: 2, resourceVersion: "900" },
+      });
+      await world.waitFor(() => hold !== undefined, 10_000);
+      // The restore brings back the earlier version of the resource.
+      supervisor.onUpsert(now, "900");
+      await world.run(1_000);
+      hold!();
+      await world.run(20 * 60_000);
+      const after20 = supervisor.has(uid);
+      await world.run(20 * 60_000);
+      assertEquals([after20, supervisor.has(uid)], [true, true], "the resource must still have a runner");
+    }));
+}
+
+const FOREIGN = { "no tags": {}, "another UID": { [TAG.uid]: "00000000-0000-4000-8000-00000000beef" } };
+
+/** Provisions `orders`, then edits its status to point at a database that it does not own. */
+async function provisionWithWrongId(
+  world: World,
+  tags: Record<string, string>,
+  spec: Partial<ExternalDatabaseSpec> = {},
+) {
+  await provision(world, "orders", spec);
+  const own = databaseOf(world, "orders").id;
+  const foreign = world.cloud.insert({ tags }).id;
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: foreign });
+  return { own, foreign };
+}
+
+/** Returns the reasons of the Events that report how a resource got its database. */
+function acquisitions(world: World): string[] {
+  return world.events.map((e) => e.reason)
+    .filter((reason) => ["Created", "Recorded", "Adopted"].includes(reason));
+}
+
+/** Asserts that the resource reports a conflict and changes nothing, then restores the recorded ID. */
+async function resolveConflict(world: World, own: string, foreign: string) {
+  await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+  await world.run(2 * POLL_INTERVAL);
+  assertEquals(world.get("orders")?.status?.providerId, foreign);
+  assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create"]);
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: own });
+}
+
+function assertUntouched(world: World, id: string, tags: Record<string, string>) {
+  assertEquals(world.cloud.get(id)?.tags, tags);
+  assertEquals(world.effects().filter((e) => e.endsWith(id)), []);
+}
+
+for (const [tagging, tags] of Object.entries(FOREIGN)) {
+  for (const restart of [false, true]) {
+    const when = restart ? ", after a restart" : "";
+    Deno.test(`a status that names a database with ${tagging} is a conflict until it is corrected${when}`, () =>
+      inWorld({}, async (world) => {
+        const first = world.start();
+        const { own, foreign } = await provisionWithWrongId(world, tags);
+        if (restart) {
+          first.crash();
+          world.start();
+        }
+        const reported = acquisitions(world).length;
+        await resolveConflict(world, own, foreign);
+        await world.available("orders");
+        assertEquals(acquisitions(world).slice(reported), [], "nothing was created");
+        assertUntouched(world, foreign, tags);
+        await assertQuiet(world, 2 * POLL_INTERVAL);
+      }));
+
+    Deno.test(`a status that names a database with ${tagging} blocks deletion until it is corrected${when}`, () =>
+      inWorld({}, async (world) => {
+        const first = world.start();
+        await provision(world);
+        const own = databaseOf(world, "orders").id;
+        const foreign = world.cloud.insert({ tags }).id;
+        if (restart) first.crash();
+        world.cluster.setStatus("default", "orders", {
+          ...world.get("orders")!.status,
+          providerId: foreign,
+        });
+        world.cluster.delete("default", "orders");
+        if (restart) world.start();
+        await resolveConflict(world, own, foreign);
+        await world.gone("orders", 2 * POLL_INTERVAL);
+        assertEquals(world.cloud.get(own), undefined);
+        assertUntouched(world, foreign, tags);
+      }));
+  }
+
+  Deno.test(`Retain changes nothing if the status names a database with ${tagging}`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      const { own, foreign } = await provisionWithWrongId(world, tags, { deletionPolicy: "Retain" });
+      await world.delete("orders", 2 * POLL_INTERVAL);
+      assertEquals(world.effects(), [`create ${own}`]);
+      assertUntouched(world, foreign, tags);
+    }));
+
+  for (const end of ["is gone", "has its tags again"] as const) {
+    Deno.test(`a deletion blocked by a database with ${tagging} continues once the database ${end}`, () =>
+      inWorld({}, async (world) => {
+        world.start();
+        await provision(world);
+        const { id, tags: before } = databaseOf(world, "orders");
+        // Only the tagged database still appears in the operator's bulk list.
+        world.cloud.edit(id, { tags: tagging === "no tags" ? {} : { ...before, ...tags } });
+        world.cluster.delete("default", "orders");
+        await world.reaches("orders", "Synced", "False/Conflict");
+        await assertQuiet(world, 4 * POLL_INTERVAL);
+        const { length } = world.cloud.ledger.calls({ verb: "get" });
+        await world.run(4 * POLL_INTERVAL);
+        const reads = world.cloud.ledger.calls({ verb: "get" }).length - length;
+        assert(reads <= 8, `${reads} reads in 20 minutes`);
+        if (end === "is gone") world.cloud.remove(id);
+        else world.cloud.edit(id, { tags: before });
+        await world.gone("orders", 2 * POLL_INTERVAL);
+        assertEquals(world.cloud.get(id), undefined);
+      }));
+  }
+}
+
+for (const retained of [false, true]) {
+  const what = retained ? "all but the retained tag" : "all its tags";
+  Deno.test(`setting spec.providerId retags a recorded database that lost ${what}`, () =>
+    inWorld({}, async (world) => {
+      world.start({ allowAdoption: true });
+      await provision(world);
+      const { id, tags } = databaseOf(world, "orders");
+      world.cloud.edit(id, { tags: retained ? { [TAG.retained]: tags[TAG.uid]! } : {} });
+      await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+      assertMatch(message(world, "orders"), new RegExp(`spec.providerId.*${id}`));
+      world.cluster.edit("default", "orders", { providerId: id });
+      await world.available("orders");
+      assertEquals(databaseOf(world, "orders").tags, { ...tags, [TAG.original]: id });
+      assertEquals(world.get("orders")?.status?.adopted, undefined);
+      await assertQuiet(world, 2 * POLL_INTERVAL);
+      await world.delete("orders", 2 * POLL_INTERVAL);
+      assertEquals(world.cloud.get(id), undefined, "a retagged database still defaults to Delete");
+    }));
+}
+
+Deno.test("spec.providerId does not reclaim a recorded database that is tagged for another resource", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    world.cloud.edit(id, { tags: { ...tags, ...FOREIGN["another UID"] } });
+    world.cluster.edit("default", "orders", { providerId: id });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+    await assertQuiet(world, 2 * POLL_INTERVAL);
+    assertEquals(world.cloud.get(id)?.tags[TAG.uid], FOREIGN["another UID"][TAG.uid]);
+  }));
+
+Deno.test("a recorded database that lost its UID tag is not replaced by a tagged copy", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    world.cloud.insert({ tags });
+    const { [TAG.uid]: _, ...stripped } = tags;
+    world.cloud.edit(id, { tags: stripped });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.get("orders")?.status?.providerId, id);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+  }));
+
+for (const how of ["lost", "console"] as const) {
+  Deno.test(`a status wipe after ${how === "lost" ? "a lost delete response" : "a manual delete"} keeps the finalizer while lists lag`, () =>
+    inWorld({ readLagMs: 60_000, provisionMs: 500, deleteMs: 40_000, latencyMs: 20 }, async (world) => {
+      world.start();
+      await world.run(1_000);
+      await provision(world);
+      const id = world.get("orders")!.status!.providerId!;
+      if (how === "lost") world.cloud.faults.loseAnswer("delete");
+      else world.cloud.edit(id, { state: "Deleting" });
+      world.cluster.delete("default", "orders");
+      await world.waitFor(() => world.cloud.get(id)?.state === "Deleting", 20_000);
+      await world.waitFor(() => world.get("orders")?.status?.providerState === "Deleting", 20_000, 10);
+      assert(world.get("orders") !== undefined);
+      world.cluster.setStatus("default", "orders", {});
+      await world.run(15_000);
+      assertEquals(world.cloud.get(id)?.state, "Deleting");
+      assert(world.get("orders") !== undefined, world.describe());
+    }));
+}
+
+/** The response of a stale replica or of another account. */
+const NOT_FOUND = { status: 404, code: "NotFound", message: "no such database" };
+
+for (const clientTokens of [true, false]) {
+  Deno.test(`a status wipe after a stale 404 does not cause a duplicate (tokens: ${clientTokens})`, () =>
+    inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens }, async (world) => {
+      world.start();
+      await world.run(1_000);
+      world.cluster.create("default", "orders");
+      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { answer: NOT_FOUND } });
+      await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
+      endFault();
+      world.cluster.setStatus("default", "orders", {});
+      await world.run(180_000);
+      world.assertSafe();
+      assertEquals(world.cloud.ledger.createEffects().length, 1);
+    }));
+}
+
+Deno.test("a status wipe after a stale 404 during deletion leaves no database", () =>
+  inWorld({ readLagMs: 60_000, provisionMs: 500 }, async (world) => {
+    world.start();
+    await world.run(1_000);
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+    const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { answer: NOT_FOUND } });
+    world.cluster.delete("default", "orders");
+    await world.run(1_500);
+    endFault();
+    world.cluster.setStatus("default", "orders", {});
+    await world.run(180_000);
+    assertEquals(world.get("orders"), undefined);
+    assertEquals(world.cloud.databases().map((d) => d.state), []);
+  }));
+
+for (const action of ["lives", "is deleted"] as const) {
+  Deno.test(`a status wipe after a brief account change causes no duplicate or leak if the resource ${action}`, () =>
+    inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens: false }, async (world) => {
+      world.start();
+      await world.run(1_000);
+      world.cluster.create("default", "orders");
+      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      const gets = () => world.cloud.ledger.calls({ verb: "get" }).length;
+      const before = gets();
+      if (action === "is deleted") world.cluster.delete("default", "orders");
+      const own = world.cloud.settings.account;
+      world.cloud.settings.account = "another";
+      await world.waitFor(() => gets() > before, 10_000, 1);
+      await world.run(21);
+      world.cloud.settings.account = own;
+      await world.run(15);
+      world.cluster.setStatus("default", "orders", {});
+      await world.run(180_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
+      const left = action === "lives" ? 1 : 0;
+      assertEquals(world.cloud.databases().length, left, world.describe());
+    }));
+}
+
+Deno.test("wiping the status right after a create does not cause a duplicate", async () => {
+  for (const wipeMs of [100, 1_000, 8_000]) {
+    await inWorld({ clientTokens: false, readLagMs: 20_000, provisionMs: 500 }, async (world) => {
+      world.start();
+      await world.run(60_000);
+      world.cluster.create("default", "orders");
+      await world.run(wipeMs);
+      world.cluster.setStatus("default", "orders", {});
+      await assertCleanLifecycle(world, `wiped after ${wipeMs} ms`);
+    });
+  }
+});
+
+Deno.test("wiping the status during deletion does not remove the finalizer early", async () => {
+  for (const wipeMs of [0, 100, 1_000, 4_900]) {
+    await withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
+      world.start();
+      await provision(world);
+      world.cluster.delete("default", "orders");
+      await world.run(wipeMs);
+      world.cluster.setStatus("default", "orders", {});
+      await world.gone("orders");
+      await assertNothingLeft(world, `wiped after ${wipeMs} ms`);
+    });
+  }
+});

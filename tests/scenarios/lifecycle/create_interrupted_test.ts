@@ -1,0 +1,372 @@
+/**
+ * Crashes and lost responses during a create never cause a duplicate database.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { createOperator } from "../../../src/controller/manager.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
+import { noMetrics } from "../../../src/telemetry/metrics.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { assertWithin, startWithCrashPoint } from "../../support/crash_points.ts";
+import { provision } from "../../support/fleet.ts";
+import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
+import { inWorld } from "../../support/world.ts";
+
+for (const clientTokens of [true, false]) {
+  for (const readLagMs of [0, 5_000]) {
+    const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
+    Deno.test(`a crash at any time during a create results in one database (${label})`, async () => {
+      for (let at = 0; at < 400; at += 20) {
+        await inWorld({ clientTokens, readLagMs, latencyMs: 100 }, async (world) => {
+          world.cluster.latencyMs = 20;
+          const first = world.start();
+          world.cluster.create("default", "orders");
+          await world.run(at);
+          first.crash();
+          await world.run(50);
+          world.start();
+          await world.available("orders");
+          assertEquals(world.cloud.ledger.createEffects().length, 1, `killed after ${at} ms`);
+          world.assertSafe();
+          await world.delete("orders");
+          world.assertSafe();
+        });
+      }
+    });
+  }
+}
+
+/**
+ * Counts the calls needed to provision a database. With `recovering`, counts the calls after a crash during
+ * the create.
+ */
+async function callsOfOneCreate(settings: Partial<CloudSettings>, recovering = false): Promise<number> {
+  let length = 0;
+  await inWorld(settings, async (world) => {
+    if (recovering) world.cloud.faults.loseAnswer("create");
+    let process = startWithCrashPoint(world);
+    world.cluster.create("default", "orders");
+    if (recovering) {
+      await world.waitFor(() => process.calls.includes("cloud.create"));
+      process.crash();
+      process = startWithCrashPoint(world);
+    }
+    await world.available("orders");
+    length = process.calls.length;
+  });
+  return length;
+}
+
+for (const { label, settings } of CLOUDS) {
+  Deno.test(`a crash before or after any call results in one database (${label})`, async () => {
+    const length = await callsOfOneCreate(settings);
+    assert(length > 8, `only ${length} calls`);
+    for (let at = 0; at < length; at++) {
+      for (const when of ["before", "after"] as const) {
+        await inWorld(settings, async (world) => {
+          world.cluster.latencyMs = 10;
+          const first = startWithCrashPoint(world, { at, when });
+          world.cluster.create("default", "orders");
+          await world.waitFor(() => first.dead || world.condition("orders", "Synced") === "True/Available");
+          const what = `killed ${when} call ${at} (${first.calls[at]})`;
+          first.crash();
+          await world.run(30);
+          world.start();
+          await assertCleanLifecycle(world, what);
+          assertWithin(world, { writes: 14, calls: 95, mutations: 5 }, what);
+        });
+      }
+    }
+  });
+}
+
+for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
+  Deno.test(`a crash after a create that takes effect late results in one database (${label})`, async () => {
+    for (const delayMs of [0, 900, 2_500, 5_000, 7_500, 9_800]) {
+      for (const restartMs of [0, 3_000, 9_000]) {
+        await inWorld(settings, async (world) => {
+          const counting = startWithCrashPoint(world);
+          await provision(world, "other");
+          const at = counting.calls.indexOf("cloud.create");
+          counting.crash();
+          world.cluster.delete("default", "other");
+          world.start();
+          await world.gone("other");
+          world.end();
+          world.cloud.ledger.clear();
+          world.cloud.faults.lateEffect("create", 1, delayMs);
+          const first = startWithCrashPoint(world, { at, when: "after" });
+          world.cluster.create("default", "orders");
+          await world.waitFor(() => first.dead);
+          assertEquals(first.calls[at], "cloud.create");
+          await world.run(restartMs);
+          world.start();
+          await assertCleanLifecycle(world, `effect after ${delayMs} ms, restart after ${restartMs} ms`);
+        });
+      }
+    }
+  });
+
+  Deno.test(`a second crash at any call during recovery results in one database (${label})`, async () => {
+    const length = await callsOfOneCreate(settings, true);
+    assert(length > 5, `only ${length} calls`);
+    for (let at = 0; at < length; at++) {
+      await inWorld(settings, async (world) => {
+        world.cloud.faults.loseAnswer("create");
+        const probe = startWithCrashPoint(world);
+        world.cluster.create("default", "orders");
+        await world.waitFor(() => probe.calls.includes("cloud.create"));
+        probe.crash();
+        const second = startWithCrashPoint(world, { at, when: at % 2 === 0 ? "after" : "before" });
+        await world.waitFor(() => second.dead || world.condition("orders", "Synced") === "True/Available");
+        const what = `killed again at call ${at} (${second.calls[at]})`;
+        second.crash();
+        world.start();
+        await assertCleanLifecycle(world, what);
+        assertWithin(world, { writes: 16, calls: 120, mutations: 6 }, what);
+      });
+    }
+  });
+
+  Deno.test(`repeated lost create responses result in one database (${label})`, async () => {
+    for (
+      const [first, second] of [["done", 9_800], ["done", 5_000], [2_000, 9_800], [9_800, 9_800], [9_800, 0]]
+    ) {
+      await inWorld(settings, async (world) => {
+        world.start();
+        const { faults } = world.cloud;
+        if (first === "done") faults.loseAnswer("create");
+        else faults.lateEffect("create", 1, first as number);
+        faults.lateEffect("create", 3, second as number);
+        world.cluster.create("default", "orders");
+        await assertCleanLifecycle(world, `effects after ${first} and ${second} ms`);
+        assertWithin(world, { writes: 16, calls: 120, mutations: 8 });
+      });
+    }
+  });
+}
+
+for (const { label, settings } of CLOUDS) {
+  Deno.test(`a create that takes effect after the request timed out is discovered (${label})`, async () => {
+    for (const delayMs of [31_000, 60_000, 115_000]) {
+      await inWorld({ ...settings, effectBoundMs: 120_000 }, async (world) => {
+        world.start();
+        world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs } });
+        world.cluster.create("default", "orders");
+        await world.run(29_000);
+        assertEquals(world.get("orders")?.status?.state, "Creating");
+        await world.reaches("orders", "Synced", "True/Available", 400_000);
+        assertEquals(world.cloud.ledger.createEffects().length, 1, `response after ${delayMs} ms`);
+        world.assertSafe();
+        assertWithin(world, { writes: 12, calls: 120, mutations: 4 });
+      });
+    }
+  });
+}
+
+for (const clientTokens of [true, false]) {
+  const label = `${clientTokens ? "with" : "without"} client tokens`;
+  Deno.test(`fifty creates interrupted by a crash result in fifty databases (${label})`, () =>
+    inWorld({ clientTokens, readLagMs: 5_000, tokenMemoryMs: 1 }, async (world) => {
+      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { answer: "lost", effect: "done" } });
+      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { answer: "lost", effect: "none" } });
+      const first = world.start();
+      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
+      for (const name of names) world.cluster.create("default", name);
+      await world.waitFor(() => world.cloud.ledger.mutatingCalls().length === 50, 5_000, 5);
+      first.crash();
+      world.start();
+      await world.available(...names);
+      world.assertSafe();
+      assertEquals(world.cloud.ledger.createEffects().length, 50);
+      assertWithin(world, { writes: 250, calls: 2_000, mutations: 110 });
+    }));
+
+  Deno.test(`random faults and crashes never cause a duplicate database (${label})`, async () => {
+    for (let round = 0; round < 4; round++) {
+      await inWorld({
+        clientTokens,
+        tokenMemoryMs: 1,
+        readLagMs: [0, 2_000, 9_000, 20_000][round] ?? 0,
+        loseAnswers: 0.3,
+        lateEffects: 0.4,
+        failBefore: 0.1,
+        failAfter: 0.1,
+      }, async (world) => {
+        const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
+        for (const name of names) world.cluster.create("default", name);
+        for (let kill = 0; kill < 3; kill++) {
+          const process = world.start();
+          await world.run(400 + 4_000 * kill);
+          process.crash();
+          world.assertSafe();
+        }
+        world.start();
+        await world.run(60_000);
+        world.assertSafe();
+        world.cloud.configure({ loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 });
+        await world.available(...names);
+        world.assertSafe();
+        assertEquals(world.cloud.ledger.createEffects().length, 40);
+      });
+    }
+  });
+}
+
+Deno.test("a spec edit after a lost create response causes an update, not a second create", async () => {
+  for (const clientTokens of [true, false]) {
+    await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {
+      world.start();
+      world.cloud.faults.loseAnswer("create");
+      world.cluster.create("default", "orders");
+      await world.run(300);
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.available("orders");
+      assertEquals(world.cloud.ledger.createEffects().length, 1);
+      assertEquals(world.cloud.databases()[0]?.sizeGb, 50);
+      assertWithin(world, { writes: 12, calls: 60, mutations: 6 });
+    });
+  }
+});
+
+Deno.test("a client token whose database was deleted is replaced by starting a new incarnation", () =>
+  inWorld({ readLagMs: 5_000 }, async (world) => {
+    const first = world.start();
+    world.cloud.faults.loseAnswer("create");
+    world.cluster.create("default", "orders");
+    await world.run(200);
+    first.crash();
+    world.cloud.remove(world.cloud.databases()[0]!.id); // Delete the unrecorded database manually.
+    world.start();
+    await world.available("orders");
+    assertEquals(world.get("orders")?.status?.incarnation, 2);
+    assertEquals(world.cloud.databases().length, 1);
+    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
+  }));
+
+Deno.test("a discovered database that is being deleted is not recorded", () =>
+  inWorld({ deleteMs: 60_000, clientTokens: true }, async (world) => {
+    const first = world.start();
+    world.cloud.faults.loseAnswer("create");
+    world.cluster.create("default", "orders");
+    await world.run(200);
+    first.crash();
+    const lost = world.cloud.databases()[0]!.id;
+    world.cloud.edit(lost, { state: "Available" });
+    void world.cloud.call({ verb: "delete", id: lost }); // A manual deletion.
+    world.start();
+    await world.run(30_000);
+    assertEquals(world.get("orders")?.status?.providerId, undefined);
+    await world.available("orders");
+    assertEquals(world.get("orders")?.status?.incarnation, 2);
+    assertEquals(world.cloud.databases().map((d) => d.id), [world.get("orders")?.status?.providerId]);
+    assertWithin(world, { writes: 12, calls: 160, mutations: 5 });
+  }));
+
+Deno.test("two operators without leader election create one database per resource", async () => {
+  for (const readLagMs of [0, 5_000]) {
+    for (let apart = 0; apart <= 160; apart += 20) {
+      await inWorld({ clientTokens: false, readLagMs, latencyMs: 100 }, async (world) => {
+        world.cluster.latencyMs = 40;
+        world.start();
+        await world.run(100_000);
+        world.cluster.create("default", "first");
+        await world.run(apart);
+        world.start();
+        await world.run(apart);
+        world.cluster.create("default", "second");
+        await world.available("first", "second");
+        await world.run(60_000);
+        assertEquals(world.cloud.ledger.createEffects().length, 2, `${apart} ms apart`);
+        world.assertSafe();
+      });
+    }
+  }
+});
+
+Deno.test("an edited resource gets a new database if its unrecorded database was deleted", () =>
+  inWorld({ readLagMs: 5_000 }, async (world) => {
+    const first = world.start();
+    world.cloud.faults.loseAnswer("create");
+    world.cluster.create("default", "orders");
+    await world.run(200);
+    first.crash();
+    world.cloud.remove(world.cloud.databases()[0]!.id);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    world.start();
+    await world.available("orders");
+    assertEquals(world.get("orders")?.status?.incarnation, 2);
+    assertEquals(world.cloud.databases().map((d) => d.sizeGb), [50]);
+    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
+  }));
+
+Deno.test("graceful shutdown records the result of a create in flight", () =>
+  inWorld({ latencyMs: 1_500 }, async (world) => {
+    const process = world.start();
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
+    await process.stop();
+    assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]?.id);
+    assertEquals(world.cloud.databases().length, 1);
+  }));
+
+Deno.test("a standby starts its consistency window when it becomes the leader", () =>
+  inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {
+    const { clock, cluster, cloud } = world;
+    const standby = createOperator({
+      cluster,
+      provider: createSimulatedProvider(cloud, { clock }),
+      recorder: { record: () => {} },
+      clock,
+      random: seededRandom(1),
+      log: { log: () => {} },
+      metrics: noMetrics,
+    });
+    await world.run(600_000);
+    const first = world.start();
+    cloud.faults.loseAnswer("create");
+    cluster.create("default", "orders");
+    await world.waitFor(() => cloud.ledger.createEffects().length === 1, 10_000);
+    first.crash();
+    const stop = new AbortController();
+    const takenAt = clock.monotonic();
+    const running = standby.run(stop.signal);
+    try {
+      await world.available("orders");
+      assertEquals(cloud.ledger.createEffects().length, 1, "a duplicate database was created");
+      assert(clock.monotonic() > takenAt);
+    } finally {
+      stop.abort(new Error("the test ends"));
+      const drained = standby.drain(1_000);
+      await world.run(2_000);
+      await Promise.all([drained, running]);
+    }
+  }));
+
+Deno.test("a restart during provisioning continues with the same database", async () => {
+  for (const part of [0.2, 0.5, 0.9]) {
+    await inWorld({ provisionMs: 600_000, clientTokens: false }, async (world) => {
+      const first = world.start();
+      world.cluster.create("default", "orders");
+      await world.run(600_000 * part);
+      const id = world.get("orders")?.status?.providerId;
+      assert(id !== undefined);
+      assertEquals(world.condition("orders", "Ready"), "False/Creating");
+      const { resourceVersion } = world.get("orders")!.metadata;
+      first.crash();
+      world.start();
+      await world.run(10_000);
+      assertEquals(
+        world.get("orders")?.metadata.resourceVersion,
+        resourceVersion,
+        "a restart must not cause a write",
+      );
+      await world.reaches("orders", "Synced", "True/Available", 600_000 * (1 - part) + 40_000);
+      assertEquals(world.get("orders")?.status?.providerId, id);
+      assertEquals(world.cloud.ledger.createEffects().length, 1);
+      assertWithin(world, { writes: 4, calls: 120, mutations: 1 });
+    });
+  }
+});

@@ -1,0 +1,355 @@
+/**
+ * Creating a resource provisions exactly one database and records its ID.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertWithin } from "../../support/crash_points.ts";
+import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { assertCleanLifecycle } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+Deno.test("a new resource needs three writes and one create, and then stays idle", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await world.run(1_000);
+    await provision(world);
+    assertEquals(world.cluster.writes.map((w) => w.verb), ["patch", "patchStatus", "patchStatus"]);
+    assertEquals(world.effects().length, 1);
+    const mark = world.cloud.ledger.mark();
+    const { resourceVersion } = world.get("orders")!.metadata;
+    await world.run(20 * 300_000);
+    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    world.assertSafe();
+  }));
+
+Deno.test("the database ID is recorded despite repeated write conflicts", () =>
+  inWorld({ clientTokens: false }, async (world) => {
+    world.start();
+    await world.run(500);
+    let left = 5;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "before" || left === 0) return;
+      left--;
+      world.cluster.meta("default", "orders", { labels: { round: String(left) } });
+      throw new KubeError("conflict", "the object has been modified", { status: 409 });
+    };
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 10_000);
+    assertEquals(left, 0);
+    await assertCleanLifecycle(world, "after conflicts");
+    assertWithin(world, { writes: 10, calls: 60, mutations: 2 });
+  }));
+
+Deno.test("the database ID survives two minutes of failed status writes", async () => {
+  for (const kind of ["server", "network", "timeout", "forbidden", "throttled"] as const) {
+    for (const phase of ["before", "after"] as const) {
+      await inWorld({ clientTokens: false, readLagMs: 20_000 }, async (world) => {
+        world.start();
+        await world.run(60_000);
+        const until = world.clock.monotonic() + 120_000;
+        let tries = 0;
+        world.cluster.fault = (call) => {
+          if (call.verb !== "patchStatus" || call.phase !== phase || world.clock.monotonic() > until) return;
+          tries++;
+          throw new KubeError(kind, "refused", kind === "throttled" ? { retryAfterMs: 1_000 } : {});
+        };
+        world.cluster.create("default", "orders");
+        await world.run(120_000);
+        assert(tries <= 130, `${kind} ${phase}: ${tries} status writes in two minutes`);
+        assert(world.cloud.ledger.mutatingCalls().length <= 1, `${kind} ${phase}: created more than once`);
+        await assertCleanLifecycle(world, `${kind} ${phase}`);
+      });
+    }
+  }
+});
+
+Deno.test("a rejected create backs off even if the status cannot be written", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb === "patchStatus" && phase === "before") throw new KubeError("server", "internal error");
+    };
+    world.cloud.faults.refuse(
+      "create",
+      { status: 400, code: "InvalidParameter", message: "no such version" },
+      1e9,
+    );
+    world.cluster.create("default", "orders");
+    await world.run(600_000);
+    const creates = world.cloud.ledger.mutatingCalls().length;
+    assert(creates >= 2 && creates <= 12, `${creates} creates in ten minutes`);
+  }));
+
+Deno.test("a failed status write is retried", async () => {
+  for (let lost = 1; lost <= 4; lost++) {
+    await inWorld({}, async (world) => {
+      world.start();
+      await world.run(500);
+      let writes = 0;
+      world.cluster.fault = ({ verb, phase }) => {
+        if (verb === "patchStatus" && phase === "before" && ++writes === lost) {
+          throw new KubeError("server", "lost");
+        }
+      };
+      world.cluster.create("default", "orders");
+      await world.reaches("orders", "Synced", "True/Available", 20_000);
+    });
+  }
+});
+
+Deno.test("a rejected spec is reported, retried slowly, and retried immediately after an edit", () =>
+  inWorld({ engines: { postgres: ["14"] } }, async (world) => {
+    world.start();
+    await world.run(500);
+    const bad = Array.from({ length: 20 }, (_, i) => `bad-${i}`);
+    const good = Array.from({ length: 50 }, (_, i) => `good-${i}`);
+    for (const name of bad) world.cluster.create("default", name, { version: "99.1" });
+    for (const name of good) world.cluster.create("default", name);
+    await world.waitFor(() => good.every((n) => world.condition(n, "Synced") === "True/Available"), 20_000);
+    assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
+    assertStringIncludes(message(world, "bad-0", "Ready"), "99.1");
+    const mark = world.cloud.ledger.mark();
+    await world.run(3_600_000);
+    const tries = world.cloud.ledger.mutatingCalls(mark).length / bad.length;
+    assert(tries >= 5 && tries <= 15, `${tries} attempts per hour`);
+    world.cluster.edit("default", "bad-0", { version: "14.1" });
+    await world.reaches("bad-0", "Synced", "True/Available", 15_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 51);
+  }));
+
+Deno.test("permission, quota and availability errors are reported and retried until the create succeeds", async () => {
+  for (
+    const [refusal, reason] of [
+      [{ status: 403, code: "Forbidden", message: "not allowed" }, "Unauthorized"],
+      [{ status: 403, code: "QuotaExceeded", message: "quota is used up" }, "CreateFailed"],
+      [{ status: 503, code: "Unavailable", message: "try again later" }, "CreateFailed"],
+    ] as const
+  ) {
+    await inWorld({}, async (world) => {
+      world.start();
+      world.cloud.faults.add({ verbs: ["create"], forMs: 120_000, fault: { answer: refusal } });
+      world.cluster.create("default", "orders");
+      await world.run(60_000);
+      assertEquals(world.condition("orders", "Synced"), `False/${reason}`);
+      await world.reaches("orders", "Synced", "True/Available", 700_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 1);
+      assertWithin(world, { writes: 20, calls: 100, mutations: 16 });
+    });
+  }
+});
+
+Deno.test("a queued create uses the latest spec", () =>
+  inWorld({}, async (world) => {
+    world.start({ concurrency: 1 });
+    await world.run(1_000);
+    // Occupy the account's only request slot.
+    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 8_000 } });
+    world.cluster.create("default", "first");
+    await world.run(500);
+    world.cluster.create("default", "orders");
+    await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 5_000, 10);
+    await world.run(500);
+    assertEquals(world.get("orders")?.status?.providerId, undefined);
+    world.cluster.edit("default", "orders", { engine: "mysql", version: "8.0" });
+    await world.run(120_000);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    assertEquals(world.cloud.databases().map((d) => [d.name, d.engine]).toSorted(), [
+      ["first", "postgres"],
+      ["orders", "mysql"],
+    ]);
+  }));
+
+async function pausedDuringCreate(world: World): Promise<void> {
+  world.cluster.create("default", "orders");
+  await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
+  world.cluster.edit("default", "orders", { paused: true });
+}
+
+Deno.test("pausing during a create still records the database ID", () =>
+  inWorld({ latencyMs: 2_000 }, async (world) => {
+    world.start();
+    await pausedDuringCreate(world);
+    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 10_000);
+    await world.reaches("orders", "Synced", "False/Paused", 10_000);
+    const { id } = world.cloud.databases()[0]!;
+    assertEquals(world.get("orders")?.status?.providerId, id);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+  }));
+
+for (const end of ["resumed", "deleted"] as const) {
+  Deno.test(`a paused create can be ${end} after a crash at any point`, async () => {
+    for (let at = 0; at < 5_000; at += 500) {
+      await inWorld({ latencyMs: 2_000 }, async (world) => {
+        const first = world.start();
+        await pausedDuringCreate(world);
+        await world.run(at);
+        first.crash();
+        world.start();
+        await world.run(2 * POLL_INTERVAL);
+        if (end === "deleted") world.cluster.delete("default", "orders");
+        await world.run(60_000);
+        world.cluster.edit("default", "orders", { paused: false });
+        if (end === "resumed") {
+          await world.available("orders");
+          assertEquals(world.cloud.databases().length, 1);
+        } else {
+          await world.gone("orders", 2 * POLL_INTERVAL);
+          assertEquals(world.cloud.databases(), []);
+        }
+        world.assertSafe();
+      });
+    }
+  });
+}
+
+async function recorded(world: World, name: string, limitMs: number): Promise<void> {
+  await world.waitFor(() => world.get(name)?.status?.providerId !== undefined, limitMs);
+  assertEquals(world.get(name)?.status?.account, "simulated");
+  assertEquals(world.cloud.databases().length, 1);
+}
+
+Deno.test("the ID is recorded within seconds even if the account is throttled", () =>
+  inWorld({ latencyMs: 500 }, async (world) => {
+    const { operator } = world.start({ pollIntervalMs: 60_000 });
+    await world.run(10_000);
+    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 4_000 } });
+    world.cluster.create("default", "orders", {});
+    await world.run(1_000);
+    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 240 }, 1);
+    operator.poller.requestPoll();
+    await world.run(2_000);
+    assert(operator.limiter.pauses > 0, "the account must be paused during the create");
+    await recorded(world, "orders", 15_000);
+    await world.reaches("orders", "Ready", "True/Available", 300_000);
+    world.assertSafe();
+  }));
+
+Deno.test("the ID is recorded within seconds even if the account identity check hangs", () =>
+  inWorld({ latencyMs: 500 }, async (world) => {
+    world.start({ pollIntervalMs: 60_000 });
+    await world.run(10_000);
+    world.cloud.faults.add({ verbs: ["info"], fault: { answer: "stall", effect: "none" } });
+    world.cluster.create("default", "orders", {});
+    await recorded(world, "orders", 12_000);
+  }));
+
+Deno.test("graceful shutdown records the ID even if the account is throttled", () =>
+  inWorld({ latencyMs: 500 }, async (world) => {
+    const process = world.start({ pollIntervalMs: 60_000 });
+    await world.run(10_000);
+    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 2_500 } });
+    world.cluster.create("default", "orders", {});
+    await world.run(1_000);
+    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 240 }, 1);
+    process.operator.poller.requestPoll();
+    await world.run(1_000);
+    await process.stop();
+    await recorded(world, "orders", 0);
+  }));
+
+const CANCELLATIONS = [
+  { what: "paused", refused: false },
+  { what: "deleted", refused: false },
+  { what: "deleted", refused: true },
+] as const;
+
+for (const { what, refused } of CANCELLATIONS) {
+  const how = refused ? "the read after a rejected status write" : "the response to a status write";
+  Deno.test(`a queued create is canceled when ${how} shows that the resource was ${what}`, () =>
+    inWorld({ latencyMs: 3_000 }, async (world) => {
+      const watch = world.cluster.watch.bind(world.cluster);
+      world.cluster.watch = async function* (request) {
+        for await (const event of watch(request)) {
+          // The watch never delivers the pause or the deletion.
+          if (event.type === "BOOKMARK") continue;
+          const { spec, metadata } = event.object;
+          if (spec.paused || metadata.deletionTimestamp !== undefined) return;
+          yield event;
+        }
+      };
+      world.start({ concurrency: 1, reflector: { bookmarkLimitMs: 600_000 } });
+      world.cluster.create("default", "first");
+      world.cluster.create("default", "second");
+      const finalized = (name: string) => world.get(name)?.metadata.finalizers !== undefined;
+      await world.waitFor(() => finalized("first") && finalized("second"), 900, 10);
+      const name = "second"; // Queued behind the first create.
+      const uid = world.get(name)?.metadata.uid;
+      assert(uid !== undefined);
+      if (what === "paused") world.cluster.edit("default", name, { paused: true });
+      else world.cluster.delete("default", name);
+      const patchStatus = world.cluster.patchStatus.bind(world.cluster);
+      if (refused) {
+        world.cluster.patchStatus = (key, operations, options) =>
+          key.name === name
+            ? Promise.reject(new KubeError("invalid", "the request was denied by an admission webhook"))
+            : patchStatus(key, operations, options);
+      }
+      await world.run(12_000);
+      const creates = world.cloud.ledger.calls({ verb: "create" }).map((c) => c.uid);
+      assertEquals(creates, [world.get("first")?.metadata.uid], "the second create must not be sent");
+    }));
+}
+
+/** Returns the client tokens of all create requests, by UID and incarnation. */
+function tokens(world: World): Map<string, Set<string | undefined>> {
+  const sent = new Map<string, Set<string | undefined>>();
+  for (const { verb, tags, clientToken } of world.cloud.ledger.mutatingCalls()) {
+    if (verb !== "create") continue;
+    const key = `${tags?.[TAG.uid]}, incarnation ${tags?.[TAG.incarnation]}`;
+    sent.set(key, (sent.get(key) ?? new Set()).add(clientToken));
+  }
+  return sent;
+}
+
+function tries(world: World): number {
+  return world.cloud.ledger.mutatingCalls().filter((c) => c.verb === "create").length;
+}
+
+Deno.test("every create attempt uses the same client token, across failures, edits and restarts", () =>
+  inWorld({ effectBoundMs: 2_000, readLagMs: 1_000 }, async (world) => {
+    const first = world.start();
+    world.cloud.faults.refuse("create", REFUSALS.unavailable, 2);
+    world.cloud.faults.add({ verbs: ["create"], times: 2, fault: { answer: "lost", effect: "none" } });
+    world.cluster.create("default", "orders");
+    await world.run(1_000);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => tries(world) > 3, 300_000);
+    first.crash();
+    world.start();
+    await world.available("orders");
+    assert(tries(world) > 3, "the create was not retried");
+    assertEquals([...tokens(world).values()].map((t) => t.size), [1]);
+  }));
+
+Deno.test("each incarnation has its own client token", () =>
+  inWorld({}, async (world) => {
+    world.start({ missingGraceMs: 0 });
+    await provision(world);
+    world.cloud.remove(world.get("orders")!.status!.providerId!);
+    await world.waitFor(() => world.condition("orders", "Ready") !== "True/Available", 700_000);
+    await world.available("orders");
+    const sent = [...tokens(world).values()];
+    assertEquals(sent.map((t) => t.size), [1, 1]);
+    assertEquals(new Set(sent.flatMap((t) => [...t])).size, 2);
+  }));
+
+Deno.test("failed provisioning is attempted three times with backoff and then reported", () =>
+  inWorld({ provisionFailures: 1 }, async (world) => {
+    world.start();
+    world.cluster.create("default", "orders");
+    await world.waitFor(() =>
+      world.condition("orders", "Ready") === "False/ProvisioningFailed" &&
+      world.get("orders")?.status?.provisioningFailures === 2 &&
+      world.cloud.ledger.createEffects().length === 3, 600_000);
+    await world.run(3_600_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 3);
+    assertEquals(world.cloud.databases().length, 1);
+    assertWithin(world, { writes: 24, calls: 200, mutations: 6 });
+    await world.delete("orders");
+    assertEquals(world.cloud.databases(), []);
+  }));

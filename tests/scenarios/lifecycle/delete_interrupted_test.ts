@@ -1,0 +1,280 @@
+/**
+ * Crashes, outages and lost responses during a deletion never leak a database.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { FINALIZER } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
+import { assertWithin, startWithCrashPoint } from "../../support/crash_points.ts";
+import { message, provision } from "../../support/fleet.ts";
+import { assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { inWorld } from "../../support/world.ts";
+
+for (
+  const [label, refusal] of [
+    ["rejected", { status: 400, code: "InvalidParameter", message: "bad version" }],
+    ["forbidden", REFUSALS.forbidden],
+    ["revoked", REFUSALS.unauthenticated],
+    ["throttled", REFUSALS.throttled],
+  ] as const
+) {
+  Deno.test(`the finalizer is removed immediately if every create was refused (${label})`, () =>
+    withFinalizerCheck({}, async (world) => {
+      world.start();
+      await world.run(500);
+      world.cloud.faults.outage(refusal);
+      world.cluster.create("default", "orders");
+      await world.run(5_000);
+      world.cluster.delete("default", "orders");
+      await world.run(1_500);
+      assertEquals(world.get("orders"), undefined);
+      await assertNothingLeft(world);
+    }));
+}
+
+Deno.test("after a restart, deletion waits until a lookup confirms that no database exists", () =>
+  withFinalizerCheck({ readLagMs: 5_000 }, async (world) => {
+    const first = world.start();
+    await world.run(500);
+    const endFault = world.cloud.faults.add({
+      verbs: ["create", "list", "get"],
+      fault: { answer: REFUSALS.forbidden },
+    });
+    world.cluster.create("default", "orders");
+    await world.run(5_000);
+    first.crash();
+    world.start();
+    world.cluster.delete("default", "orders");
+    await world.run(60_000);
+    assert(world.get("orders") !== undefined, "the finalizer must stay while lookups fail");
+    assertEquals(world.condition("orders", "Synced"), "Unknown/Unauthorized");
+    endFault();
+    await world.gone("orders", 45_000);
+    await assertNothingLeft(world);
+    assertWithin(world, { writes: 24, calls: 60, mutations: 6 });
+  }));
+
+async function callsOfOneDeletion(settings: Partial<CloudSettings>): Promise<number> {
+  let length = 0;
+  await inWorld(settings, async (world) => {
+    const initial = world.start();
+    await provision(world);
+    initial.crash();
+    world.cluster.delete("default", "orders");
+    const process = startWithCrashPoint(world);
+    await world.gone("orders");
+    length = process.calls.length;
+  });
+  return length;
+}
+
+for (const clientTokens of [true, false]) {
+  for (const readLagMs of [0, 5_000, 20_000]) {
+    const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
+    Deno.test(`a create with a lost response keeps the finalizer for the consistency window (${label})`, async () => {
+      for (const effect of ["none", "done", "late"] as const) {
+        await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+          world.start();
+          await world.run(60_000);
+          world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+          world.cluster.create("default", "orders");
+          await world.run(100);
+          const sent = world.cloud.ledger.calls({ verb: "create" })[0]!.answeredAt!;
+          await world.delete("orders");
+          const waited = world.clock.monotonic() - sent;
+          if (effect === "none") assert(waited >= 10_000 + readLagMs, `only ${waited} ms`);
+          assert(waited <= 45_000 + readLagMs, `${waited} ms`);
+          await assertNothingLeft(world, effect);
+          assertWithin(world, { writes: 12, calls: 80, mutations: 4 }, effect);
+        });
+      }
+    });
+
+    Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
+      for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
+        for (const killAt of [500, 20_000, 45_000, 100_000]) {
+          await withFinalizerCheck({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
+            const first = world.start();
+            await world.run(500);
+            world.cloud.faults.add({
+              verbs: ["create"],
+              times: 1,
+              fault: { answer: "lost", effect: "late", delayMs },
+            });
+            world.cluster.create("default", "orders");
+            await world.run(100);
+            world.cluster.delete("default", "orders");
+            await world.run(killAt);
+            first.crash();
+            world.start();
+            await world.gone("orders", 400_000);
+            await assertNothingLeft(world, `effect after ${delayMs} ms, killed after ${killAt} ms`);
+            assertWithin(world, { writes: 12, calls: 300, mutations: 4 });
+          });
+        }
+      }
+    });
+
+    Deno.test(`a crash before or after any call of a deletion leaves no database (${label})`, async () => {
+      const length = await callsOfOneDeletion({ clientTokens, readLagMs });
+      assert(length > 8, `only ${length} calls`);
+      for (let at = 0; at < length; at++) {
+        for (const when of ["before", "after"] as const) {
+          await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+            const initial = world.start();
+            await provision(world);
+            initial.crash();
+            world.cluster.delete("default", "orders");
+            const first = startWithCrashPoint(world, { at, when });
+            await world.waitFor(() => first.dead || world.get("orders") === undefined);
+            const what = `killed ${when} call ${at} (${first.calls[at]})`;
+            first.crash();
+            world.start();
+            await world.gone("orders");
+            await assertNothingLeft(world, what);
+            assertWithin(world, { writes: 14, calls: 100 + readLagMs / 300, mutations: 4 }, what);
+          });
+        }
+      }
+    });
+  }
+}
+
+Deno.test("a crash at any call while a new resource is being deleted leaves no database", async () => {
+  for (const readLagMs of [0, 20_000]) {
+    for (let at = 0; at < 14; at++) {
+      for (const when of ["before", "after"] as const) {
+        await withFinalizerCheck({ clientTokens: false, readLagMs, latencyMs: 200 }, async (world) => {
+          world.cluster.latencyMs = 20;
+          const first = startWithCrashPoint(world, { at, when });
+          world.cluster.create("default", "orders");
+          await world.run(350 + 50 * at);
+          if (world.get("orders")) world.cluster.delete("default", "orders");
+          await world.waitFor(() => first.dead || world.get("orders") === undefined);
+          first.crash();
+          world.start();
+          await world.gone("orders");
+          await assertNothingLeft(world, `killed ${when} call ${at} (${first.calls[at]})`);
+        });
+      }
+    }
+  }
+});
+
+Deno.test("fifty deletions finish despite random faults and crashes", async () => {
+  for (const [clientTokens, readLagMs] of [[true, 0], [false, 5_000], [false, 20_000]] as const) {
+    await withFinalizerCheck({
+      clientTokens,
+      readLagMs,
+      tokenMemoryMs: 1,
+      loseAnswers: 0.2,
+      lateEffects: 0.2,
+      failBefore: 0.1,
+      failAfter: 0.1,
+      provisionFailures: 0.2,
+    }, async (world) => {
+      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
+      for (const name of names) world.cluster.create("default", name);
+      for (let kill = 0; kill < 4; kill++) {
+        const process = world.start();
+        await world.run(2_000 + 3_000 * kill);
+        for (const name of names.slice(kill * 12, kill * 12 + 14)) {
+          if (world.get(name)) world.cluster.delete("default", name);
+        }
+        await world.run(700);
+        process.crash();
+        world.assertSafe();
+      }
+      world.start();
+      await world.run(60_000);
+      world.cloud.configure({ loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 });
+      for (const { metadata } of world.cluster.all()) world.cluster.delete("default", metadata.name);
+      await world.waitFor(() => world.cluster.all().length === 0, 300_000);
+      await assertNothingLeft(world);
+    });
+  }
+});
+
+Deno.test("a failing delete keeps the finalizer and reports the error", () =>
+  withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.refuse("delete", REFUSALS.internalError, 5);
+    world.cluster.delete("default", "orders");
+    await world.run(3_000);
+    assertEquals(world.condition("orders", "Synced"), "False/DeleteFailed");
+    assertStringIncludes(message(world, "orders"), "InternalError");
+    assert(world.get("orders")?.metadata.finalizers?.includes(FINALIZER));
+    await world.gone("orders", 200_000);
+    assertEquals(world.cloud.ledger.calls({ verb: "delete" }).length, 6);
+    await assertNothingLeft(world);
+    assertWithin(world, { writes: 16, calls: 80, mutations: 7 });
+  }));
+
+Deno.test("deletion finishes despite repeated lost responses", async () => {
+  for (const effect of ["none", "done", "late"] as const) {
+    await withFinalizerCheck({}, async (world) => {
+      world.start();
+      await provision(world);
+      world.cloud.faults.add({ verbs: ["delete"], times: 3, fault: { answer: "lost", effect } });
+      await world.delete("orders", 90_000);
+      await assertNothingLeft(world, effect);
+      assertWithin(world, { writes: 14, calls: 80, mutations: 6 }, effect);
+    });
+  }
+});
+
+Deno.test("deletion polls an unrecorded, provisioning database with backoff", () =>
+  withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
+    const first = world.start();
+    world.cloud.faults.loseAnswer("create");
+    world.cluster.create("default", "orders");
+    await world.run(100);
+    first.crash();
+    world.cluster.delete("default", "orders");
+    world.start();
+    await world.gone("orders", 1_260_000);
+    await assertNothingLeft(world);
+    assertWithin(world, { writes: 10, calls: 180, mutations: 2 });
+  }));
+
+Deno.test("deletion survives outages of the provider and the API server", async () => {
+  for (const [cloud, kube] of [[true, false], [false, true], [true, true]]) {
+    for (const beforeMs of [0, 300, 2_500]) {
+      await withFinalizerCheck({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
+        world.start();
+        await provision(world);
+        world.cluster.delete("default", "orders");
+        await world.run(beforeMs);
+        const until = world.clock.monotonic() + 600_000;
+        if (cloud) world.cloud.faults.outage(REFUSALS.unavailable, 600_000);
+        if (kube) {
+          world.cluster.fault = ({ verb, phase }) => {
+            if (verb !== "watch" && phase === "before" && world.clock.monotonic() < until) {
+              throw new KubeError("network", "connection refused");
+            }
+          };
+        }
+        await world.run(590_000);
+        assert(world.get("orders") !== undefined, "the resource was removed during the outage");
+        await world.gone("orders", 60_000);
+        await assertNothingLeft(world);
+        assertWithin(world, { writes: 24, calls: 200, mutations: 45 });
+      });
+    }
+  }
+});
+
+Deno.test("deletion finishes even if the status cannot be written", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb === "patchStatus" && phase === "before") throw new KubeError("forbidden", "write rejected");
+    };
+    await world.delete("orders");
+    assertEquals(world.cloud.databases(), []);
+  }));

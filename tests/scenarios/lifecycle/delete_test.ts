@@ -1,0 +1,456 @@
+/**
+ * Deleting a resource deletes its database before the finalizer is removed.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { assertWithin } from "../../support/crash_points.ts";
+import { databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { assertNothingLeft, OPERATOR_TAGS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+Deno.test("deleting a resource deletes its database", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    await world.delete("orders");
+    world.assertSafe();
+    assertEquals(world.cloud.databases().length, 0);
+  }));
+
+Deno.test("a resource stays in Deleting until a slow deletion finishes, and its name can then be reused", () =>
+  withFinalizerCheck({ deleteMs: 300_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    const first = world.get("orders")!;
+    world.cluster.delete("default", "orders");
+    await world.run(1_000);
+    world.cluster.edit("default", "orders", first.spec); // Reapplying the spec has no effect.
+    await world.run(290_000);
+    assertEquals(world.get("orders")?.status?.state, "Deleting");
+    assertEquals(world.condition("orders", "Ready"), "False/Deleting");
+    await world.gone("orders", 60_000);
+    assertEquals(world.cloud.databases(), []);
+    await provision(world);
+    assert(world.get("orders")?.status?.providerId !== first.status?.providerId);
+    world.assertSafe();
+    assertWithin(world, { writes: 14, calls: 130, mutations: 3 });
+  }));
+
+Deno.test("a resource deleted before the finalizer is added gets no database", () =>
+  withFinalizerCheck({}, async (world) => {
+    world.cluster.create("default", "orders", {}, { finalizers: ["other/finalizer"] });
+    world.cluster.delete("default", "orders");
+    world.start();
+    await world.run(60_000);
+    assertEquals(world.cloud.ledger.mutatingCalls(), []);
+    assertEquals(world.cluster.writes, []);
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    assertEquals(world.get("orders"), undefined);
+  }));
+
+Deno.test("deleting a namespace cleans up resources in every state", () =>
+  withFinalizerCheck({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
+    world.cluster.latencyMs = 20;
+    world.start();
+    for (let i = 0; i < 40; i++) {
+      world.cluster.create("default", `db-${i}`);
+      await world.run(100);
+    }
+    for (let i = 0; i < 20; i += 2) world.cluster.edit("default", `db-${i}`, { sizeGb: 40 });
+    await world.run(150);
+    const mark = world.cloud.ledger.mark();
+    for (const { metadata } of world.cluster.all()) world.cluster.delete("default", metadata.name);
+    await world.waitFor(() => world.cluster.all().length === 0);
+    assert(
+      world.cloud.ledger.calls({ verb: "create", since: mark }).length <= 2,
+      "created in a terminating namespace",
+    );
+    await assertNothingLeft(world);
+  }));
+
+for (const when of ["before", "after"] as const) {
+  Deno.test(`a resource paused ${when} its deletion keeps the database until it is resumed`, () =>
+    withFinalizerCheck({}, async (world) => {
+      world.start();
+      await provision(world);
+      if (when === "before") world.cluster.edit("default", "orders", { paused: true });
+      world.cluster.delete("default", "orders");
+      if (when === "after") world.cluster.edit("default", "orders", { paused: true });
+      const mark = world.cloud.ledger.mark();
+      await world.run(3_600_000);
+      assertEquals(world.condition("orders", "Synced"), "False/Paused");
+      assertStringIncludes(message(world, "orders"), "spec.paused");
+      assert(world.events.some((e) => e.reason === "Paused"), "no Event");
+      assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+      assert(
+        world.cloud.ledger.calls({ since: mark }).length <= 80,
+        "a paused resource must not be polled individually",
+      );
+      world.cluster.edit("default", "orders", { paused: false });
+      await world.gone("orders", 20_000);
+      await assertNothingLeft(world);
+    }));
+}
+
+Deno.test("pausing and resuming a deletion does not repeat the delete request", () =>
+  withFinalizerCheck({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.delete("default", "orders");
+    await world.run(3_000);
+    world.cluster.edit("default", "orders", { paused: true });
+    await world.run(120_000);
+    assert(world.get("orders") !== undefined);
+    world.cluster.edit("default", "orders", { paused: false });
+    await world.gone("orders");
+    await assertNothingLeft(world);
+    assert(world.cloud.ledger.mutatingCalls().length <= 2);
+  }));
+
+Deno.test("deletion protection at the provider is reported and retried slowly until it is disabled", () =>
+  withFinalizerCheck({ deletionProtection: true }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.delete("default", "orders");
+    const mark = world.cloud.ledger.mark();
+    await world.run(3_600_000);
+    assertEquals(world.condition("orders", "Synced"), "False/DeletionProtected");
+    const tries = world.cloud.ledger.mutatingCalls(mark).length;
+    assert(tries >= 5 && tries <= 15, `${tries} attempts in an hour`);
+    world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
+    await world.gone("orders", 700_000);
+    await assertNothingLeft(world);
+    assertWithin(world, { writes: 24, calls: 150, mutations: 17 });
+  }));
+
+Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
+  inWorld({ deletionProtection: true }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.delete("default", "orders");
+    await world.run(1_800_000);
+    const { uid } = world.get("orders")!.metadata;
+    world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
+    await world.gone("orders", 10_000);
+    assertEquals(world.cloud.databases()[0]?.tags[TAG.retained], uid);
+  }));
+
+Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
+  withFinalizerCheck({ deletionProtection: true }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.delete("default", "orders");
+    await world.run(3_600_000);
+    world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
+    await world.gone("orders", 10_000);
+    await assertNothingLeft(world);
+  }));
+
+Deno.test("only the operator's finalizer is removed, regardless of order and write conflicts", async () => {
+  for (const finalizers of [["a/a", FINALIZER], [FINALIZER, "a/a"], ["a/a", FINALIZER, "b/b"]]) {
+    for (const kind of ["conflict", "invalid", "server"] as const) {
+      await withFinalizerCheck({}, async (world) => {
+        world.start();
+        await provision(world);
+        world.cluster.meta("default", "orders", { finalizers });
+        world.cluster.delete("default", "orders");
+        let left = 5;
+        world.cluster.fault = ({ verb, phase }) => {
+          if (verb !== "patch" || phase !== "before" || left === 0) return;
+          left--;
+          world.cluster.meta("default", "orders", { labels: { round: String(left) } });
+          throw new KubeError(kind, "refused");
+        };
+        await world.waitFor(() => !world.get("orders")?.metadata.finalizers?.includes(FINALIZER), 60_000);
+        assertEquals(left, 0);
+        assertEquals(world.get("orders")?.metadata.finalizers, finalizers.filter((f) => f !== FINALIZER));
+        const written = world.cluster.writes.length;
+        await world.run(1_800_000);
+        assertEquals(world.cluster.writes.length, written, "a finalized resource must not be written");
+        assertWithin(world, { writes: 12, calls: 80, mutations: 2 });
+      });
+    }
+  }
+});
+
+Deno.test("the correct finalizer is removed when the list changes concurrently", () =>
+  withFinalizerCheck({}, async (world) => {
+    world.start();
+    world.cluster.create("default", "orders", {}, { finalizers: ["a/a", "b/b"] });
+    await world.available("orders");
+    let once = true;
+    world.cluster.fault = ({ verb, phase }) => {
+      const { finalizers, deletionTimestamp } = world.get("orders")?.metadata ?? {};
+      if (verb !== "patch" || phase !== "before" || deletionTimestamp === undefined || !once) return;
+      once = false;
+      world.cluster.meta("default", "orders", { finalizers: finalizers?.filter((f) => f !== "a/a") ?? [] });
+    };
+    world.cluster.delete("default", "orders");
+    await world.waitFor(() => !world.get("orders")?.metadata.finalizers?.includes(FINALIZER), 60_000);
+    assertEquals(world.get("orders")?.metadata.finalizers, ["b/b"]);
+  }));
+
+Deno.test("a resource whose database is already gone is deleted without affecting others", () =>
+  withFinalizerCheck({}, async (world) => {
+    world.start({ missingGraceMs: 0 });
+    const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
+    for (const name of names) world.cluster.create("default", name);
+    await world.available(...names);
+    const healthy = names.slice(1);
+    const versions = healthy.map((n) => world.get(n)?.metadata.resourceVersion);
+    world.cloud.remove(world.get("db-0")!.status!.providerId!);
+    world.cluster.delete("default", "db-0");
+    await world.gone("db-0", 30_000);
+    await world.run(600_000);
+    assertEquals(healthy.map((n) => world.get(n)?.metadata.resourceVersion), versions);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 21);
+    world.assertSafe();
+  }));
+
+Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
+  withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
+    world.start();
+    world.cluster.create("default", "orders");
+    await world.run(60_000);
+    world.cluster.delete("default", "orders");
+    await world.run(600_000);
+    assertEquals(world.condition("orders", "Ready"), "False/Deleting");
+    assertEquals(world.get("orders")?.status?.providerState, "Provisioning");
+    assertEquals(world.cloud.ledger.calls({ verb: "delete" }), []);
+    await world.gone("orders", 540_000 + 45_000);
+    await assertNothingLeft(world);
+    assertWithin(world, { writes: 10, calls: 150, mutations: 2 });
+  }));
+
+Deno.test("deletion protection is reported once for a database that is found by its tags", () =>
+  inWorld({ latencyMs: 200 }, async (world) => {
+    world.start();
+    await provision(world, "orders", { deletionProtection: true });
+    world.cluster.setStatus("default", "orders", {});
+    world.cluster.delete("default", "orders");
+    const reported = () => world.condition("orders", "Synced") === "False/DeletionProtected";
+    await world.waitFor(reported, 2 * POLL_INTERVAL);
+    await world.run(60_000);
+    const writes = world.cluster.writes.length;
+    await world.run(10 * POLL_INTERVAL);
+    assert(reported());
+    assert(
+      world.cluster.writes.length - writes <= 1,
+      `written ${world.cluster.writes.length - writes} times`,
+    );
+  }));
+
+Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
+  for (const delayMs of [0, 100, 1_000]) {
+    await withFinalizerCheck({ deleteMs: 2_000 }, async (world) => {
+      const first = world.start();
+      await provision(world);
+      first.crash();
+      world.start();
+      await world.run(delayMs);
+      world.cluster.delete("default", "orders");
+      await world.waitFor(() => world.cloud.databases().length === 0);
+      await world.gone("orders", 5_000);
+    });
+  }
+});
+
+Deno.test("an absence that the operator did not request keeps the finalizer for the grace period", () =>
+  withFinalizerCheck({}, async (world) => {
+    world.start({ missingGraceMs: 300_000 });
+    await provision(world);
+    world.cloud.remove(databaseOf(world, "orders").id);
+    world.cluster.delete("default", "orders");
+    await world.run(295_000);
+    assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER]);
+    await world.gone("orders", 30_000);
+  }));
+
+Deno.test("deletion waits for the mutation in flight and prevents further creates and updates", async () => {
+  for (let at = 0; at <= 10_000; at += 400) {
+    await withFinalizerCheck({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
+      world.cluster.latencyMs = 30;
+      world.start();
+      await world.run(2_000);
+      const startedAt = world.clock.monotonic();
+      world.cluster.create("default", "orders");
+      const edit = (name: string) => world.get(name) && world.cluster.edit("default", name, { sizeGb: 50 });
+      await world.run(Math.min(at, 7_000));
+      if (at > 7_000) {
+        edit("orders");
+        await world.run(at - 7_000);
+      }
+      if (world.get("orders")) world.cluster.delete("default", "orders");
+      const deletedAt = world.clock.monotonic();
+      await world.gone("orders", 40_000);
+      await assertNothingLeft(world, `deleted after ${at} ms`);
+      const calls = world.cloud.ledger.mutatingCalls();
+      for (const [i, call] of calls.entries()) {
+        assert(call.outcome !== "aborted", `${call.verb} was aborted`);
+        const next = calls[i + 1];
+        assert(
+          next === undefined || next.at >= (call.answeredAt ?? Infinity),
+          `${call.verb} and ${next?.verb} overlap`,
+        );
+        const started = call.verb === "delete" || call.at <= deletedAt + 60;
+        assert(
+          started,
+          `a ${call.verb} was started ${call.at - deletedAt} ms after the deletion (at ${at - startedAt})`,
+        );
+      }
+    });
+  }
+});
+
+Deno.test("deletion does not wait for the backoff of a failing update", () =>
+  withFinalizerCheck({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "no" }, 1e6);
+    world.cluster.edit("default", "orders", { sizeGb: 500 });
+    await world.run(1_800_000);
+    assertEquals(world.condition("orders", "Synced"), "False/UpdateFailed");
+    await world.delete("orders", 10_000);
+    await assertNothingLeft(world);
+  }));
+
+Deno.test("deletion leaves copies and unrelated databases untouched", async () => {
+  for (const state of ["Available", "Failed", "Modifying", "Deleting"] as const) {
+    await inWorld({ readLagMs: 5_000 }, async (world) => {
+      world.start();
+      await provision(world);
+      const { uid } = world.get("orders")!.metadata;
+      const copy = world.cloud.insert({ tags: { ...OPERATOR_TAGS, [TAG.uid]: uid }, state });
+      const foreign = world.cloud.insert({ name: "orders", tags: { [TAG.crName]: "orders" } });
+      const cloned = world.cloud.insert({ tags: { [TAG.uid]: uid, [TAG.cluster]: "another" } });
+      await world.delete("orders");
+      const left = world.cloud.databases().map((d) => d.id);
+      assertEquals(left.toSorted(), [copy.id, foreign.id, cloned.id].toSorted(), state);
+      assertWithin(world, { writes: 14, calls: 120, mutations: 2 }, state);
+    });
+  }
+});
+
+Deno.test("a database tagged for another resource blocks deletion until it is abandoned", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { metadata, status } = world.get("orders")!;
+    const id = status!.providerId!;
+    world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.uid]: "someone-else" } });
+    world.cluster.delete("default", "orders");
+    await world.run(1_200_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: metadata.uid });
+    await world.gone("orders", 5_000);
+    assertEquals(world.cloud.get(id)?.state, "Available");
+    assertWithin(world, { writes: 8, calls: 60, mutations: 1 });
+  }));
+
+Deno.test("a delete that is accepted but has no effect is reported and retried with backoff", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const id = world.get("orders")?.status?.providerId ?? "";
+    const mark = world.cloud.ledger.mark();
+    world.cluster.delete("default", "orders");
+    // Undo every accepted delete.
+    for (let passed = 0; passed < 600_000; passed += 250) {
+      await world.run(250);
+      if (world.cloud.get(id)?.state === "Deleting") world.cloud.edit(id, { state: "Available" });
+    }
+    const deletes = world.cloud.ledger.calls({ verb: "delete", since: mark }).length;
+    assert(deletes >= 3 && deletes <= 10, `${deletes} deletes in ten minutes`);
+    const reads = world.cloud.ledger.calls({ verb: "get", since: mark }).length;
+    assert(reads < 120, `${reads} reads in ten minutes`);
+    assertEquals(world.condition("orders", "Synced"), "False/DeleteFailed");
+    await world.gone("orders", 1_300_000, 1_000);
+    world.assertSafe();
+  }));
+
+const OTHER_FINALIZER = { finalizers: ["other/one"] };
+
+/** Returns the state, followed by the distinct `status/reason` values of the conditions. */
+function statusSummary(world: World): readonly (string | undefined)[] {
+  const { state, conditions = [] } = world.get("orders")?.status ?? {};
+  return [state, ...new Set(conditions.map((c) => `${c.status}/${c.reason}`))];
+}
+
+for (const [what, spec] of [["deleted", {}], ["retained", { deletionPolicy: "Retain" }]] as const) {
+  Deno.test(`a resource held by another finalizer reports once that its database was ${what}`, () =>
+    inWorld({}, async (world) => {
+      const process = world.start();
+      world.cluster.create("default", "orders", spec, OTHER_FINALIZER);
+      await world.available("orders");
+      const id = databaseOf(world, "orders").id;
+      world.cluster.delete("default", "orders");
+      await world.waitFor(() => world.get("orders")?.status?.state === "Finalized", 120_000);
+      assertEquals(statusSummary(world), ["Finalized", "False/Deleting"]);
+      for (const name of [id, "other/one"]) assertStringIncludes(message(world, "orders"), name);
+      const { resourceVersion } = world.get("orders")!.metadata;
+      const calls = world.cloud.ledger.mutatingCalls().length;
+      await world.run(600_000);
+      process.crash();
+      world.start();
+      await world.run(120_000);
+      assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
+      assertEquals(world.cloud.ledger.mutatingCalls().length, calls);
+      world.cluster.meta("default", "orders", { finalizers: [] });
+      assertEquals(world.get("orders"), undefined);
+    }));
+}
+
+Deno.test("the finalizer is removed even if the final status cannot be written", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.cluster.create("default", "orders", {}, OTHER_FINALIZER);
+    await world.available("orders");
+    world.cluster.annotate("default", "orders", {
+      [ANNOTATION.abandon]: world.get("orders")!.metadata.uid,
+    });
+    await world.run(1_000);
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb === "patchStatus" && phase === "before") throw new Error("not now");
+    };
+    world.cluster.delete("default", "orders");
+    await world.run(60_000);
+    assertEquals([world.get("orders")?.metadata.finalizers, world.cloud.databases().length], [
+      ["other/one"],
+      1,
+    ]);
+  }));
+
+Deno.test("resources deleted within two seconds of creation leave no databases", async () => {
+  for (let step = 0; step < 20; step++) {
+    await inWorld({ latencyMs: 150, provisionMs: 1_000, clientTokens: step % 2 === 0 }, async (world) => {
+      world.cluster.latencyMs = 20;
+      world.start();
+      await world.run(200);
+      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
+      for (const name of names) world.cluster.create("default", name);
+      await world.run(step * 100);
+      for (const name of names) if (world.get(name)) world.cluster.delete("default", name);
+      await world.waitFor(() => world.cluster.all().length === 0);
+      assertEquals(world.cloud.databases(), [], `deleted after ${step * 100} ms`);
+      assertWithin(world, { writes: 400, calls: 1_700, mutations: 100 });
+    });
+  }
+});
+
+Deno.test("deleting a namespace deletes both new and established databases", () =>
+  inWorld({ latencyMs: 100 }, async (world) => {
+    world.cluster.latencyMs = 10;
+    world.start();
+    for (let i = 0; i < 25; i++) world.cluster.create("team", `old-${i}`);
+    await world.run(20_000);
+    for (let i = 0; i < 25; i++) world.cluster.create("team", `new-${i}`);
+    await world.run(130);
+    for (const { metadata } of world.cluster.all()) world.cluster.delete("team", metadata.name);
+    await world.waitFor(() => world.cluster.all().length === 0);
+    assertEquals(world.cloud.databases(), []);
+  }));

@@ -1,0 +1,237 @@
+/**
+ * Changes made outside the operator are detected, then repaired or reported.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { inWorld } from "../../support/world.ts";
+
+const TWENTY_POLLS = 20 * POLL_INTERVAL;
+
+Deno.test("automatic storage growth is reported, not reverted, and does not block updates", () =>
+  inWorld({ autogrowAfterMs: 60_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 35, 700_000);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world), []);
+    world.cluster.edit("default", "orders", { version: "15.1" });
+    await world.waitFor(() => databaseOf(world, "orders").version === "15.1");
+    await world.available("orders");
+    assertEquals(databaseOf(world, "orders").sizeGb, 35);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(updates(world), ['{"version":"15.1"}', '{"sizeGb":50}']);
+  }));
+
+Deno.test("an automatic minor upgrade is in sync, and versions are never downgraded", () =>
+  inWorld({ minorUpgradeAfterMs: 60_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.version === "14.3", 700_000);
+    await assertQuiet(world, TWENTY_POLLS);
+    world.cluster.edit("default", "orders", { version: "14.3" }); // Already the actual version.
+    await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 2);
+    await assertQuiet(world, POLL_INTERVAL);
+    world.cluster.edit("default", "orders", { version: "15.0" });
+    await world.waitFor(() => databaseOf(world, "orders").version === "15.0");
+    await world.available("orders");
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world), ['{"version":"15.0"}']);
+    world.cloud.edit(databaseOf(world, "orders").id, { version: "17.0" });
+    await world.reaches("orders", "Synced", "False/DriftNotRepairable", 2 * POLL_INTERVAL);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world).length, 1);
+  }));
+
+Deno.test("an engine mismatch is reported and blocks resizing", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.edit(id, { engine: "mysql" });
+    await world.reaches("orders", "Synced", "False/ImmutableFieldChanged", 2 * POLL_INTERVAL);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world), []);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(updates(world), []);
+    await world.reaches("orders", "Synced", "False/ImmutableFieldChanged");
+    world.cloud.edit(id, { engine: "postgres" });
+    await world.reaches("orders", "Synced", "True/Available", 2 * POLL_INTERVAL);
+    assertEquals(databaseOf(world, "orders").id, id);
+    assertEquals(databaseOf(world, "orders").sizeGb, 50);
+  }));
+
+Deno.test("driftPolicy Report sets a condition and emits an Event without updating the database", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { driftPolicy: "Report" });
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.reaches("orders", "Synced", "False/DriftReported");
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    const event = world.events.find((e) => e.reason === "DriftReported");
+    assertMatch(event?.note ?? "", /sizeGb.*50/);
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world), []);
+    world.cluster.edit("default", "orders", { driftPolicy: "Repair" });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+  }));
+
+Deno.test("repeated manual changes are each repaired within one poll interval", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { sizeGb: 50 });
+    const { id } = databaseOf(world, "orders");
+    for (let n = 1; n <= 3; n++) {
+      world.cloud.edit(id, { sizeGb: 20, version: "13.0" });
+      await world.waitFor(() => {
+        const now = databaseOf(world, "orders");
+        return now.sizeGb === 50 && now.version === "14.2";
+      }, 1.2 * POLL_INTERVAL);
+      assertEquals(updates(world).length, n);
+      await world.run(5 * 3_600_000);
+    }
+    await world.available("orders");
+  }));
+
+Deno.test("a new endpoint is reported, and tags added by the provider are ignored", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    world.cloud.edit(id, { tags: { ...tags, "aws:cost": "7" } });
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+    world.cloud.edit(id, { endpoint: "standby.example:5432" });
+    await world.waitFor(
+      () => world.get("orders")?.status?.endpoint === "standby.example:5432",
+      1.2 * POLL_INTERVAL,
+    );
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+  }));
+
+Deno.test("a database without its UID tag is not changed until the tag is restored", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    const { [TAG.uid]: _, ...stripped } = tags;
+    world.cloud.edit(id, { tags: stripped });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(60_000);
+    await assertQuiet(world, TWENTY_POLLS);
+    assertEquals(updates(world), []);
+    world.cloud.edit(id, { tags });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50, 2 * POLL_INTERVAL);
+    await world.available("orders");
+    world.assertSafe();
+  }));
+
+Deno.test("a failed database that was in use is reported and never replaced", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.edit(id, { state: "Failed" });
+    await world.reaches("orders", "Ready", "False/DatabaseFailed", 2 * POLL_INTERVAL);
+    await assertQuiet(world, TWENTY_POLLS);
+    world.cloud.edit(id, { state: "Available" });
+    await world.reaches("orders", "Ready", "True/Available", 2 * POLL_INTERVAL);
+    assertEquals(databaseOf(world, "orders").id, id);
+  }));
+
+Deno.test("a database stays Ready during a known maintenance state", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    world.cloud.edit(id, { word: "backing-up" });
+    const mark = world.cloud.ledger.mark();
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    world.cloud.edit(id, { word: undefined });
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    assertEquals(world.get("orders")?.status?.providerState, "Available");
+  }));
+
+for (const word of ["Stopped", "rebooting"]) {
+  Deno.test(`a database in the unrecognized state "${word}" is not Ready and is not changed`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provision(world);
+      const { id, endpoint } = databaseOf(world, "orders");
+      world.cloud.edit(id, { word });
+      const mark = world.cloud.ledger.mark();
+      await world.reaches("orders", "Ready", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.run(2 * POLL_INTERVAL);
+      assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
+      assertEquals(world.condition("orders", "Ready"), "Unknown/ObserveFailed");
+      assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
+      assertStringIncludes(message(world, "orders", "Ready"), word);
+      const { status } = world.get("orders")!;
+      assertEquals([status?.providerState, status?.endpoint], [word, endpoint]);
+      world.cloud.edit(id, { word: undefined });
+      await world.available("orders");
+      assertEquals(databaseOf(world, "orders").sizeGb, 50);
+    }));
+}
+
+Deno.test("an engine mismatch is not reported as synced while the database is being modified", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 10_000 });
+    await provision(world);
+    world.cloud.edit(world.get("orders")!.status!.providerId!, { state: "Modifying" });
+    await world.run(15_000);
+    world.cluster.edit("default", "orders", { engine: "mysql" });
+    await world.run(5_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Updating");
+  }));
+
+Deno.test("a short pollInterval reads the database individually and detects drift sooner", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { pollInterval: "10s" });
+    await provision(world, "other");
+    const mark = world.cloud.ledger.mark();
+    await world.run(2 * POLL_INTERVAL);
+    const reads = world.cloud.ledger.calls({ verb: "get", since: mark });
+    assert(reads.every((c) => c.id === databaseOf(world, "orders").id), "other databases must not be read");
+    assert(reads.length >= 50 && reads.length <= 66, `${reads.length} reads in ten minutes`);
+    world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 10 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 20, 20_000);
+  }));
+
+Deno.test("a short pollInterval works after a restart even if lists fail", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world, "orders", { pollInterval: "10s" });
+    await first.stop();
+    world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.forbidden } });
+    world.start();
+    await world.run(60_000);
+    world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 35 });
+    await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 35, 30_000);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+    await assertQuiet(world, POLL_INTERVAL);
+  }));
+
+for (const engineCase of ["lower", "upper", "title"] as const) {
+  Deno.test(`an engine name in ${engineCase} case and an added minor version are not drift`, () =>
+    inWorld({ engineCase, minorVersion: 2 }, async (world) => {
+      world.start();
+      await provision(world, "orders", { engine: "PostgreSQL", version: "14" });
+      assertEquals(databaseOf(world, "orders").version, "14.2");
+      await assertQuiet(world, TWENTY_POLLS);
+    }));
+}

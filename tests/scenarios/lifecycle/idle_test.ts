@@ -1,0 +1,322 @@
+/**
+ * Resources that are in sync cause no writes, and their actors hibernate.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import type { ActorRunner } from "../../../src/actor/runner.ts";
+import { ANNOTATION, FINALIZER } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import type { Operator } from "../../../src/controller/manager.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const TWENTY_POLLS = 20 * POLL_INTERVAL;
+
+/** A value for each optional field that requires no change to the database. */
+const OPTIONAL: Readonly<Record<string, (id: string) => Partial<ExternalDatabaseSpec>>> = {
+  deletionPolicy: () => ({ deletionPolicy: "Retain" }),
+  driftPolicy: () => ({ driftPolicy: "Report" }),
+  onMissing: () => ({ onMissing: "Report" }),
+  "a short pollInterval": () => ({ pollInterval: "10s" }),
+  "a long pollInterval": () => ({ pollInterval: "24h" }),
+  providerId: (id) => ({ providerId: id }),
+  "paused: false": () => ({ paused: false }),
+};
+
+for (const [field, value] of Object.entries(OPTIONAL)) {
+  Deno.test(`setting or unsetting ${field} causes exactly one write`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provision(world);
+      const change = value(databaseOf(world, "orders").id);
+      const unset = Object.fromEntries(Object.keys(change).map((key) => [key, undefined]));
+      for (const [label, spec] of [["set", change], ["unset", unset]] as const) {
+        const writes = world.cluster.writes.length;
+        const generation = world.cluster.edit("default", "orders", spec).metadata.generation;
+        await world.waitFor(() => world.get("orders")?.status?.observedGeneration === generation, 5_000);
+        await world.run(1_000);
+        assertEquals(world.cluster.writes.length, writes + 1, `${label}: one write for the generation`);
+        await assertQuiet(world, TWENTY_POLLS, label);
+        assertEquals(world.condition("orders", "Synced"), "True/Available");
+      }
+      assertEquals(updates(world), []);
+    }));
+}
+
+Deno.test("a resource with all optional fields stays idle across a restart", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world, "orders", {
+      deletionPolicy: "Delete",
+      driftPolicy: "Repair",
+      onMissing: "Recreate",
+      pollInterval: "1m",
+      paused: false,
+    });
+    await assertQuiet(world, TWENTY_POLLS);
+    await first.stop();
+    world.start();
+    await assertQuiet(world, TWENTY_POLLS, "restarted");
+    world.assertSafe();
+  }));
+
+Deno.test("a resource is idle while paused and after it is resumed", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { paused: true });
+    await world.reaches("orders", "Synced", "False/Paused");
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    await assertQuiet(world, TWENTY_POLLS, "paused");
+    world.cluster.edit("default", "orders", { paused: undefined });
+    await world.available("orders");
+    await assertQuiet(world, TWENTY_POLLS, "released");
+  }));
+
+Deno.test("an idle fleet needs one list per poll interval and no individual reads", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
+    for (const name of names) world.cluster.create("default", name);
+    await world.available(...names);
+    await world.run(POLL_INTERVAL);
+    const mark = world.cloud.ledger.mark();
+    await world.run(10 * POLL_INTERVAL);
+    const calls = world.cloud.ledger.calls({ since: mark });
+    assertEquals(calls.filter((c) => c.verb === "get").length, 0);
+    const lists = calls.filter((c) => c.verb === "list").length;
+    assert(lists >= 9 && lists <= 11, `${lists} lists in ten periods`);
+  }));
+
+function runnerOf(operator: Operator, name: string): ActorRunner {
+  for (const runner of operator.supervisor.runners) {
+    if (runner.object.metadata.name === name) return runner;
+  }
+  throw new Error(`${name} has no runner`);
+}
+
+/** Provisions `orders` and waits until its actor hibernates. */
+async function hibernated(world: World, spec: Partial<ExternalDatabaseSpec> = {}) {
+  const { operator } = world.start({ missingGraceMs: 0 });
+  await provision(world, "orders", spec);
+  const runner = runnerOf(operator, "orders");
+  await world.waitFor(() => runner.hibernating, 20 * MINUTE, 1_000);
+  return { operator, runner };
+}
+
+Deno.test("an idle actor hibernates and is not woken by polls", () =>
+  inWorld({}, async (world) => {
+    const { runner } = await hibernated(world);
+    const { resourceVersion } = world.get("orders")!.metadata;
+    const mark = world.cloud.ledger.mark();
+    for (let n = 0; n < 20; n++) {
+      await world.run(POLL_INTERVAL);
+      assert(runner.hibernating, `period ${n}`);
+    }
+    assertEquals(
+      world.cloud.ledger.calls({ since: mark }).filter((c) => c.verb !== "list" && c.verb !== "info"),
+      [],
+    );
+    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
+    assertEquals(runner.state, "Available");
+    assertEquals(runner.snapshot, undefined);
+  }));
+
+/** Each entry has a trigger, the expected result and a time limit in milliseconds. */
+const WAKE_TRIGGERS: Readonly<
+  Record<string, readonly [(world: World) => void, (world: World) => boolean, number]>
+> = {
+  "an edit": [
+    (w) => w.cluster.edit("default", "orders", { sizeGb: 50 }),
+    (w) => databaseOf(w, "orders").sizeGb === 50,
+    5_000,
+  ],
+  "an edit that needs no update": [
+    (w) => w.cluster.edit("default", "orders", { driftPolicy: "Repair" }),
+    (w) => w.get("orders")?.status?.observedGeneration === 2,
+    2_000,
+  ],
+  "a deletion": [
+    (w) => w.cluster.delete("default", "orders"),
+    (w) => w.get("orders") === undefined,
+    20_000,
+  ],
+  "a reconcile request": [
+    (w) => w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" }),
+    (w) => w.get("orders")?.status?.lastHandledReconcile === "1",
+    2_000,
+  ],
+  "a stripped finalizer": [
+    (w) => w.cluster.meta("default", "orders", { finalizers: [] }),
+    (w) => w.get("orders")?.metadata.finalizers?.[0] === FINALIZER,
+    2_000,
+  ],
+  "a wiped status": [
+    (w) => w.cluster.setStatus("default", "orders", {}),
+    (w) => w.condition("orders", "Synced") === "True/Available",
+    20_000,
+  ],
+  "drift": [
+    (w) => void w.cloud.edit(databaseOf(w, "orders").id, { sizeGb: 10 }),
+    (w) => databaseOf(w, "orders").sizeGb === 20,
+    1.2 * POLL_INTERVAL,
+  ],
+  "a changed endpoint": [
+    (w) => void w.cloud.edit(databaseOf(w, "orders").id, { endpoint: "other:5432" }),
+    (w) => w.get("orders")?.status?.endpoint === "other:5432",
+    1.2 * POLL_INTERVAL,
+  ],
+  "a missing database": [
+    (w) => w.cloud.remove(databaseOf(w, "orders").id),
+    (w) => w.get("orders")?.status?.incarnation === 2 && w.condition("orders", "Ready") === "True/Available",
+    1.5 * POLL_INTERVAL,
+  ],
+  "an outage": [
+    (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+    (w) => w.condition("orders", "Synced") === "Unknown/Unauthorized",
+    1.5 * POLL_INTERVAL,
+  ],
+  "a long outage": [
+    (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+    (w) => w.condition("orders", "Ready") === "Unknown/ProviderUnavailable",
+    3.5 * POLL_INTERVAL,
+  ],
+  "an account change": [
+    (w) => w.cloud.configure({ account: "another" }),
+    (w) => w.condition("orders", "Synced") === "False/Conflict",
+    2 * MINUTE,
+  ],
+  "a copy of its database": [
+    (w) => void w.cloud.copy(databaseOf(w, "orders").id),
+    (w) =>
+      w.get("orders")?.status?.copies?.length === 1 && w.condition("orders", "Synced") === "True/Available",
+    1.2 * POLL_INTERVAL,
+  ],
+};
+
+for (const [what, [wake, acted, withinMs]] of Object.entries(WAKE_TRIGGERS)) {
+  Deno.test(`a hibernating actor reacts to ${what}`, () =>
+    inWorld({}, async (world) => {
+      await hibernated(world);
+      wake(world);
+      await world.waitFor(() => acted(world), withinMs);
+      assertEquals(world.logged("ActorCrashed"), []);
+    }));
+}
+
+Deno.test("labels and unrelated annotations do not wake an actor", () =>
+  inWorld({}, async (world) => {
+    const { runner } = await hibernated(world);
+    world.cluster.meta("default", "orders", { labels: { team: "a" } });
+    world.cluster.annotate("default", "orders", { "example.com/note": "x" });
+    await world.run(MINUTE);
+    assert(runner.hibernating);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50, 5_000);
+    assertEquals(world.get("orders")?.metadata.labels, { team: "a" });
+  }));
+
+const HIBERNATION_BLOCKERS: Readonly<Record<string, (world: World) => void>> = {
+  "a custom poll interval": (w) => w.cluster.edit("default", "orders", { pollInterval: "1m" }),
+  "a pause": (w) => w.cluster.edit("default", "orders", { paused: true }),
+  "reported drift": (w) => w.cluster.edit("default", "orders", { driftPolicy: "Report", sizeGb: 50 }),
+  "an outage": (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+};
+
+for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
+  Deno.test(`an actor does not hibernate with ${what}`, () =>
+    inWorld({}, async (world) => {
+      const { operator } = world.start();
+      await provision(world);
+      inject(world);
+      for (let n = 0; n < 60; n++) {
+        await world.run(MINUTE);
+        assert(!runnerOf(operator, "orders").hibernating || n < 3, `asleep after ${n} minutes`);
+      }
+    }));
+}
+
+Deno.test("an actor does not hibernate while a status write is failing", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    let rejected = false;
+    const refuse = () => {
+      rejected = true;
+      throw new KubeError("unavailable", "service unavailable", { status: 503 });
+    };
+    world.cluster.fault = ({ verb, phase }) =>
+      verb === "patchStatus" && phase === "before" ? refuse() : undefined;
+    world.cloud.edit(databaseOf(world, "orders").id, { endpoint: "other:5432" });
+    await world.waitFor(() => rejected, 2 * POLL_INTERVAL);
+    for (let n = 0; n < 1_200; n++) {
+      await world.run(100);
+      assert(!runnerOf(operator, "orders").hibernate(0), `asleep after ${n * 100} ms`);
+    }
+    world.cluster.fault = () => {};
+    await world.waitFor(() => world.get("orders")?.status?.endpoint === "other:5432", MINUTE);
+  }));
+
+Deno.test("an actor keeps its database through a hundred hibernation cycles", () =>
+  inWorld({}, async (world) => {
+    const { runner } = await hibernated(world);
+    const { id } = databaseOf(world, "orders");
+    for (let n = 1; n <= 100; n++) {
+      world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: String(n) });
+      await world.waitFor(() => world.get("orders")?.status?.lastHandledReconcile === String(n), 2_000);
+      await world.waitFor(() => runner.hibernating, 20 * MINUTE, MINUTE);
+    }
+    assertEquals(databaseOf(world, "orders").id, id);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+    world.assertSafe();
+  }));
+
+Deno.test("deleting a hibernating resource finishes promptly despite read lag", () =>
+  inWorld({ readLagMs: 60_000, effectBoundMs: 60_000 }, async (world) => {
+    await hibernated(world);
+    await world.delete("orders", 30_000);
+    assertEquals(world.cloud.databases(), []);
+  }));
+
+Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: MINUTE / 2, hibernateAfterMs: 100_000 });
+    await provision(world);
+    await provision(world, "payments", { pollInterval: "10s" });
+    world.cluster.edit("default", "orders", { sizeGb: 30 }); // Postpones hibernation.
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 30);
+    await world.available("orders");
+    // Pause the account for five minutes. No call fails during the pause.
+    world.cloud.faults.refuse("get", { ...REFUSALS.throttled, retryAfterSeconds: 600 });
+    await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
+    await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
+  }));
+
+Deno.test("a restart causes no writes for resources that are in sync", () =>
+  inWorld({ latencyMs: 400 }, async (world) => {
+    const first = world.start();
+    const names = Array.from({ length: 20 }, (_, i) => `db-${i}`);
+    for (const name of names) world.cluster.create("default", name);
+    await world.available(...names);
+    const written = world.cluster.writes.length;
+    first.crash();
+    world.start();
+    await world.run(1_200_000);
+    assertEquals(world.cluster.writes.length, written);
+    assertEquals(world.cloud.ledger.mutatingCalls().length, 20);
+  }));
+
+Deno.test("a stopped operator leaves no timers", () =>
+  inWorld({}, async (world) => {
+    const process = world.start();
+    for (let i = 0; i < 10; i++) {
+      world.cluster.create("default", `db-${i}`, i % 2 ? {} : { providerId: "no" });
+    }
+    await world.run(20_000);
+    await process.stop();
+    await world.run(1_000);
+    assertEquals(world.clock.pending, 0);
+  }));

@@ -1,0 +1,300 @@
+/**
+ * Spec edits reach the database, without repeated or outdated updates.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { inWorld } from "../../support/world.ts";
+
+for (const showPending of [true, false]) {
+  Deno.test(`a slow update is sent once if the provider ${showPending ? "reports" : "hides"} pending changes`, () =>
+    inWorld({ modifyMs: 120_000, showPending }, async (world) => {
+      world.start();
+      await provision(world, "orders", { pollInterval: "10s" });
+      world.cluster.edit("default", "orders", { sizeGb: 50, version: "15.1" });
+      await world.reaches("orders", "Synced", "False/Updating", 3_000);
+      assertEquals(world.condition("orders", "Ready"), "True/Available");
+      await world.run(60_000);
+      assertEquals(databaseOf(world, "orders").sizeGb, 20, "reads still give the old value");
+      await world.available("orders");
+      await assertQuiet(world, POLL_INTERVAL);
+      assertEquals(updates(world), ['{"sizeGb":50,"version":"15.1"}']);
+      assertEquals(world.cloud.ledger.calls({ verb: "modify" }).length, 1);
+    }));
+}
+
+Deno.test("an update is applied once after a crash at any point", async () => {
+  for (let at = 0; at < 5_000; at += 250) {
+    await inWorld({ modifyMs: 3_000, latencyMs: 400 }, async (world) => {
+      world.cluster.latencyMs = 20;
+      const first = world.start();
+      await provision(world);
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.run(at);
+      first.crash();
+      world.start();
+      await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+      await world.available("orders");
+      assertEquals(updates(world).length, 1, `killed after ${at} ms`);
+    });
+  }
+});
+
+Deno.test("an ineffective update stops after three attempts and is retried every four hours", () =>
+  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
+    await world.waitFor(stopped);
+    assertEquals(updates(world).length, 3);
+    assertEquals(world.get("orders")?.status?.updateAttempts?.[0]?.attempts, 3);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    await assertQuiet(world, 3 * 3_600_000);
+    await world.run(2 * 3_600_000);
+    assertEquals(updates(world).length, 4, "one more after four hours");
+    await world.waitFor(stopped);
+    await world.run(24 * 3_600_000);
+    const tries = updates(world).length;
+    assert(tries >= 9 && tries <= 11, `${tries} tries in some thirty hours`);
+  }));
+
+Deno.test("the update attempt count survives restarts", () =>
+  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
+    let process = world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.reaches("orders", "Synced", "False/DriftNotRepairable");
+    for (let n = 0; n < 10; n++) {
+      process.crash();
+      process = world.start();
+      await world.run(60_000);
+      assertEquals(world.condition("orders", "Synced"), "False/DriftNotRepairable");
+    }
+    assertEquals(updates(world).length, 3);
+  }));
+
+Deno.test("a crash between update attempts does not reset the count", () =>
+  inWorld({ stubborn: ["sizeGb"], modifyMs: 4_000 }, async (world) => {
+    let process = world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => world.get("orders")?.status?.updateAttempts?.[0]?.attempts === 2);
+    process.crash();
+    process = world.start();
+    await world.reaches("orders", "Synced", "False/DriftNotRepairable");
+    assertEquals(updates(world).length, 3);
+  }));
+
+const TWENTY_POLLS = 20 * POLL_INTERVAL;
+
+Deno.test("a spec edit or the reconcile annotation allows another update attempt, but a label does not", () =>
+  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
+    await world.waitFor(stopped);
+    world.cluster.meta("default", "orders", { labels: { team: "a" } });
+    await world.run(60_000);
+    assertEquals(updates(world).length, 3);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
+    await world.run(60_000);
+    assertEquals([updates(world).length, world.get("orders")?.status?.lastHandledReconcile], [4, "1"]);
+    assert(stopped());
+    world.cluster.edit("default", "orders", { onMissing: "Report" });
+    await world.run(60_000);
+    assertEquals(updates(world).length, 5);
+    world.cluster.edit("default", "orders", { sizeGb: 60 }); // A new desired value resets the count.
+    await world.run(60_000);
+    assertEquals(updates(world).filter((d) => d === '{"sizeGb":60}').length, 3);
+    world.cloud.configure({ stubborn: [] });
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "2" });
+    await world.available("orders");
+    assertEquals([databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.updateAttempts], [
+      60,
+      undefined,
+    ]);
+    await assertQuiet(world, TWENTY_POLLS);
+  }));
+
+Deno.test("a field that cannot be updated does not block other fields", () =>
+  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.reaches("orders", "Synced", "False/DriftNotRepairable");
+    world.cluster.edit("default", "orders", { version: "15.0" });
+    await world.waitFor(() => databaseOf(world, "orders").version === "15.0");
+    await world.reaches("orders", "Synced", "False/DriftNotRepairable");
+    assert(updates(world).length <= 6, updates(world).join());
+    await assertQuiet(world, 3_600_000);
+  }));
+
+Deno.test("an update waits for a busy database without a warning", () =>
+  inWorld({ modifyMs: 20_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.edit(databaseOf(world, "orders").id, { state: "Modifying" }); // Provider maintenance.
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(10_000);
+    assertEquals(world.condition("orders", "Synced"), "False/Updating");
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    world.cloud.edit(databaseOf(world, "orders").id, { state: "Available" });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(world.events.filter((e) => e.type === "Warning"), []);
+    assertEquals(updates(world).length, 1);
+  }));
+
+Deno.test("an update rejected because the database is busy is retried without an error", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.refuse("modify", { status: 409, code: "InvalidState", message: "It is Modifying" }, 3);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(updates(world).length, 1);
+    const synced = world.events.map((e) => e.reason);
+    assert(!synced.includes("UpdateFailed"), synced.join());
+  }));
+
+Deno.test("edits during an update are coalesced into one further update", () =>
+  inWorld({ modifyMs: 30_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 30 });
+    await world.run(5_000);
+    for (const sizeGb of [35, 40, 50]) {
+      world.cluster.edit("default", "orders", { sizeGb });
+      await world.run(2_000);
+    }
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(updates(world), ['{"sizeGb":30}', '{"sizeGb":50}']);
+    const refused = world.cloud.ledger.calls({ verb: "modify" }).filter((c) => c.effect === "refused");
+    assertEquals(refused, [], "no update is sent while another is running");
+  }));
+
+Deno.test("an edit is applied no matter when it arrives during the previous update", async () => {
+  for (let at = 0; at <= 1_000; at += 50) {
+    await inWorld({ latencyMs: 400 }, async (world) => {
+      world.start();
+      await provision(world);
+      world.cluster.edit("default", "orders", { sizeGb: 30 });
+      await world.run(at);
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+      await world.available("orders");
+      assertEquals(world.get("orders")?.status?.observedGeneration, 3);
+      assert(updates(world).length <= 2);
+    });
+  }
+});
+
+Deno.test("a queued update is replaced when the spec changes again", () =>
+  inWorld({ latencyMs: 400 }, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 30 });
+    await world.run(300); // The read before the update is in flight.
+    operator.limiter.pause(20_000);
+    await world.run(1_000);
+    assertEquals(operator.limiter.depth, 1, "the change waits for the pause to end");
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    await world.available("orders");
+    assertEquals(updates(world), ['{"sizeGb":50}']);
+  }));
+
+Deno.test("an edit that is reverted before it is sent causes no update", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.outage(REFUSALS.unavailable, 20_000);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(10_000);
+    world.cluster.edit("default", "orders", { sizeGb: 20 });
+    await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 3, 60_000);
+    await world.available("orders");
+    assertEquals(updates(world), []);
+  }));
+
+for (
+  const [label, fault] of [
+    ["whose response is lost", { answer: "lost", effect: "done" }],
+    ["that fails with 500 after its effect", { answer: REFUSALS.internalError, effect: "done" }],
+    ["that takes effect late", { answer: "lost", effect: "late" }],
+    ["with a slow response", { delayMs: 9_000 }],
+    ["that times out", { answer: "stall", effect: "done" }],
+  ] as const
+) {
+  Deno.test(`an update ${label} is not repeated after it takes effect`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provision(world);
+      world.cloud.faults.add({ verbs: ["modify"], times: 1, fault });
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+      await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 2);
+      await world.available("orders");
+      await assertQuiet(world, POLL_INTERVAL);
+      assertEquals(updates(world), ['{"sizeGb":50}']);
+      assertEquals(world.cloud.ledger.calls({ verb: "modify" }).length, 1);
+    }));
+}
+
+Deno.test("a lost update is retried once it can no longer take effect", () =>
+  inWorld({ effectBoundMs: 30_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { answer: "lost", effect: "none" } });
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+    const [first, second, ...more] = world.cloud.ledger.calls({ verb: "modify" });
+    assertEquals(more, []);
+    assert(
+      (second?.at ?? 0) - (first?.at ?? 0) >= 30_000,
+      `after ${(second?.at ?? 0) - (first?.at ?? 0)} ms`,
+    );
+  }));
+
+Deno.test("a rejected update reports the provider's error, backs off, and is retried after an edit", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const endFault = world.cloud.faults.add({
+      verbs: ["modify"],
+      fault: { answer: { status: 400, code: "InvalidParameter", message: "There is no version 15.99" } },
+    });
+    world.cluster.edit("default", "orders", { version: "15.99" });
+    await world.reaches("orders", "Synced", "False/UpdateFailed");
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertMatch(message(world, "orders"), /There is no version 15\.99/);
+    await world.run(3_600_000);
+    const tries = world.cloud.ledger.calls({ verb: "modify" }).length;
+    assert(tries <= 20, `${tries} attempts in an hour`);
+    endFault();
+    world.cluster.edit("default", "orders", { version: "15.9" });
+    await world.waitFor(() => databaseOf(world, "orders").version === "15.9", 5_000);
+    await world.available("orders");
+  }));
+
+Deno.test("update attempts are limited even if the status cannot be written", () =>
+  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
+    world.start();
+    await provision(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb === "patchStatus" && phase === "before") {
+        throw new KubeError("forbidden", "denied by a webhook");
+      }
+    };
+    await world.run(600_000);
+    assert(updates(world).length <= 4, `${updates(world).length} changes in ten minutes`);
+  }));

@@ -1,0 +1,370 @@
+/**
+ * Conditions and Events report each failure, and users can request a reconcile.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { assertQuiet, databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const statusWrites = (world: World, name: string) =>
+  world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
+
+/** A failure and the condition that reports it. */
+interface Failure {
+  readonly spec?: Partial<ExternalDatabaseSpec>;
+  /**
+   * Causes the failure and returns a function that fixes it. Unless `fresh` is set, `orders` already exists.
+   */
+  readonly inject: (world: World) => (() => void) | Promise<() => void>;
+  readonly fresh?: true;
+  readonly shows: readonly [type: "Ready" | "Synced", expected: string];
+  /** A field, value or provider error that the message must include. */
+  readonly mentions?: RegExp;
+  /** For a failure that repeats, whether the last occurrence has happened. */
+  readonly isFinal?: (world: World) => boolean;
+  /** Time limits for reporting and clearing the failure, in milliseconds. */
+  readonly within?: readonly [shown: number, cleared: number];
+  /** Number of expected Events. @default 1 */
+  readonly times?: number;
+}
+
+const refused =
+  (verbs: readonly ("create" | "modify" | "delete" | "get" | "list")[], text: string) => (world: World) =>
+    world.cloud.faults.add({
+      verbs,
+      fault: { answer: { status: 400, code: "InvalidParameter", message: text } },
+    });
+
+const FAILURES: Readonly<Record<string, Failure>> = {
+  "a rejected create": {
+    fresh: true,
+    inject: (w) => {
+      w.cloud.configure({ engines: { postgres: ["15"] } });
+      return () => void w.cluster.edit("default", "orders", { version: "15.1" });
+    },
+    shows: ["Ready", "False/CreateFailed"],
+    mentions: /14\.2/,
+    within: [2_000, 10_000],
+  },
+  "a rejected update": {
+    inject: (w) => {
+      const endFault = refused(["modify"], "The plan allows 40 GiB")(w);
+      w.cluster.edit("default", "orders", { sizeGb: 50 });
+      return () => {
+        endFault();
+        w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
+      };
+    },
+    shows: ["Synced", "False/UpdateFailed"],
+    mentions: /The plan allows 40 GiB/,
+    within: [2_000, 10_000],
+  },
+  "an invalid spec": {
+    inject: (w) => {
+      w.cluster.replaceSpec("default", "orders", { ...w.get("orders")!.spec, sizeGb: 0 });
+      return () => void w.cluster.edit("default", "orders", { sizeGb: 20 });
+    },
+    shows: ["Synced", "False/InvalidSpec"],
+    mentions: /spec\.sizeGb/,
+    within: [1_000, 1_000],
+  },
+  "a pause": {
+    inject: (w) => {
+      w.cluster.edit("default", "orders", { paused: true });
+      return () => void w.cluster.edit("default", "orders", { paused: false });
+    },
+    shows: ["Synced", "False/Paused"],
+    mentions: /spec\.paused/,
+    within: [1_000, 1_000],
+  },
+  "throttling of a new resource": {
+    fresh: true,
+    inject: (w) => {
+      const answer = { ...REFUSALS.throttled, retryAfterSeconds: 20 };
+      return w.cloud.faults.add({ verbs: ["create"], fault: { answer } });
+    },
+    shows: ["Ready", "False/Throttled"],
+    mentions: new RegExp(REFUSALS.throttled.message),
+    within: [2_000, 50_000],
+  },
+  "revoked credentials for a new resource": {
+    fresh: true,
+    inject: (w) => w.cloud.faults.add({ verbs: ["create"], fault: { answer: REFUSALS.forbidden } }),
+    shows: ["Ready", "False/Unauthorized"],
+    mentions: new RegExp(REFUSALS.forbidden.message),
+    within: [2_000, 70_000],
+  },
+  "an outage during creation": {
+    fresh: true,
+    inject: (w) => w.cloud.faults.outage(REFUSALS.unavailable),
+    shows: ["Ready", "Unknown/ProviderUnavailable"],
+    mentions: new RegExp(REFUSALS.unavailable.message),
+    within: [10_000, 70_000],
+  },
+  "a failed database": {
+    inject: (w) => {
+      const { id } = databaseOf(w, "orders");
+      w.cloud.edit(id, { state: "Failed" });
+      return () => void w.cloud.edit(id, { state: "Available" });
+    },
+    shows: ["Ready", "False/DatabaseFailed"],
+
+    within: [1.1 * POLL_INTERVAL, 1.1 * POLL_INTERVAL],
+  },
+  "drift that is only reported": {
+    spec: { driftPolicy: "Report" },
+    inject: (w) => {
+      w.cluster.edit("default", "orders", { sizeGb: 50 });
+      return () => void w.cluster.edit("default", "orders", { driftPolicy: "Repair" });
+    },
+    shows: ["Synced", "False/DriftReported"],
+    mentions: /sizeGb.*50/,
+    within: [1_000, 10_000],
+  },
+  "repeated provisioning failure": {
+    fresh: true,
+    inject: (w) => {
+      w.cloud.configure({ provisionFailures: 1 });
+      return () => {
+        w.cloud.configure({ provisionFailures: 0 });
+        w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
+      };
+    },
+    shows: ["Ready", "False/ProvisioningFailed"],
+    isFinal: (w) => w.cloud.databases()[0]?.state === "Failed" && w.cloud.ledger.createEffects().length === 3,
+    within: [200_000, 60_000],
+    times: 3,
+  },
+};
+
+for (const [label, failure] of Object.entries(FAILURES)) {
+  const { spec, inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
+  const [type, expected] = failure.shows;
+  Deno.test(`${label} is reported in a condition and an Event, and cleared when it ends`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await world.run(1_000);
+      if (!fresh) await provision(world, "orders", spec);
+      const fix = await inject(world);
+      if (fresh) world.cluster.create("default", "orders", spec);
+      await world.waitFor(
+        () =>
+          world.condition("orders", type) === expected &&
+          (mentions?.test(message(world, "orders", type)) ?? true) && (isFinal?.(world) ?? true),
+        within[0],
+      );
+      const { status, metadata } = world.get("orders")!;
+      assertEquals(status?.observedGeneration, metadata.generation);
+      for (const c of status?.conditions ?? []) {
+        assertEquals(c.observedGeneration, metadata.generation, c.type);
+        assert(c.message.length > 0 && c.reason.length > 0);
+      }
+      const reason = world.get("orders")?.status?.conditions?.find((c) => c.type === "Synced")?.reason;
+      if (reason !== "Creating") {
+        const events = world.events.filter((e) => e.reason === reason);
+        assertEquals(events.length, times, `Events of ${reason}`);
+      }
+      // A persistent failure must not keep rewriting the status.
+      await world.run(30 * MINUTE);
+      const before = statusWrites(world, "orders");
+      await world.run(2 * 60 * MINUTE);
+      const more = statusWrites(world, "orders") - before;
+      assert(more <= 9, `${more} status writes in two hours`);
+      await fix();
+      await world.waitFor(() =>
+        world.condition("orders", "Ready") === "True/Available" &&
+        world.condition("orders", "Synced") === "True/Available", Math.max(within[1], 600_000 * 1.1));
+      world.assertSafe();
+    }));
+}
+
+Deno.test("failing status writes are retried and do not block updates", async () => {
+  for (
+    const kind of ["server", "conflict", "invalid", "network", "throttled", "forbidden", "tooLarge"] as const
+  ) {
+    await inWorld({}, async (world) => {
+      world.start();
+      await provision(world);
+      world.cluster.fault = ({ verb, phase }) => {
+        if (verb === "patchStatus" && phase === "before") throw new KubeError(kind, "write rejected");
+      };
+      world.cluster.edit("default", "orders", { sizeGb: 50 });
+      await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
+      const calls = world.cloud.ledger.calls().length;
+      await world.run(10 * MINUTE);
+      assert(world.cloud.ledger.calls().length - calls < 60, "too many provider calls");
+      world.cluster.fault = () => {};
+      await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 2, 40_000);
+      await world.available("orders");
+      assertEquals(world.get("orders")?.status?.observed?.sizeGb, 50);
+    });
+  }
+});
+
+Deno.test("status writes with lost responses converge without looping", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    let lost = 0;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "after" || lost >= 5) return;
+      lost++;
+      throw new KubeError("network", "the connection broke");
+    };
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50);
+    await world.available("orders");
+    const { resourceVersion } = world.get("orders")!.metadata;
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
+    assert(lost > 0);
+  }));
+
+Deno.test("the reconcile annotation triggers one immediate read and is acknowledged", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    await world.run(10 * MINUTE);
+    for (const value of ["1", "2", "2026-01-01T00:00:00Z"]) {
+      const mark = world.cloud.ledger.mark();
+      const writes = world.cluster.writes.length;
+      world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: value });
+      await world.run(500);
+      assertEquals(world.cloud.ledger.calls({ since: mark }).map((c) => c.verb), ["get"], "at once");
+      assertEquals(world.get("orders")?.status?.lastHandledReconcile, value);
+      assertEquals(world.cluster.writes.length, writes + 1);
+      await world.run(MINUTE);
+      assertEquals(world.cloud.ledger.calls({ verb: "get", since: mark }).length, 1, "once");
+    }
+  }));
+
+Deno.test("a reconcile request survives an outage and a restart", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world);
+    const endFault = world.cloud.faults.outage(REFUSALS.unavailable);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
+    await world.run(MINUTE);
+    assertEquals(world.get("orders")?.status?.lastHandledReconcile, undefined);
+    first.crash();
+    world.start();
+    await world.run(MINUTE);
+    endFault();
+    await world.waitFor(() => world.get("orders")?.status?.lastHandledReconcile === "1", 40_000);
+    await world.available("orders");
+  }));
+
+Deno.test("the reconcile annotation resets the backoff of creates and updates", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const endFault = refused(["modify", "create"], "not now")(world);
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    world.cluster.create("default", "fresh");
+    await world.run(20 * MINUTE);
+    endFault();
+    for (const name of ["orders", "fresh"]) {
+      world.cluster.annotate("default", name, { [ANNOTATION.reconcile]: "1" });
+    }
+    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50, 5_000);
+    await world.available("orders", "fresh");
+    for (const name of ["orders", "fresh"]) assertEquals(world.get(name)?.status?.lastHandledReconcile, "1");
+  }));
+
+Deno.test("each reconcile request retries a rejected create and is acknowledged", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    refused(["create"], "not now")(world);
+    world.cluster.create("default", "orders");
+    await world.reaches("orders", "Ready", "False/CreateFailed");
+    for (const value of ["1", "2"]) {
+      const before = world.cloud.ledger.calls({ verb: "create" }).length;
+      world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: value });
+      await world.waitFor(() => world.get("orders")?.status?.lastHandledReconcile === value, 5_000);
+      assertEquals(world.cloud.ledger.calls({ verb: "create" }).length, before + 1);
+    }
+  }));
+
+const quota = (world: World) => world.condition("orders", "WithinQuota");
+
+const quotaEvents = (world: World) =>
+  world.events.filter(({ reason }) => /Quota/.test(reason))
+    .map(({ type, reason }) => `${type} ${reason}`);
+
+const setUsage = (world: World, usedGb: number | undefined) =>
+  void world.cloud.edit(databaseOf(world, "orders").id, { usedGb });
+
+Deno.test("exceeding the storage quota and returning below it each set a condition and emit one Event", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    assertEquals(quota(world), "none", "there is no condition without usage data");
+
+    setUsage(world, 20);
+    await world.waitFor(() => quota(world) === "True/WithinQuota", 2 * POLL_INTERVAL);
+    assertEquals(world.get("orders")?.status?.observed?.usedGb, 20);
+    assertEquals(quotaEvents(world), []);
+
+    setUsage(world, 21);
+    await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
+    assertMatch(message(world, "orders", "WithinQuota"), /21.*20|20.*21/);
+    assertEquals(world.condition("orders", "Ready"), "True/Available", "the database is still usable");
+    assertEquals(world.condition("orders", "Synced"), "True/Available", "exceeding the quota is not drift");
+    setUsage(world, 35);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.usedGb === 35, 2 * POLL_INTERVAL);
+    assertEquals(quotaEvents(world), ["Warning QuotaExceeded"]);
+    await assertQuiet(world, 20 * POLL_INTERVAL);
+
+    // A new process does not repeat the Event.
+    await world.start().stop();
+    assertEquals(quota(world), "False/QuotaExceeded");
+    assertEquals(quotaEvents(world), ["Warning QuotaExceeded"]);
+
+    setUsage(world, 3);
+    await world.waitFor(() => quota(world) === "True/WithinQuota", 2 * POLL_INTERVAL);
+    assertEquals(quotaEvents(world), ["Warning QuotaExceeded", "Normal WithinQuota"]);
+    setUsage(world, undefined);
+    await world.waitFor(() => quota(world) === "none", 2 * POLL_INTERVAL);
+    assertEquals(world.get("orders")?.status?.observed?.usedGb, undefined);
+  }));
+
+Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    setUsage(world, 30);
+    await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
+    world.cluster.edit("default", "orders", { sizeGb: 30 });
+    await world.waitFor(() => quota(world) === "True/WithinQuota", 60_000);
+  }));
+
+Deno.test("the quota condition survives an outage and is removed when the database is recreated", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    setUsage(world, 30);
+    await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
+    const since = () =>
+      world.get("orders")?.status?.conditions?.find(({ type }) => type === "WithinQuota")?.lastTransitionTime;
+    const first = since();
+    world.cloud.faults.add({ fault: { answer: { status: 500, code: "InternalError", message: "" } } });
+    await world.waitFor(() => world.condition("orders", "Ready").startsWith("Unknown/"), 6 * POLL_INTERVAL);
+    assertEquals([quota(world), since()], ["False/QuotaExceeded", first]);
+    world.cloud.faults.clear();
+    await world.available("orders");
+    assertEquals([quota(world), since()], ["False/QuotaExceeded", first]);
+
+    const lost = databaseOf(world, "orders").id;
+    world.cloud.remove(lost);
+    await world.waitFor(
+      () => ![undefined, lost].includes(world.get("orders")?.status?.providerId),
+      20 * POLL_INTERVAL,
+    );
+    await world.available("orders");
+    assertEquals(quota(world), "none");
+  }));

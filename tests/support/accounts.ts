@@ -1,0 +1,109 @@
+/**
+ * Extends a test world with classes, each of which can use its own simulated account.
+ *
+ * @module
+ */
+import { seededRandom } from "../../src/util/random.ts";
+import { ClassError, type ClassRequest } from "../../src/providers/from_class.ts";
+import { type CallOptions, type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
+import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
+import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
+import type { OperatorDeps } from "../../src/controller/manager.ts";
+import { ModelClasses } from "./kube/classes.ts";
+import { type Process, World } from "./world.ts";
+
+/** The default namespace for class credentials. */
+export const OWN_NAMESPACE = "operator-system";
+
+/** Several accounts. A class selects one with its `cloud` parameter. */
+export class Accounts {
+  readonly world = new World();
+  readonly classes = new ModelClasses(this.world.clock);
+  readonly clouds = new Map<string, SimulatedCloud>();
+  /** The token that each account requires. Accounts without an entry accept any token. */
+  readonly tokens = new Map<string, string>();
+  /** The account name of each provider that the operator opened, in order. */
+  readonly opened: string[] = [];
+
+  /** Returns the named account, creating it on first use. */
+  cloud(name: string): SimulatedCloud {
+    let cloud = this.clouds.get(name);
+    if (cloud === undefined) {
+      cloud = new SimulatedCloud({
+        clock: this.world.clock,
+        random: seededRandom(7),
+        jitter: 0,
+        account: `account-${name}`,
+        provisionMs: 2_000,
+      });
+      this.clouds.set(name, cloud);
+    }
+    return cloud;
+  }
+
+  /** Starts the operator with classes. */
+  start(deps: Partial<OperatorDeps> = {}): Process {
+    return this.world.start({
+      ...deps,
+      classes: {
+        port: this.classes,
+        ownNamespace: OWN_NAMESPACE,
+        createProvider: (request) => this.#provide(request),
+      },
+    });
+  }
+
+  /** Returns the sorted names of an account's databases. */
+  names(cloud: string): readonly string[] {
+    return this.cloud(cloud).databases().map((d) => d.name).toSorted();
+  }
+
+  #provide({ parameters, credentials }: ClassRequest): DatabaseProvider {
+    const { cloud: name } = parameters;
+    if (name === undefined) throw new ClassError("parameters.cloud is missing");
+    this.opened.push(name);
+    const inner = createSimulatedProvider(this.cloud(name), { clock: this.world.clock });
+    const allowed = async () => {
+      const wanted = this.tokens.get(name);
+      if (wanted === undefined) return;
+      const given = (await credentials?.().catch(() => undefined))?.["token"];
+      if (given !== wanted) throw new ProviderError("unauthorized", `The token of "${name}" is refused`);
+    };
+    const guarded = <A extends unknown[], R>(call: (...args: A) => Promise<R>) => async (...args: A) => {
+      await allowed();
+      return await call(...args);
+    };
+    return {
+      name: "simulated",
+      info: guarded((o: CallOptions) => inner.info(o)),
+      get: guarded((...a: Parameters<DatabaseProvider["get"]>) => inner.get(...a)),
+      list: guarded((...a: Parameters<DatabaseProvider["list"]>) => inner.list(...a)),
+      create: guarded((...a: Parameters<DatabaseProvider["create"]>) => inner.create(...a)),
+      modify: guarded((...a: Parameters<DatabaseProvider["modify"]>) => inner.modify(...a)),
+      delete: guarded((...a: Parameters<DatabaseProvider["delete"]>) => inner.delete(...a)),
+    };
+  }
+}
+
+/** Runs a test with several accounts and stops all operators afterward. */
+export async function withAccounts(test: (accounts: Accounts) => Promise<void>): Promise<void> {
+  const accounts = new Accounts();
+  try {
+    await test(accounts);
+  } finally {
+    accounts.world.end();
+  }
+}
+
+/** The class of the account "gold". */
+export const GOLD = { provider: "simulated", parameters: { cloud: "gold" } } as const;
+
+/** Starts an operator and provisions `orders` in the class "gold". */
+export async function ordersInGold(accounts: Accounts): Promise<Process> {
+  const { world, classes } = accounts;
+  classes.apply("gold", GOLD);
+  const process = accounts.start();
+  world.cluster.create("default", "orders", { className: "gold" });
+  await world.available("orders");
+  return process;
+}

@@ -1,0 +1,84 @@
+/**
+ * Cloud configurations and assertions shared by the create and delete scenarios.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { FINALIZER, TAG } from "../../src/api/constants.ts";
+import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
+import { inWorld, type World } from "./world.ts";
+
+/** The tags that the operator's bulk list filters on. */
+export const OPERATOR_TAGS = { [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
+
+/** A named cloud configuration. */
+export interface CloudVariant {
+  readonly label: string;
+  readonly settings: Partial<CloudSettings>;
+}
+
+/**
+ * Combinations of client tokens and read lag. A lag of 20 s exceeds the 10 s in which a request can take
+ * effect.
+ */
+export const CLOUDS: readonly CloudVariant[] = [true, false].flatMap((clientTokens) =>
+  [0, 5, 20].map((lag) => ({
+    label: `${clientTokens ? "with" : "without"} client tokens, read lag ${lag} s`,
+    settings: { clientTokens, readLagMs: lag * 1_000 },
+  }))
+);
+
+/** A cloud that expires client tokens as early as the protocol allows. */
+export const EXPIRING_TOKENS: CloudVariant = {
+  label: "with expiring client tokens, read lag 9 s",
+  settings: { clientTokens: true, tokenMemoryMs: 1, readLagMs: 9_000 },
+};
+
+/** Asserts that `orders` gets exactly one database, and that deleting the resource deletes it. */
+export async function assertCleanLifecycle(world: World, what: string): Promise<void> {
+  await world.available("orders");
+  world.assertSafe();
+  assertEquals(world.cloud.ledger.createEffects().length, 1, what);
+  assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]?.id, what);
+  world.cluster.delete("default", "orders");
+  await world.until(`${what}: orders is gone`, () => world.get("orders") === undefined);
+  assertEquals(world.cloud.databases(), [], what);
+}
+
+/** Records every database that still exists when the operator removes its resource's finalizer. */
+export function guardFinalizers(world: World): { assertKept(): void } {
+  const violations: string[] = [];
+  const patch = world.cluster.patch.bind(world.cluster);
+  world.cluster.patch = async (key, operations, options) => {
+    const removes = operations.some((o) => o.op === "remove");
+    const before = world.cluster.read(key.namespace, key.name);
+    const after = await patch(key, operations, options);
+    if (removes && before !== undefined && !after.metadata.finalizers?.includes(FINALIZER)) {
+      for (const d of world.cloud.presentByUid().get(before.metadata.uid) ?? []) {
+        // A cloned cluster's database has the same UID but a different owner.
+        if ((d.tags[TAG.cluster] ?? OPERATOR_TAGS[TAG.cluster]) !== OPERATOR_TAGS[TAG.cluster]) continue;
+        violations.push(`${key.name}: ${d.id} is ${d.state}`);
+      }
+    }
+    return after;
+  };
+  return { assertKept: () => assertEquals(violations, [], "a finalizer was removed before its database") };
+}
+
+/** Like `inWorld`, but fails if a finalizer is removed while its database exists. */
+export async function withFinalizerCheck(
+  settings: Partial<CloudSettings>,
+  body: (world: World) => Promise<void>,
+): Promise<void> {
+  await inWorld(settings, async (world) => {
+    const guard = guardFinalizers(world);
+    await body(world);
+    guard.assertKept();
+  });
+}
+
+/** Asserts that no database exists after all delayed requests have taken effect. */
+export async function assertNothingLeft(world: World, what = ""): Promise<void> {
+  await world.run(world.cloud.settings.effectBoundMs + world.cloud.settings.readLagMs + 1_000);
+  assertEquals(world.cloud.databases().map((d) => `${d.id} ${d.state}`), [], what);
+}
