@@ -1,37 +1,40 @@
-# The operator's image: Deno, the operator's source and its dependencies as the lock names them; nothing is fetched at run time.
-#   docker build -t externaldatabase-operator .
+# The image contains Deno, the operator's source and its locked runtime dependencies. It downloads nothing at run time.
 ARG DENO_VERSION=2.9.6
 
 FROM denoland/deno:debian-${DENO_VERSION} AS build
-ENV DENO_DIR=/deno-dir DENO_NO_UPDATE_CHECK=1
-WORKDIR /app
+ENV DENO_DIR=/build-cache DENO_NO_UPDATE_CHECK=1
+WORKDIR /source
 COPY . .
-# JSR's packages come from npm where JSR cannot be reached; whichever it is, the image runs with the map that it was built with.
-RUN set -eu; \
-    if [ -n "$(deno run --no-prompt --allow-net=jsr.io tools/std.ts)" ]; then cp npm.import_map.json import_map.json; \
-    else deno eval 'console.log(JSON.stringify({ imports: JSON.parse(Deno.readTextFileSync("deno.json")).imports }))' > import_map.json; fi; \
-    # The page; what bundles it is not needed later.
-    deno run --no-check --no-prompt --allow-read --allow-write=dist --allow-run --allow-env tools/build_dashboard.ts; \
-    rm -rf /deno-dir/npm/*/@esbuild; \
-    deno cache --import-map=import_map.json main.ts; \
-    # One run fills the caches of compiled code, for there is no writing later.
-    deno run --cached-only --no-prompt --import-map=import_map.json --allow-env --allow-read main.ts --help > /dev/null; \
-    chmod -R a+rX /app /deno-dir
+RUN mkdir -p /app/tools \
+    && deno task tool tools/build_dashboard.ts \
+    && deno task tool tools/release/runtime_config.ts /app \
+    && cp -R main.ts src dist /app \
+    && cp -R tools/std /app/tools
 
-# No shell and no package manager in here.
+# Start from an empty cache to leave out test and build packages.
+# Running the operator once caches its compiled code, because the file system is read-only in a pod.
+ENV DENO_DIR=/deno-dir
+WORKDIR /app
+RUN deno install --entrypoint main.ts \
+    && deno run --cached-only --allow-env --allow-read main.ts --help > /dev/null \
+    && chmod -R a+rX /app /deno-dir
+
 FROM denoland/deno:distroless-${DENO_VERSION}
-ENV DENO_DIR=/deno-dir DENO_NO_UPDATE_CHECK=1 NO_COLOR=1
+LABEL org.opencontainers.image.title=externaldatabase-operator \
+      org.opencontainers.image.version=0.1.0 \
+      org.opencontainers.image.licenses=Apache-2.0
+# The AWS SDK needs HOME to look for its configuration files.
+ENV DENO_DIR=/deno-dir DENO_NO_UPDATE_CHECK=1 NO_COLOR=1 HOME=/home/nonroot
 WORKDIR /app
 COPY --from=build /app /app
 COPY --from=build /deno-dir /deno-dir
 USER 65532:65532
 EXPOSE 8080
-# What the process may do is named here, and nothing else is allowed. Another cloud or database host is one more name in
-# --allow-net: see ALLOWED_HOSTS in deploy/base/deployment.yaml. KUBERNETES_SERVICE_HOST is to be kubernetes.default.svc, as it is there.
-# Any other environment variable reads as absent (--ignore-env), for some libraries look through all of them.
-ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", "--import-map=import_map.json", \
-  "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,POD_NAME,POD_NAMESPACE", "--ignore-env", \
-  "--allow-read=/app/dist/page,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase", \
+# Deno denies any access that is not listed here. The Helm chart repeats this command and adds the providers' hosts.
+# --ignore-env makes unlisted variables appear unset instead of failing, because some libraries read the whole environment.
+ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", \
+  "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE", "--ignore-env", \
+  "--allow-read=/app/dist,/home/nonroot,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase", \
   "--allow-net=kubernetes.default.svc:443,0.0.0.0:8080", \
   "main.ts"]
 CMD ["--help"]

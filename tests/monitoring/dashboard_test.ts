@@ -1,11 +1,6 @@
-/**
- * Rules and dashboard speak PromQL, and of metrics that the program itself gives: those of a demo that runs.
- *
- * @module
- */
-import { assert, assertEquals, assertMatch } from "@std/assert";
-import { Child } from "../unit/cli/support.ts";
-import { eventually } from "../support/eventually.ts";
+/** Checks the alerts and the Grafana dashboard against the metrics that the operator exports. */
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { createMetrics } from "../../src/telemetry/prometheus.ts";
 import { metricNames, readAlerts } from "../support/monitoring/rules.ts";
 
 interface Panel {
@@ -17,69 +12,47 @@ interface Panel {
 }
 
 const dashboard = JSON.parse(
-  await Deno.readTextFile(new URL("../../deploy/monitoring/dashboard.json", import.meta.url)),
+  await Deno.readTextFile(
+    new URL("../../deploy/helm/externaldatabase-operator/files/dashboard.json", import.meta.url),
+  ),
 ) as {
   readonly uid: string;
   readonly panels: readonly Panel[];
   readonly templating: { readonly list: readonly { readonly name: string; readonly definition?: string }[] };
 };
 
-/** An expression with what Grafana fills in. */
-const filledIn = (expression: string) => expression.replaceAll("$__rate_interval", "5m");
-const expressions = dashboard.panels.flatMap((panel) => panel.targets ?? []).map(({ expr }) =>
-  filledIn(expr)
-);
+const expressions = dashboard.panels.flatMap((panel) => panel.targets ?? [])
+  .map(({ expr }) => expr.replaceAll("$__rate_interval", "5m"));
 
-Deno.test("every metric of the alerts and the dashboard is in a scrape of the running program", async () => {
-  const directory = await Deno.makeTempDir();
-  const permissions = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];
-  const child = new Child(["demo", "--cloud", "simulated", "--listen", "127.0.0.1:0", "--samples", "1"], [
-    ...permissions,
-  ], { cwd: directory });
-  try {
-    const line = await child.line((l) => /http:\/\/127\.0\.0\.1:\d+\//.test(l) && /page/i.test(l));
-    const base = /http:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0];
-    let text = "";
-    await eventually("the sample is Ready", async () => {
-      text = await (await fetch(`${base}/metrics`)).text();
-      return /^externaldatabase_time_to_ready_seconds_count\{[^}]*\} 1$/m.test(text);
-    });
-    const types = new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map((m) => [m[1], m[2]]));
-    const exists = (name: string) =>
-      types.has(name) && types.get(name) !== "histogram" ||
-      types.get(name.replace(/_(bucket|sum|count)$/, "")) === "histogram";
-    const variables = dashboard.templating.list.flatMap(({ definition }) =>
-      /^label_values\((\w+)/.exec(definition ?? "")?.[1] ?? []
-    );
-    const named = [
-      ...(await readAlerts()).flatMap((rule) => metricNames(rule.expr)),
-      ...expressions.flatMap(metricNames),
-      ...variables,
-    ];
-    assert(named.length > 50, `${named.length} names`);
-    assertEquals([...new Set(named)].filter((name) => !exists(name)), []);
-    // What the dashboard shows is nearly all that there is.
-    const shown = new Set(named.map((name) => name.replace(/_(bucket|sum|count)$/, "")));
-    const unseen = [...types.keys()].filter((name) => !shown.has(name!));
-    assert(unseen.length <= 12, `neither alerted on nor shown: ${unseen.join(", ")}`);
-  } finally {
-    await child.end();
-    await Deno.remove(directory, { recursive: true });
-  }
+Deno.test("the alerts and the dashboard use only metrics that exist", async () => {
+  const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
+  const text = await createMetrics({ loop, lostLogLines: () => 0 }).render();
+  const types = new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map((m) => [m[1], m[2]]));
+  const exists = (name: string) =>
+    types.has(name) && types.get(name) !== "histogram" ||
+    types.get(name.replace(/_(bucket|sum|count)$/, "")) === "histogram";
+  const variables = dashboard.templating.list.flatMap(({ definition }) =>
+    /^label_values\((\w+)/.exec(definition ?? "")?.[1] ?? []
+  );
+  const named = [
+    ...(await readAlerts()).flatMap((rule) => metricNames(rule.expr)),
+    ...expressions.flatMap(metricNames),
+    ...variables,
+  ];
+  assert(named.length > 50, `${named.length} names`);
+  assertEquals([...new Set(named)].filter((name) => !exists(name)), []);
+  // Most metrics should appear in an alert or a panel.
+  const shown = new Set(named.map((name) => name.replace(/_(bucket|sum|count)$/, "")));
+  const unused = [...types.keys()].filter((name) => !shown.has(name!));
+  assert(unused.length <= 12, `unused metrics: ${unused.join(", ")}`);
 });
 
-Deno.test("a name in an expression that does not parse, or of no metric, is seen", () => {
+Deno.test("metricNames extracts names and rejects invalid PromQL", () => {
   assertEquals(metricNames('sum by (le) (rate(a_total{b="c"}[5m])) / on (x) d'), ["a_total", "d"]);
-  let error: unknown;
-  try {
-    metricNames("sum(a_total");
-  } catch (thrown) {
-    error = thrown;
-  }
-  assertMatch(String(error), /No PromQL/);
+  assertThrows(() => metricNames("sum(a_total"));
 });
 
-Deno.test("the dashboard's panels have titles, numbers of their own and places that do not overlap", () => {
+Deno.test("panels have unique IDs and titles, and do not overlap", () => {
   const { panels } = dashboard;
   assertEquals(new Set(panels.map((p) => p.id)).size, panels.length);
   assertEquals(new Set(panels.map((p) => p.title)).size, panels.length);
@@ -89,14 +62,14 @@ Deno.test("the dashboard's panels have titles, numbers of their own and places t
     assertEquals(type === "row", targets === undefined, title);
     for (let i = x; i < x + w; i++) {
       for (let j = y; j < y + h; j++) {
-        assert(!taken.has(`${i},${j}`), `"${title}" lies on another panel`);
+        assert(!taken.has(`${i},${j}`), `"${title}" overlaps another panel`);
         taken.add(`${i},${j}`);
       }
     }
   }
 });
 
-Deno.test("every alert says how bad it is, what happened and what to do", async () => {
+Deno.test("every alert has a severity, a summary and a description", async () => {
   for (const { alert, labels, annotations } of await readAlerts()) {
     assertMatch(alert, /^ExternalDatabase[A-Z]/);
     assertMatch(labels.severity, /^(critical|warning)$/, alert);

@@ -1,12 +1,12 @@
 /**
- * What is made from deploy/monitoring/alerts.yaml: the table in the docs, and the resource of the Prometheus operator.
+ * Generates the table of alerts for the documentation.
  *
  * @module
  */
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
 import { code, table } from "./markdown.ts";
 
-const SOURCE = new URL("../../deploy/monitoring/alerts.yaml", import.meta.url);
+const SOURCE = new URL("../../deploy/helm/externaldatabase-operator/files/alerts.yaml", import.meta.url);
 
 interface Rules {
   readonly groups: readonly {
@@ -34,18 +34,4 @@ export async function alertsTable(): Promise<string> {
     })
   );
   return table(["alert", "severity", "says", "what it means, what to do"], rows);
-}
-
-/** The same rules as a PrometheusRule. */
-export async function prometheusRule(): Promise<string> {
-  const head = "# The rules of alerts.yaml for the Prometheus operator. Made by deno task docs:write.\n";
-  return head + stringify({
-    apiVersion: "monitoring.coreos.com/v1",
-    kind: "PrometheusRule",
-    metadata: {
-      name: "externaldatabase-operator",
-      labels: { "app.kubernetes.io/name": "externaldatabase-operator" },
-    },
-    spec: await rules(),
-  }, { lineWidth: 130 });
 }

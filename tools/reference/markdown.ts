@@ -6,7 +6,7 @@
 
 /** The line that tells a reader where a generated page comes from. */
 export function generatedFrom(source: string): string {
-  return `<!-- Made from ${source} by \`deno task docs:write\`; do not edit. -->`;
+  return `<!-- Made from ${source} by \`deno task generate\`; do not edit. -->`;
 }
 
 /** A table; cells are Markdown, of one line each. */

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { createMetrics, type MetricDescription } from "../../src/telemetry/prometheus.ts";
+import type { MetricDescription } from "../../src/telemetry/instruments.ts";
+import { createMetrics } from "../../src/telemetry/prometheus.ts";
 import { alertsTable } from "./alerts.ts";
 import { code, codes, table } from "./markdown.ts";
 import { withSection } from "./sections.ts";

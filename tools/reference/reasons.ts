@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { REASON_MEANINGS, reasonAnchor, type Turn } from "../../src/statechart/reasons.ts";
+import { type ActionOwner, REASON_MEANINGS, reasonAnchor } from "../../src/statechart/reasons.ts";
 import { type Reason, REASONS } from "../../src/statechart/vocabulary.ts";
 import { code, codes, generatedFrom, page, table } from "./markdown.ts";
 
-const TURNS: Readonly<Record<Turn, string>> = {
+const TURNS: Readonly<Record<ActionOwner, string>> = {
   nobody: "nobody",
   operator: "the operator",
   person: "**you**",

@@ -10,9 +10,9 @@ import { databaseMachine } from "../../src/statechart/machine.ts";
 import {
   ACTION_MEANINGS,
   DELAY_MEANINGS,
-  EFFECT_MEANINGS,
   EVENT_MEANINGS,
   GUARD_MEANINGS,
+  OPERATION_MEANINGS,
   PASSIVE_MEANINGS,
   TAG_MEANINGS,
 } from "../../src/statechart/descriptions.ts";
@@ -69,7 +69,7 @@ export function statechartPage(): string {
       "something at the cloud is left for nothing.",
     table(
       ["effect", "what it does", "in", "kind"],
-      Object.entries(EFFECT_MEANINGS).map(([key, meaning]) => [
+      Object.entries(OPERATION_MEANINGS).map(([key, meaning]) => [
         code(key),
         meaning,
         codes(named(key).map((state) => topOf(state.path))),

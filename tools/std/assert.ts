@@ -1,4 +1,4 @@
-/** The npm copy of `@std/assert`, typed: used only where JSR cannot be reached (see ../std.ts). @module */
+/** Loads `@std/assert` from npm when JSR is unreachable. See ../std.ts. */
 // @ts-types="./assert.d.ts"
 export {
   assert,

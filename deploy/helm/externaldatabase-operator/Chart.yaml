@@ -1,6 +1,6 @@
 apiVersion: v2
 name: externaldatabase-operator
-description: Keeps one database in a cloud in step with each ExternalDatabase resource
+description: Provisions external databases and keeps them in sync with ExternalDatabase resources
 type: application
 version: 0.1.0
 appVersion: 0.1.0

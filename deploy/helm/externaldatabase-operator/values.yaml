@@ -1,65 +1,65 @@
-# Values of the chart. values.schema.json says what each may be; helm refuses anything else.
+# Helm validates these values against values.schema.json and rejects unknown keys. See ci/ for examples.
 
 image:
   repository: externaldatabase-operator
-  # The chart's appVersion where it is empty.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:…; goes before the tag.
+  # A sha256: digest. Takes precedence over the tag.
   digest: ""
   pullPolicy: ""
-  # Names of Secrets with a registry's credentials.
+  # Names of Secrets that hold registry credentials.
   pullSecrets: []
 
-# One works, the others stand by on the Lease.
+# The replicas use leader election, so only one is active.
 replicas: 2
 
-# The account that databases are made in which name no class: none (classes alone), simulated, http, postgres or aws-rds.
+# The provider for resources without a class: none (use classes only), simulated, http, postgres or aws-rds.
 provider: none
 
-# provider: http. A cloud that keeps to docs/cloud-api.md.
+# Settings for provider: http, a service that implements docs/cloud-api.md.
 http:
   url: ""
-  # A Secret that is there already, and which of its keys holds the token. No name: a cloud that asks for none.
+  # An existing Secret that holds the bearer token. Leave the name empty if the service needs no token.
   tokenSecret: { name: "", key: token }
 
-# provider: postgres. Servers that are there already.
+# Settings for provider: postgres, which creates databases on existing servers.
 postgres:
-  # A Secret that is there already; the key holds one postgres:// URL a line.
+  # An existing Secret that holds one postgres:// URL per line.
   serversSecret: { name: "", key: servers }
-  # host:port of each of those servers: the process may reach no other.
+  # The host:port of each server.
   hosts: []
 
-# provider: aws-rds. DB instances of Amazon RDS.
+# Settings for provider: aws-rds.
 awsRds:
   region: ""
-  # IRSA: the role that the pods' web identity takes on; annotates the ServiceAccount.
+  # The IAM role for the ServiceAccount (IRSA).
   roleArn: ""
-  # EKS Pod Identity: lets the process reach the agent.
+  # Allows connections to the EKS Pod Identity agent.
   podIdentity: false
-  # Keys instead of an identity: a Secret that is there already; the key holds an AWS credentials file.
+  # An existing Secret that holds an AWS credentials file. Not needed with IRSA or Pod Identity.
   credentialsSecret: { name: "", key: credentials }
-  # Instead of the region's own endpoint.
+  # Overrides the regional endpoint.
   endpointUrl: ""
-  # Of new instances, such as { instanceClass: db.t4g.micro, subnetGroup: databases }; docs/providers.md lists them.
+  # Settings for new instances, such as { instanceClass: db.t4g.micro, subnetGroup: databases }. See docs/providers.md.
   parameters: {}
 
-# host:port of whatever else the process is to reach, such as the clouds of classes: ["rds.eu-west-1.amazonaws.com:443"].
-# Deno refuses every host that is named neither here nor by the provider above.
+# The host:port of every server that a class uses, such as ["rds.eu-west-1.amazonaws.com:443"].
+# The operator can connect only to these hosts, the Kubernetes API and the provider configured above.
 allowNet: []
-# Folders or files that it is to read, beside its own; for extraVolumes.
+# Additional paths that the operator can read, such as those in extraVolumeMounts.
 allowRead: []
-# Names of Secrets of the release's namespace that classes name; the operator may read these and no other of that namespace.
+# Secrets in the release namespace that classes reference. Required if namespaces or connectionSecrets restricts Secret access.
 classSecrets: []
 
-# Namespaces to work in; empty: all. Its rights are bound in these alone; they have to be there already.
+# Existing namespaces that the operator watches and has permissions in. Empty means all namespaces.
 namespaces: []
 
-# Where the operator may keep connection Secrets. all: wherever it works; named: in the namespaces below; none: nowhere.
+# Where the operator can access Secrets: all (every watched namespace), named (the namespaces below) or none.
 connectionSecrets:
   scope: all
   namespaces: []
 
-# Flags of the operator, named as docs/design.md lists them; null: the operator's own default.
+# Command-line flags (see docs/reference/flags.md). null selects the operator's default.
 operator:
   pollInterval: null
   cacheTtl: null
@@ -74,7 +74,7 @@ operator:
   logFormat: null
   logLevel: null
 
-# HTTPS for metrics, page and probes: a Secret of the type kubernetes.io/tls that is there already. Its certificate may rotate.
+# An existing kubernetes.io/tls Secret. Enables HTTPS for the dashboard, metrics and probes.
 tls:
   secretName: ""
 
@@ -88,24 +88,27 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# The CRDs are templates, so that helm upgrade upgrades them. keep: helm uninstall leaves them, and so every resource, in place.
+# helm upgrade also upgrades the CRDs. With keep, helm uninstall leaves the CRDs and their resources in place.
 crds:
   install: true
   keep: true
 
-# Roles by which people who may view or edit a namespace may view or edit its databases.
+# Adds ExternalDatabase permissions to the built-in view, edit and admin roles.
 access:
   create: true
 
 admissionPolicies:
   # Limits the operator's Secret writes to connection Secrets.
   secrets: true
+  # Applies the Secret policy to the ServiceAccount in any namespace and with any name prefix.
+  # Enable this if kustomize moves or renames the rendered objects, because it does not rewrite policy expressions.
+  relocatable: false
   # Refuses to delete a resource that has spec.deletionProtection: true.
   deletionProtection: true
 
 serviceAccount:
   create: true
-  # The release's own where it is empty.
+  # Defaults to the name of the Deployment.
   name: ""
   annotations: {}
 
@@ -113,12 +116,11 @@ resources:
   requests: { cpu: 100m, memory: 256Mi }
   limits: { memory: 1Gi }
 
-# Yours to choose; system-cluster-critical is for what a cluster cannot run without.
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}
-# null: replicas on different nodes where that can be.
+# null spreads the replicas across nodes where possible.
 topologySpreadConstraints: null
 terminationGracePeriodSeconds: 60
 podAnnotations:
@@ -132,7 +134,7 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: false
-  # Who may read the metrics.
+  # Peers that can scrape metrics.
   ingressFrom:
     - namespaceSelector:
         matchLabels:
@@ -144,21 +146,35 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
-  # The API server, at an address that each cluster has for itself, and clouds that speak HTTPS. Narrow it where you know them.
+  # Egress to the API server and to HTTPS providers. Restrict this to their addresses if you know them.
   apiServer:
     cidrs: ["0.0.0.0/0", "::/0"]
     ports: [443, 6443]
-  # More rules, such as { to: [{ ipBlock: { cidr: 203.0.113.0/24 } }], ports: [{ port: 5432 }] }.
+  # Additional rules, such as { to: [{ ipBlock: { cidr: 203.0.113.0/24 } }], ports: [{ port: 5432 }] }.
   egress: []
 
-# Needs the CRDs of the Prometheus operator.
+# Requires the Prometheus Operator.
 serviceMonitor:
   enabled: false
   interval: 30s
-  # Such as { release: prometheus }.
+  # For example, { release: prometheus }.
   labels: {}
-  # More of its endpoint, such as { tlsConfig: { serverName: … }, authorization: { … } }.
+  # Additional endpoint fields, such as tlsConfig and authorization.
   endpoint: {}
+
+# Installs the alerts in files/alerts.yaml. Requires the Prometheus Operator.
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# Installs files/dashboard.json as a ConfigMap for Grafana's dashboard sidecar.
+grafanaDashboard:
+  enabled: false
+  labels: { grafana_dashboard: "1" }
+
+# Renders the release namespace and enforces the restricted Pod Security Standard in it.
+# For helm template only: helm install needs an existing namespace or --create-namespace.
+renderNamespace: false
 
 nameOverride: ""
 fullnameOverride: ""

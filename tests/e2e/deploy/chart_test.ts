@@ -1,128 +1,42 @@
-/** The Helm chart by itself: it makes what kustomize makes, and refuses values that are wrong with words that help. */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { stringify } from "yaml";
+/** Renders the Helm chart without a cluster. */
+import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { parse, stringify } from "yaml";
+import { renderInstallManifest } from "../../../tools/install_manifest.ts";
+import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import {
   CHART,
-  composed,
+  EXAMPLES,
   exampleValues,
+  findKind,
   helm,
-  kustomized,
+  helmBinary,
   type Manifest,
-  nameOf,
-  OVERLAYS,
-  templated,
+  renderChart,
+  ROOT,
+  succeeds,
 } from "../support/helm.ts";
-import { NAME, SYSTEM } from "../support/installed.ts";
+import { NAME } from "../support/installed.ts";
 
-const home = await Deno.makeTempDir({ prefix: "externaldatabase-helm-" });
-addEventListener("unload", () => Deno.removeSync(home, { recursive: true }));
+const read = Deno.readTextFileSync;
+const podOf = (objects: Manifest[]) => findKind(objects, "Deployment").spec.template.spec;
+const everything = await renderChart(exampleValues("everything"));
 
-const VALUES = [...Deno.readDirSync(`${CHART}/ci`)].map(({ name }) => name).toSorted();
+Deno.test("deploy/install.yaml is up to date", async () => {
+  assertEquals(
+    read(`${ROOT}deploy/install.yaml`),
+    renderInstallManifest(await helmBinary()),
+    "Run `deno task generate`.",
+  );
+});
 
-/** Labels and annotations that only Helm sets. */
-const OF_HELM = new Set([
-  ...["app.kubernetes.io/instance", "app.kubernetes.io/version", "app.kubernetes.io/managed-by"],
-  ...["helm.sh/chart", "helm.sh/resource-policy", "checksum/parameters"],
-]);
-
-/** An object without what the two ways may differ in, and with lists of names in order. */
-function comparable(object: Manifest): Manifest {
-  const copy = structuredClone(object);
-  const strip = (metadata: Manifest) => {
-    for (const key of ["labels", "annotations"]) {
-      const kept = Object.entries(metadata[key] ?? {}).filter(([name]) => !OF_HELM.has(name)).toSorted();
-      if (kept.length === 0) delete metadata[key];
-      else metadata[key] = Object.fromEntries(kept);
-    }
-  };
-  strip(copy.metadata);
-  // Only Helm can name the ServiceAccount exactly. security_test.ts checks both conditions.
-  if (copy.kind === "ValidatingAdmissionPolicy") delete copy.spec.matchConditions;
-  if (copy.kind === "ConfigMap") {
-    copy.metadata.name = unhashed(copy.metadata.name);
-    copy.data = Object.fromEntries(
-      Object.entries(copy.data).map(([name, text]) => [name, JSON.parse(text as string)]),
-    );
-  }
-  if (copy.kind === "Deployment") {
-    strip(copy.spec.template.metadata);
-    const [container] = copy.spec.template.spec.containers;
-    container.env.sort((a: Manifest, b: Manifest) => a.name < b.name ? -1 : 1);
-    for (const { projected } of copy.spec.template.spec.volumes ?? []) {
-      for (const { configMap } of projected?.sources ?? []) {
-        if (configMap) configMap.name = unhashed(configMap.name);
-      }
-    }
-  }
-  return copy;
-}
-
-/** Kustomize adds a hash to the names of what it makes from files. */
-function unhashed(name: string): string {
-  return name.replace(/-[a-z0-9]{10}$/, "");
-}
-
-function byName(objects: readonly Manifest[]): Record<string, Manifest> {
-  const named = objects.filter(({ kind }) => kind !== "Namespace") // helm install --create-namespace
-    .map(comparable).map((object) => [nameOf(object), object] as const);
-  assertEquals(new Set(named.map(([name]) => name)).size, named.length, "no object comes twice");
-  return Object.fromEntries(named.toSorted(([a], [b]) => a < b ? -1 : 1));
-}
-
-Deno.test("helm lint finds nothing, with the chart's own values and with each of ci/", async () => {
-  for (const file of [undefined, ...VALUES]) {
-    const args = file === undefined ? [] : [`--values=${CHART}/ci/${file}`];
-    const linted = await helm({ home }, "lint", "--strict", CHART, ...args);
-    assertEquals(linted.code, 0, `${file}: ${linted.stdout}${linted.stderr}`);
-    assert(!/\[(WARNING|ERROR)\]/.test(linted.stdout), linted.stdout);
+Deno.test("helm lint passes with the defaults and with each example", async () => {
+  for (const flags of [[], ...EXAMPLES.map((name) => [exampleValues(name)])]) {
+    await succeeds(helm(["lint", "--strict", CHART, ...flags]));
   }
 });
 
-for (const folder of [".", ...OVERLAYS]) {
-  const args = folder === "." ? [] : [exampleValues(folder)];
-  Deno.test(`the chart makes what kubectl apply -k deploy/${folder === "." ? "" : folder} makes`, async () => {
-    const [chart, overlay] = await Promise.all([templated(home, ...args), kustomized(folder)]);
-    const [made, wanted] = [byName(chart), byName(overlay)];
-    assertEquals(Object.keys(made), Object.keys(wanted));
-    assertEquals(made, wanted);
-  });
-}
-
-for (
-  const [component, enabled] of [
-    ["network-policy", "networkPolicy"],
-    ["pod-disruption-budget", "podDisruptionBudget"],
-    ["service-monitor", "serviceMonitor"],
-  ] as const
-) {
-  Deno.test(`the chart's ${enabled} is the component ${component}`, async () => {
-    const made = byName(await templated(home, `--set=${enabled}.enabled=true`));
-    const wanted = byName(await kustomized(`components/${component}`));
-    assertEquals(Object.keys(wanted).length, 1);
-    for (const [name, object] of Object.entries(wanted)) assertEquals(made[name], object);
-    const without = byName(await templated(home, `--set=${enabled}.enabled=false`));
-    assertEquals(without[Object.keys(wanted)[0]!], undefined);
-  });
-}
-
-Deno.test("the chart's tls and httpAuth are the components http-tls and http-access", async () => {
-  const flags = ["--set=tls.secretName=externaldatabase-operator-tls", "--set=httpAuth.enabled=true"];
-  const [chart, overlay] = await Promise.all([
-    templated(home, ...flags),
-    composed(".", ["http-tls", "http-access"]),
-  ]);
-  const unlabelled = (objects: Manifest[]) => {
-    for (const { metadata } of objects) if (/-(reviews|reader)$/.test(metadata.name)) delete metadata.labels;
-    return byName(objects);
-  };
-  const [made, wanted] = [unlabelled(chart), unlabelled(overlay)];
-  assertEquals(Object.keys(made), Object.keys(wanted));
-  assertEquals(made, wanted);
-});
-
-Deno.test("every value reaches its object", async () => {
-  const made = byName(await templated(home, exampleValues("everything")));
-  const text = stringify(made, { lineWidth: 0 });
+Deno.test("optional values appear in the rendered objects", () => {
+  const text = stringify(everything, { lineWidth: 0 });
   for (
     const word of [
       "registry.example:5000/team/externaldatabase-operator@sha256:0123456789abcdef",
@@ -136,8 +50,7 @@ Deno.test("every value reaches its object", async () => {
       "cidr: 10.0.0.1/32",
     ]
   ) assertStringIncludes(text, word);
-  const { template } = made["Deployment externaldatabase-system/externaldatabase-operator"]!.spec;
-  const [{ env, args, volumeMounts }] = template.spec.containers;
+  const [{ env, args, volumeMounts }] = podOf(everything).containers;
   const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
   assertEquals(
     Object.fromEntries(Object.entries(variables).filter(([name]) => /^(EDB|AWS)_/.test(name))),
@@ -164,72 +77,131 @@ Deno.test("every value reaches its object", async () => {
   );
   assertEquals(args.at(-1), "--shards=1");
   assertEquals(volumeMounts.length, 3);
-  const bound = made["RoleBinding team-a/externaldatabase-operator-connections"];
-  assertEquals(bound?.["subjects"][0].namespace, "externaldatabase-system");
-  assertEquals(made["ClusterRoleBinding externaldatabase-operator-connections"], undefined);
 });
 
-/** Values that are wrong, and what is said of them. */
-const WRONG: readonly (readonly [string, RegExp])[] = [
-  ["--set=provider=azure", /provider.*(one of|'none')/s],
-  ["--set=replica=2", /additional properties 'replica' not allowed/],
-  ["--set=replicas=many", /replicas.*want integer/s],
-  ['--set-json=allowNet=["db.cloud.example"]', /allowNet\/0.*does not match pattern/s],
-  ['--set-json=allowNet=["*"]', /allowNet\/0.*does not match pattern/s],
-  ['--set-json=allowNet=["a.example:443,b.example:443"]', /allowNet\/0.*does not match pattern/s],
-  ["--set=operator.pollInterval=fast", /pollInterval.*does not match pattern/s],
-  ["--set=operator.pollintervall=5m", /additional properties 'pollintervall' not allowed/],
-  ["--set=terminationGracePeriodSeconds=30", /terminationGracePeriodSeconds.*minimum/s],
-  ["--set=podDisruptionBudget.maxUnavailable=0", /maxUnavailable/],
-  ["--set=image.digest=latest", /digest.*does not match pattern/s],
-  ['--set-json=awsRds.parameters={"multiAz":true}', /multiAz.*want string/s],
-  ["--set=provider=http", /set http\.url to the cloud's base URL/],
-  ["--set=provider=postgres", /set postgres\.serversSecret\.name/],
-  [
-    "--set=provider=postgres,postgres.serversSecret.name=s",
-    /set postgres\.hosts to the host:port of each server/,
-  ],
-  ["--set=provider=aws-rds", /set awsRds\.region/],
-  ["--set=provider=simulated", /set replicas to 1/],
-  ["--set=connectionSecrets.scope=named", /set connectionSecrets\.namespaces/],
-  ['--set-json=connectionSecrets.namespaces=["team-a"]', /goes with connectionSecrets\.scope named/],
-  [
-    '--set-json=namespaces=["team-a"],connectionSecrets={"scope":"named","namespaces":["team-b"]}',
-    /"team-b", which is not one of namespaces/,
-  ],
-];
-
-for (const [flag, words] of WRONG) {
-  Deno.test(`${flag} is refused with words that help`, async () => {
-    const refused = await helm({ home }, "template", "x", CHART, flag);
-    assert(refused.code !== 0, `it was taken: ${refused.stdout.slice(0, 200)}`);
-    assertMatch(refused.stderr, words);
-    assertEquals(/nil pointer|panic|goroutine/.test(refused.stderr), false, refused.stderr);
+for (
+  const [provider, variable, secret, hosts] of [
+    ["http", "EDB_CLOUD_TOKEN_FILE", "externaldatabase-cloud", "cloud.example:443"],
+    [
+      "postgres",
+      "EDB_POSTGRES_URL_FILE",
+      "externaldatabase-servers",
+      "db16.internal:5432,db17.internal:5432",
+    ],
+  ] as const
+) {
+  Deno.test(`the ${provider} provider gets its credentials and access to its hosts`, async () => {
+    const { containers: [{ env, volumeMounts }], volumes } = podOf(
+      await renderChart(exampleValues(provider)),
+    );
+    const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
+    const { name, items } = volumes[0].projected.sources[0].secret;
+    assertEquals(name, secret);
+    assertEquals(variables[variable], `${volumeMounts[0].mountPath}/${items[0].path}`);
+    assertEquals(variables.ALLOWED_HOSTS, `kubernetes.default.svc:443,0.0.0.0:8080,${hosts}`);
   });
 }
 
-Deno.test("one host is one value, and the process's permissions name no more", async () => {
-  const made = await templated(home, '--set-json=allowNet=["db.cloud.example:443"]');
-  const { template } = made.find(({ kind }) => kind === "Deployment")!.spec;
-  const [{ command, env }] = template.spec.containers;
-  const hosts = env.find(({ name }: Manifest) => name === "ALLOWED_HOSTS").value;
-  assertEquals(hosts, "kubernetes.default.svc:443,0.0.0.0:8080,db.cloud.example:443");
-  for (const flag of command) {
-    assert(!/^(-A|--allow-all|--allow-(run|write|ffi|sys|import))/.test(flag), flag);
-  }
-  assertEquals(command.filter((flag: string) => flag.startsWith("--allow-net")), [
-    "--allow-net=$(ALLOWED_HOSTS)",
-  ]);
+Deno.test("the aws-rds provider gets its IAM role and parameters", async () => {
+  const objects = await renderChart(exampleValues("aws-rds"));
+  const { roleArn, parameters } = parse(read(`${CHART}/ci/aws-rds-values.yaml`)).awsRds;
+  assertEquals(
+    findKind(objects, "ServiceAccount").metadata.annotations["eks.amazonaws.com/role-arn"],
+    roleArn,
+  );
+  const { metadata, data } = findKind(objects, "ConfigMap");
+  assertEquals(JSON.parse(data["parameters.json"]), parameters);
+  assertEquals(podOf(objects).volumes[0].projected.sources, [{ configMap: { name: metadata.name } }]);
 });
 
-Deno.test("the chart is packaged with its CRDs, and the package makes the same", async () => {
-  const packed = await helm({ home }, "package", CHART, "--destination", home);
-  assertEquals(packed.code, 0, packed.stderr);
-  const file = /saved it to: (\S+)/.exec(packed.stdout)?.[1] ?? "";
-  const [fromFile, fromFolder] = await Promise.all(
-    [file, CHART].map((chart) => helm({ home }, "template", NAME, chart, `--namespace=${SYSTEM}`)),
+Deno.test("tls.secretName mounts the certificate and switches probes and scrapes to HTTPS", () => {
+  const { containers: [container], volumes } = podOf(everything);
+  for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"]) {
+    assertEquals(container[probe].httpGet.scheme, "HTTPS");
+  }
+  const mount = container.volumeMounts.find(({ mountPath }: Manifest) =>
+    mountPath === "/etc/externaldatabase/http"
   );
-  assert(fromFile && fromFolder);
-  assertEquals(fromFile.stdout, fromFolder.stdout);
-  assertStringIncludes(fromFile.stdout, "name: externaldatabases.crd.my.domain");
+  assertEquals(volumes.find(({ name }: Manifest) => name === mount.name).secret.secretName, `${NAME}-tls`);
+  assertEquals(findKind(everything, "ServiceMonitor").spec.endpoints[0].scheme, "https");
+});
+
+Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", () => {
+  assertEquals(findKind(everything, "PrometheusRule").spec, parse(read(`${CHART}/files/alerts.yaml`)));
+  const { data } = everything.find(({ metadata }) => metadata.labels?.grafana_dashboard === "1")!;
+  assertEquals(JSON.parse(data[`${NAME}.json`]), JSON.parse(read(`${CHART}/files/dashboard.json`)));
+});
+
+Deno.test("disabled objects are not rendered", async () => {
+  const kinds = (await renderChart("--set=podDisruptionBudget.enabled=false")).map(({ kind }) => kind);
+  assertNotMatch(
+    kinds.join(),
+    /PodDisruptionBudget|NetworkPolicy|ServiceMonitor|PrometheusRule|ConfigMap|Namespace/,
+  );
+});
+
+Deno.test("the NetworkPolicy allows only scrapes, DNS and HTTPS, and blocks node metadata addresses", async () => {
+  const namespace = (name: string) => ({
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": name } },
+  });
+  assertEquals(findKind(await renderChart("--set=networkPolicy.enabled=true"), "NetworkPolicy").spec, {
+    podSelector: { matchLabels: { app: NAME } },
+    policyTypes: ["Ingress", "Egress"],
+    ingress: [{ from: [namespace("monitoring")], ports: [{ port: 8080 }] }],
+    egress: [{
+      to: [{ ...namespace("kube-system"), podSelector: { matchLabels: { "k8s-app": "kube-dns" } } }],
+      ports: [{ port: 53, protocol: "UDP" }, { port: 53, protocol: "TCP" }],
+    }, {
+      to: [
+        { ipBlock: { cidr: "0.0.0.0/0", except: ["169.254.0.0/16"] } },
+        { ipBlock: { cidr: "::/0", except: ["fe80::/10"] } },
+      ],
+      ports: [{ port: 443 }, { port: 6443 }],
+    }],
+  });
+});
+
+/** Invalid arguments of `--set`, and the value that the error must name. */
+const INVALID_VALUES = {
+  "provider=azure": "provider",
+  "replica=2": "replica",
+  "replicas=many": "replicas",
+  "allowNet={db.cloud.example}": "allowNet",
+  "allowNet={*}": "allowNet",
+  "allowNet={a.example:443\\,b.example:443}": "allowNet",
+  "operator.pollInterval=fast": "pollInterval",
+  "operator.pollintervall=5m": "pollintervall",
+  "terminationGracePeriodSeconds=30": "terminationGracePeriodSeconds",
+  "podDisruptionBudget.maxUnavailable=0": "maxUnavailable",
+  "image.digest=latest": "digest",
+  "awsRds.parameters.multiAz=true": "multiAz",
+  "provider=http": "http.url",
+  "provider=postgres": "postgres.serversSecret.name",
+  "provider=postgres,postgres.serversSecret.name=s": "postgres.hosts",
+  "provider=aws-rds": "awsRds.region",
+  "provider=simulated": "replicas",
+  "connectionSecrets.scope=named": "connectionSecrets.namespaces",
+  "connectionSecrets.namespaces={team-a}": "connectionSecrets.scope",
+  "namespaces={team-a},connectionSecrets.scope=named,connectionSecrets.namespaces={team-b}": "team-b",
+};
+
+for (const [values, name] of Object.entries(INVALID_VALUES)) {
+  Deno.test(`${values} is rejected with an error that names ${name}`, async () => {
+    const { code, stderr } = await helm(["template", CHART, "--set", values]);
+    assert(code !== 0);
+    assertStringIncludes(stderr, name);
+    assertNotMatch(stderr, /nil pointer|panic|failed parsing/);
+  });
+}
+
+Deno.test("the packaged chart renders the same objects, including the CRDs", async () => {
+  const dir = await Deno.makeTempDir();
+  try {
+    await succeeds(helm(["package", CHART, "--destination", dir]));
+    const rendered = await succeeds(helm(["template", `${dir}/${NAME}-${OPERATOR_VERSION}.tgz`]));
+    assertEquals(rendered, await succeeds(helm(["template", CHART])));
+    assertStringIncludes(rendered, "name: externaldatabases.crd.my.domain");
+  } finally {
+    await Deno.remove(dir, { recursive: true });
+  }
 });

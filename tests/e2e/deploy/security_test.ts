@@ -1,76 +1,35 @@
 /** Security properties of the default installation, on a real API server. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { getFrom, REMOTE_PEER } from "../../support/peer.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { whileCrdsGo } from "../support/crd.ts";
-import { asList, kustomized } from "../support/helm.ts";
-import { becomesReady, NAME, SYSTEM, whileInstalled, withKube } from "../support/installed.ts";
-import type { Kube } from "../support/kube.ts";
-import { apply, conditionOf, manifest, read } from "../support/operator.ts";
+import {
+  createDatabase,
+  HTTP_PROVIDER,
+  installOperator,
+  PERMISSION_ERROR,
+  withKube,
+} from "../support/installed.ts";
+import { apply, conditionOf, fastCloud, manifest, read } from "../support/operator.ts";
+import { assertSecretWritesAreLimited, client } from "./support.ts";
 
-const BINDING = "servicebinding.io/postgresql";
-const MARKER = { "db.my.domain/uid": "1234" };
-
-/** Returns functions that run a kubectl command, split at spaces, as one user. */
-function client(kube: Kube, kubeconfig = kube.kubeconfig) {
-  const run = (command: string, ...objects: unknown[]) =>
-    kube.kubectlWith(
-      { kubeconfig, ...(objects.length > 0 && { stdin: asList(objects) }) },
-      ...command.split(" "),
-    );
-  return {
-    run,
-    async ok(command: string, ...objects: unknown[]) {
-      const { code, stdout, stderr } = await run(command, ...objects);
-      assertEquals(code, 0, stderr);
-      return stdout;
-    },
-    async denied(command: string, ...objects: unknown[]) {
-      assertStringIncludes((await run(command, ...objects)).stderr, "ValidatingAdmissionPolicy", command);
-    },
-  };
-}
-
-function secret(name: string, type: string, labels = {}) {
-  const annotations = { "kubernetes.io/service-account.name": "default" };
-  return {
-    apiVersion: "v1",
-    kind: "Secret",
-    type,
-    metadata: { name, namespace: "kube-system", labels, annotations },
-  };
-}
-
-async function assertSecretWritesAreLimited(kube: Kube): Promise<void> {
-  const operator = client(kube, await accountKubeconfig(kube, SYSTEM, NAME));
-  const token = secret("token", "kubernetes.io/service-account-token", MARKER);
-  await eventually(
-    "the policy is active",
-    async () =>
-      /ValidatingAdmissionPolicy/.test((await operator.run("create --dry-run=server -f -", token)).stderr),
-  );
-  for (const foreign of [token, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
-    await operator.denied("create -f -", foreign);
-    await client(kube).ok("create -f -", foreign);
-    await operator.denied("label --overwrite -f - db.my.domain/uid=5678", foreign);
-    await operator.denied("delete -f -", foreign);
-  }
-  const own = secret("own", BINDING, MARKER);
-  await operator.ok("create -f -", own);
-  await operator.ok("label --overwrite -f - db.my.domain/uid=5678", own);
-  await operator.denied("label -f - db.my.domain/uid-", own);
-  await operator.ok("delete -f -", own);
-}
-
-Deno.test("default kustomize installation", async (t) => {
+Deno.test("default Helm installation", async (t) => {
   await withKube(async (kube) => {
+    await using stack = new AsyncDisposableStack();
+    const cloud = fastCloud();
+    const server = stack.adopt(serveCloud(cloud), (server) => server.close());
+    const child = await installOperator(kube, server.url, HTTP_PROVIDER, "--set=operator.logLevel=debug");
+    stack.defer(() => child.end());
     const admin = client(kube);
-    await admin.ok("apply -f -", ...await kustomized("."));
+    const protect = (namespace: string, deletionProtection: boolean) =>
+      apply(kube, manifest(namespace, "orders", { connectionSecretRef: {}, deletionProtection }));
     await t.step(
       "the operator's token writes only connection Secrets",
       () => assertSecretWritesAreLimited(kube),
     );
+    await Promise.all(["team-a", "team-b", "elsewhere"].map((each) => createDatabase(kube, each, "orders")));
 
     await t.step("a tenant cannot write status, access classes or read other namespaces", async () => {
       for (const role of ["externaldatabase-view", "externaldatabase-edit"]) {
@@ -79,8 +38,11 @@ Deno.test("default kustomize installation", async (t) => {
         );
       }
       const tenant = client(kube, await accountKubeconfig(kube, "team-a", "default"));
-      await tenant.ok("create -f -", { ...manifest("team-a", "orders"), status: { providerId: "stolen" } });
-      assertEquals((await read(kube, "team-a", "orders"))?.status?.providerId, undefined);
+      const created = await tenant.ok("create --dry-run=server -o json -f -", {
+        ...manifest("team-a", "forged"),
+        status: { providerId: "stolen" },
+      });
+      assertEquals(JSON.parse(created).status?.providerId, undefined);
       for (
         const command of [
           'patch edb orders -n team-a --subresource=status --type=merge -p {"status":{"providerId":"stolen"}}',
@@ -92,22 +54,9 @@ Deno.test("default kustomize installation", async (t) => {
         ]
       ) assertStringIncludes((await tenant.run(command)).stderr, "Forbidden", command);
     });
-  });
-});
-
-Deno.test("default Helm installation", async (t) => {
-  await whileInstalled([], async ({ kube, cloud, child }) => {
-    const admin = client(kube);
-    const protect = (namespace: string, deletionProtection: boolean) =>
-      apply(kube, manifest(namespace, "orders", { connectionSecretRef: {}, deletionProtection }));
-    await t.step(
-      "the operator's token writes only connection Secrets",
-      () => assertSecretWritesAreLimited(kube),
-    );
-    await Promise.all(["team-a", "team-b", "elsewhere"].map((each) => becomesReady(kube, each, "orders")));
 
     await t.step("IDs and endpoints are reachable only by port-forward", async () => {
-      const { url } = JSON.parse(await child.line((line) => line.includes('"url"')));
+      const { url } = JSON.parse(await child.line((line) => line.includes('"OperatorStarted"')));
       const { providerId, endpoint } = (await read(kube, "team-a", "orders"))!.status!;
       assertStringIncludes((await getFrom("127.0.0.1", `${url}/api/fleet`)).body, providerId!);
       for (const path of ["/api/fleet", "/healthz", "/readyz", "/metrics"]) {
@@ -145,6 +94,8 @@ Deno.test("default Helm installation", async (t) => {
       await eventually("the password changes", async () => await password() !== before, 30_000, 250);
       await admin.ok("delete edb orders -n team-a --timeout=60s");
       assertEquals(await admin.ok("get secrets -n team-a -o name"), "");
+      assertEquals(cloud.databases().length, 2);
+      assertNotMatch(child.out, PERMISSION_ERROR);
     });
 
     await t.step("a protected resource cannot be deleted", async () => {

@@ -1,86 +1,105 @@
-/** The image as a cluster runs it: non-root, nothing writable, named permissions, nothing fetched. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { Image } from "../support/image.ts";
+/** Builds the image once, inspects it, and runs it like a pod against a real API server. */
+import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { globSync } from "node:fs";
+import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
+import { resolveContainer } from "../support/deployed.ts";
+import {
+  applyAll,
+  exampleValues,
+  findKind,
+  type Manifest,
+  renderChart,
+  ROOT,
+  succeeds,
+} from "../support/helm.ts";
+import { buildContainer, writeFiles } from "../support/image.ts";
+import { createDatabase, NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
+import { startKube } from "../support/kube.ts";
+import { freePorts, must } from "../support/process.ts";
 
-Deno.test("The image builds, and answers as a non-root user with nothing writable and no network needed", async (t) => {
-  const image = await Image.build();
-  try {
-    const config = await image.config();
-    const entrypoint: string[] = config.Entrypoint;
+Deno.test("the image", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const container = await buildContainer(stack);
+  const { Entrypoint, Labels, User } = container.config;
 
-    await t.step(
-      "deno task tool tools/release.ts --image gave it the version and the commit that it is made from",
-      async () => {
-        const { version } = JSON.parse(
-          await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)),
-        );
-        const { Labels } = config;
-        assertEquals(Labels["org.opencontainers.image.version"], version);
-        assert(
-          /^([0-9a-f]{40}|unknown)$/.test(Labels["org.opencontainers.image.revision"]),
-          JSON.stringify(Labels),
-        );
-      },
-    );
-    await t.step("it runs as a non-root user, by number", () => {
-      assertEquals(config.User, "65532:65532");
+  await t.step("has a version label", () => {
+    assertEquals(Labels["org.opencontainers.image.version"], OPERATOR_VERSION);
+  });
+
+  await t.step("contains exactly the npm packages in the SBOM", async () => {
+    const sbom = JSON.parse(await must(Deno.execPath(), ["task", "tool", "tools/release.ts"], { cwd: ROOT }));
+    const listed = sbom.components.filter(({ purl }: Manifest) => purl.startsWith("pkg:npm/"));
+    const cwd = `${container.root}/deno-dir/npm`;
+    const installed = globSync(["*/[!@]*/*/package.json", "*/@*/*/*/package.json"], { cwd })
+      .map((path) => JSON.parse(Deno.readTextFileSync(`${cwd}/${path}`)));
+    const ids = (packages: Manifest[]) => new Set(packages.map(({ name, version }) => `${name}@${version}`));
+    assertEquals(ids(installed), ids(listed));
+  });
+
+  await t.step("runs as a non-root user who cannot modify the program", async () => {
+    assertEquals(User, "65532:65532");
+    const script = "id -u && ! touch /app/x && ! touch /deno-dir/x";
+    assertEquals(await succeeds(container.run("sh", "-c", script)), "65532\n");
+  });
+
+  // Chroot isolation does not support a read-only root file system.
+  await must("chmod", ["-R", "a-w", container.root]);
+  const outputs = {
+    "--version": [OPERATOR_VERSION],
+    "--help": ["statechart"],
+    "start --help": ["--provider"],
+    "statechart": ["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"],
+  };
+  for (const [args, expected] of Object.entries(outputs)) {
+    await t.step(`runs ${args}`, async () => {
+      const { code, stdout, stderr } = await container.run(...Entrypoint, ...args.split(" "));
+      assertEquals([code, stderr], [0, ""]);
+      for (const word of expected) assertStringIncludes(stdout, word);
     });
-    await t.step("its permissions are named: no -A, no bare permission, no child process, no writing", () => {
-      for (const flag of entrypoint) {
-        assert(!/^(-A|--allow-all|-[NRWES]|-P)$/.test(flag), flag);
-        assert(!/^--allow-(run|write|ffi|sys|import)/.test(flag), flag);
-        assert(!flag.startsWith("--allow-") || /=./.test(flag), `${flag} names nothing`);
-      }
-      assert(entrypoint.includes("--cached-only") && entrypoint.includes("--no-prompt"));
-    });
-    await t.step("--version is that of deno.json", async () => {
-      const { version } = JSON.parse(
-        await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)),
-      );
-      const output = await image.run(["--version"], { readOnly: true });
-      assertEquals([output.code, output.stderr], [0, ""]);
-      assertStringIncludes(output.stdout, version);
-    });
-    await t.step("--help answers", async () => {
-      const output = await image.run(["--help"], { readOnly: true });
-      assertEquals(output.code, 0, output.stderr);
-      assertStringIncludes(output.stdout, "statechart");
-      assertEquals(output.stderr, "");
-    });
-    await t.step("start --help answers", async () => {
-      const output = await image.run(["start", "--help"], { readOnly: true });
-      assertEquals(output.code, 0, output.stderr);
-      assertStringIncludes(output.stdout, "--provider");
-    });
-    await t.step("statechart draws every state", async () => {
-      const output = await image.run(["statechart"], { readOnly: true });
-      assertEquals(output.code, 0, output.stderr);
-      for (const state of ["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]) {
-        assertStringIncludes(output.stdout, state);
-      }
-    });
-    await t.step("the built page is in it, where its permissions let it be read", async () => {
-      const output = await image.run(["-c", "cat /app/dist/page/index.html; ls /app/dist/page/assets"], {
-        entrypoint: ["/bin/sh"],
-      });
-      assertEquals(output.code, 0, output.stderr);
-      const [script] = /\/assets\/page\.[0-9a-f]+\.js/.exec(output.stdout) ?? [];
-      assert(script !== undefined && output.stdout.includes(`\n${script.slice(8)}`), output.stdout);
-      assert(entrypoint.some((flag) => /^--allow-read=.*\/app\/dist\/page(,|$)/.test(flag)));
-    });
-    await t.step("start outside a cluster ends with an error that says what to do", async () => {
-      const output = await image.run(["start"], { readOnly: true });
-      assert(output.code !== 0);
-      assertStringIncludes(output.stderr, "demo");
-      assertEquals(/Uncaught|NotCapable|\n +at /.test(output.stderr), false, output.stderr);
-    });
-    await t.step("the user cannot write where the program lies", async () => {
-      const script =
-        "id -u; touch /app/x 2> /dev/null && echo app; touch /deno-dir/x 2> /dev/null && echo cache; true";
-      const output = await image.run(["-c", script], { entrypoint: ["/bin/sh"] });
-      assertEquals([output.code, output.stdout], [0, "65532\n"], output.stderr);
-    });
-  } finally {
-    await image.remove();
   }
+
+  await t.step("suggests the demo when started outside a cluster", async () => {
+    const { code, stderr } = await container.run(...Entrypoint, "start");
+    assert(code !== 0);
+    assertStringIncludes(stderr, "demo");
+    assertNotMatch(stderr, /Uncaught|NotCapable|\n +at /);
+  });
+
+  await t.step(
+    "manages a database and serves the dashboard with the chart's command and ServiceAccount",
+    async () => {
+      const kube = stack.adopt(await startKube(), (kube) => kube.stop());
+      const kubectl = (command: string) => succeeds(kube.kubectl(...command.split(" ")));
+      const objects = await renderChart(exampleValues("simulated"), "--set=renderNamespace=true");
+      await applyAll(kube, objects);
+      await kubectl("wait --for=condition=Established crd --all");
+      await writeFiles(`${container.root}/var/run/secrets/kubernetes.io/serviceaccount`, {
+        "token": (await kubectl(`create token ${NAME} -n ${SYSTEM}`)).trim(),
+        "ca.crt": kube.ca,
+        "namespace": SYSTEM,
+      });
+      const address = `127.0.0.1:${freePorts(1)[0]}`;
+      const { command, args, env } = resolveContainer(findKind(objects, "Deployment"), {
+        "443": new URL(kube.url).port,
+        "0.0.0.0:8080": address,
+      });
+      const log = await container.start([...command, ...args], env);
+      const get = async (path: string) => {
+        const response = await fetch(`http://${address}${path}`);
+        assertEquals(response.status, 200, path);
+        return await response.text();
+      };
+      try {
+        await createDatabase(kube, "default", "orders");
+        const [script] = /\/assets\/[\w.]+\.js/.exec(await get("/"))!;
+        for (const path of [script, "/healthz", "/readyz", "/metrics"]) await get(path);
+        await kubectl(`get lease ${NAME} -n ${SYSTEM}`);
+        assertStringIncludes(await kubectl("get events"), "orders");
+        await kubectl("delete edb orders --timeout=60s");
+      } catch (cause) {
+        throw new Error(`Operator log:\n${log().slice(-4_000)}`, { cause });
+      }
+      assertNotMatch(log(), PERMISSION_ERROR);
+    },
+  );
 });

@@ -1,14 +1,10 @@
-/**
- * What the program serves at /metrics passes promtool's lint: names, units, help.
- *
- * @module
- */
+/** Lints the names, units and help texts of the running operator's metrics. */
 import { assert, assertEquals } from "@std/assert";
 import { Child } from "../../unit/cli/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { promtool } from "../support/promtool.ts";
 
-Deno.test("promtool finds no fault with the metrics of a demo that runs, and finds one that is planted", async () => {
+Deno.test("the demo's metrics pass promtool's lint", async () => {
   const directory = await Deno.makeTempDir();
   const permissions = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];
   const child = new Child(
@@ -17,7 +13,7 @@ Deno.test("promtool finds no fault with the metrics of a demo that runs, and fin
     { cwd: directory },
   );
   try {
-    const line = await child.line((l) => /http:\/\/127\.0\.0\.1:\d+\//.test(l) && /page/i.test(l));
+    const line = await child.line((l) => /http:\/\/127\.0\.0\.1:\d+\//.test(l) && /page|dashboard/i.test(l));
     const base = /http:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0];
     let text = "";
     await eventually("the samples are Ready", async () => {
@@ -30,7 +26,7 @@ Deno.test("promtool finds no fault with the metrics of a demo that runs, and fin
       ["check", "metrics"],
       text.replaceAll("externaldatabase_transitions_total", "transitionsInMs"),
     );
-    assert(bad.code !== 0, "a name in camel case with an abbreviated unit is refused");
+    assert(bad.code !== 0, "promtool must reject a badly named metric");
   } finally {
     await child.end();
     await Deno.remove(directory, { recursive: true });

@@ -5,20 +5,18 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { parseAllDocuments } from "yaml";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
+import { renderRbac } from "../support/helm.ts";
 import { freshNamespace, type Kube, sharedKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, manifest, read } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
 
-const BASE = new URL("../../../deploy/base", import.meta.url).pathname;
 const SYSTEM = "externaldatabase-system";
 const ACCOUNT = "externaldatabase-operator";
-const RIGHTS = /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/;
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -52,11 +50,8 @@ async function classCondition(kube: Kube, name: string, type: string): Promise<s
 const live = (cloud: SimulatedCloud) => cloud.databases().map((d) => d.name).toSorted();
 
 Deno.test("two classes side by side: each its account, its token read from the one Secret that it names; a rotation and a lost class", async () => {
-  const rendered = (await kube.kubectl("kustomize", BASE)).stdout;
   const rights = [
-    ...parseAllDocuments(rendered).map((document) => document.toJSON()).filter(({ kind }) =>
-      RIGHTS.test(kind)
-    ),
+    ...await renderRbac(),
     {
       apiVersion: "rbac.authorization.k8s.io/v1",
       kind: "Role",

@@ -5,7 +5,6 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { parse, parseAllDocuments } from "yaml";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { main } from "../../unit/cli/support.ts";
@@ -13,14 +12,13 @@ import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self_signed.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
+import { renderRbac } from "../support/helm.ts";
 import { freshNamespace, type Kube, sharedKube } from "../support/kube.ts";
 import { fastCloud } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
 import { run } from "../support/process.ts";
 
-const DEPLOY = new URL("../../../deploy/", import.meta.url).pathname;
 const SYSTEM = "externaldatabase-system";
-const RIGHTS = /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/;
 
 async function must(kube: Kube, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await kube.kubectl(...args);
@@ -28,32 +26,11 @@ async function must(kube: Kube, ...args: string[]): Promise<string> {
   return stdout.trim();
 }
 
-/** What kustomize makes of the base with components of `deploy/`. */
-async function rendered(
-  kube: Kube,
-  ...components: string[]
-): Promise<{ kind: string; [key: string]: unknown }[]> {
-  const directory = await Deno.realPath(await Deno.makeTempDir());
-  const up = "../".repeat(directory.split("/").length - 1);
-  try {
-    await Deno.writeTextFile(
-      `${directory}/kustomization.yaml`,
-      JSON.stringify({
-        resources: [`${up}${DEPLOY.slice(1)}base`],
-        components: components.map((name) => `${up}${DEPLOY.slice(1)}components/${name}`),
-      }),
-    );
-    return parseAllDocuments(await must(kube, "kustomize", directory)).map((document) => document.toJSON());
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
-}
-
 Deno.test("a real API server lets the scraper get metrics, the viewer the page, and an account that is just there neither", async () => {
   const kube = await sharedKube();
   await installCrd(kube);
   const ns = await freshNamespace(kube, "http");
-  const items = (await rendered(kube, "http-access", "http-tls")).filter(({ kind }) => RIGHTS.test(kind));
+  const items = await renderRbac("--set=httpAuth.enabled=true");
   const applied = await kube.kubectlWith(
     { stdin: JSON.stringify({ apiVersion: "v1", kind: "List", items }) },
     ...["apply", "-f", "-"],
@@ -69,7 +46,7 @@ Deno.test("a real API server lets the scraper get metrics, the viewer the page, 
   };
   const [scraper, viewer, nobody] = [
     await token("scraper", "externaldatabase-metrics-reader"),
-    await token("viewer", "externaldatabase-page-reader"),
+    await token("viewer", "externaldatabase-dashboard-reader"),
     await token("nobody"),
   ];
   const directory = await Deno.makeTempDir();
@@ -185,54 +162,3 @@ async function statechartByToken(
   assertMatch((await show("orders", ...await by(`${tokens.viewer}x`))).err, /does not take the token/);
   await must(kube, "delete", "edb", "orders", "-n", ns, "--timeout=30s");
 }
-
-interface Probe {
-  readonly httpGet: { readonly scheme: string };
-}
-
-/** The part of a Deployment that is looked at. */
-interface DeploymentObject {
-  readonly spec: {
-    readonly template: {
-      readonly spec: {
-        readonly containers: readonly [{
-          readonly command: readonly string[];
-          readonly env: readonly { readonly name: string; readonly value?: string }[];
-          readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
-          readonly startupProbe: Probe;
-          readonly livenessProbe: Probe;
-          readonly readinessProbe: Probe;
-        }];
-        readonly volumes: readonly { readonly name: string }[];
-      };
-    };
-  };
-}
-
-Deno.test("kustomize mounts the certificate, turns the probes to HTTPS, and installs rules and dashboard", async () => {
-  const kube = await sharedKube();
-  const all = await rendered(kube, "http-access", "http-tls");
-  const deployment = all.find(({ kind }) => kind === "Deployment") as unknown as DeploymentObject;
-  const { containers: [container], volumes } = deployment.spec.template.spec;
-  const probes = [container.startupProbe, container.livenessProbe, container.readinessProbe].map((p) =>
-    p.httpGet
-  );
-  assertEquals(probes.map(({ scheme }) => scheme), ["HTTPS", "HTTPS", "HTTPS"]);
-  const env = Object.fromEntries(
-    container.env.map(({ name, value }) => [name, value]),
-  );
-  assertEquals(env["EDB_HTTP_AUTH"], "kubernetes");
-  const mount = container.volumeMounts.find(({ name }) => name === "http-certificate");
-  assert(volumes.some(({ name }) => name === mount?.name));
-  assert(env["EDB_TLS_CERT_FILE"]?.startsWith(`${mount?.mountPath}/`));
-  const command = container.command.find((part) => part.startsWith("--allow-read="));
-  assertMatch(command ?? "", /(=|,)\/etc\/externaldatabase(,|$)/);
-  const monitoring = parseAllDocuments(await must(kube, "kustomize", `${DEPLOY}monitoring`)).map((d) =>
-    d.toJSON()
-  );
-  const [config, rule] = ["ConfigMap", "PrometheusRule"].map((kind) =>
-    monitoring.find((o) => o.kind === kind)
-  );
-  assert(JSON.parse(config.data["externaldatabase-operator.json"]).panels.length > 20);
-  assertEquals(rule.spec, parse(await Deno.readTextFile(`${DEPLOY}monitoring/alerts.yaml`)));
-});

@@ -5,16 +5,15 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { parseAllDocuments } from "yaml";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
+import { renderRbac } from "../support/helm.ts";
 import { freshNamespace, sharedKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, manifest, read } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
 
-const BASE = new URL("../../../deploy/base", import.meta.url).pathname;
 const SYSTEM = "externaldatabase-system";
 const ACCOUNT = "externaldatabase-operator";
 const LEASE = [
@@ -25,7 +24,6 @@ const LEASE = [
   SYSTEM,
   "-o=jsonpath={.spec.holderIdentity}",
 ];
-const RIGHTS = /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/;
 
 /** What a token that was stolen is not to be good for. `NS` is the namespace of the resources. */
 const REFUSED: readonly (readonly string[])[] = [
@@ -45,9 +43,7 @@ const REFUSED: readonly (readonly string[])[] = [
 Deno.test("with the rights that deploy/ gives, and no more, a resource lives its whole life; what else there is, is refused", async () => {
   const kube = await sharedKube();
   await installCrd(kube);
-  const rendered = (await kube.kubectl("kustomize", BASE)).stdout;
-  const rights = parseAllDocuments(rendered).map((document) => document.toJSON())
-    .filter(({ kind }) => RIGHTS.test(kind));
+  const rights = await renderRbac();
   assertEquals(rights.length, 12, "namespace, account, six roles, four of them bound");
   const stdin = JSON.stringify({ apiVersion: "v1", kind: "List", items: rights });
   const applied = await kube.kubectlWith({ stdin }, "apply", "-f", "-");

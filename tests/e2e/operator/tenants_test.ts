@@ -10,6 +10,7 @@ import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
+import { applyAll, renderRbac } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { conditionOf, fastCloud, manifest, messageOf, read } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
@@ -65,7 +66,7 @@ Deno.test("tenants", async (t) => {
   await using stack = new AsyncDisposableStack();
   const kube = stack.adopt(await startKube(), (kube) => kube.stop());
   await installCrd(kube);
-  await kubectl(kube, `apply -f ${new URL("../../../deploy/base/access.yaml", import.meta.url).pathname}`);
+  await applyAll(kube, await renderRbac("--show-only=templates/access.yaml"));
   const [flags, cloud, production] = [
     fastCloud(),
     fastCloud({ account: "standard" }),

@@ -1,14 +1,10 @@
-/**
- * Kubeconfigs of service accounts, for tests of what the operator may and may not do.
- *
- * @module
- */
+/** Creates kubeconfigs for ServiceAccounts, for tests of permissions. */
 import type { Kube } from "./kube.ts";
 
 /** Writes a kubeconfig with a fresh token of a service account, and returns its path. */
 export async function accountKubeconfig(kube: Kube, namespace: string, account: string): Promise<string> {
   const token = await kube.kubectl("create", "token", account, "-n", namespace);
-  if (token.code !== 0) throw new Error(`Making a token of "${account}" failed: ${token.stderr}`);
+  if (token.code !== 0) throw new Error(`Cannot create a token for "${account}": ${token.stderr}`);
   const path = `${kube.dir}/${namespace}.${account}.kubeconfig`;
   const config = {
     clusters: [{ name: "c", cluster: { server: kube.url, "certificate-authority": `${kube.dir}/ca.crt` } }],

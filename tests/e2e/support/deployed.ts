@@ -1,47 +1,51 @@
-/**
- * The operator as its Deployment describes it, run as a process of this machine: the manifest's own arguments, environment
- * and permissions, and a token of its ServiceAccount. Only addresses are others: a kubelet and a DNS are not here.
- *
- * @module
- */
+/** Runs the operator as a local process with the arguments, environment and permissions of its Deployment. */
 import { Child } from "../../unit/cli/support.ts";
 import { accountKubeconfig } from "./account.ts";
 import type { Kube } from "./kube.ts";
 import type { Manifest } from "./helm.ts";
 import { freePorts } from "./process.ts";
 
-/** Starts the one container of a Deployment that is in the cluster. `hosts` says where a `host:port` really is. */
+/** Resolves a container's variables as a kubelet would, and replaces cluster addresses with local addresses. */
+export function resolveContainer(deployment: Manifest, addresses: Readonly<Record<string, string>>) {
+  const [container] = deployment.spec.template.spec.containers;
+  const localize = (text: string) =>
+    Object.entries(addresses).reduce((result, [from, to]) => result.replaceAll(from, to), text);
+  const fields: Manifest = {
+    "metadata.name": "operator-0",
+    "metadata.namespace": deployment.metadata.namespace,
+  };
+  const env: Record<string, string> = {};
+  for (const { name, value, valueFrom } of container.env) {
+    env[name] = localize(value ?? fields[valueFrom.fieldRef.fieldPath]);
+  }
+  const expand = (args: string[]) =>
+    args.map((arg) => localize(arg).replace(/\$\((\w+)\)/g, (match, name) => env[name] ?? match));
+  return { command: expand(container.command), args: expand(container.args), env };
+}
+
+/** Starts the operator of an installed Deployment. `hosts` maps each provider's `host:port` to its local address. */
 export async function startDeployed(
   kube: Kube,
   namespace: string,
   name: string,
   hosts: Readonly<Record<string, string>> = {},
 ): Promise<Child> {
-  const answer = await kube.fetch(`/apis/apps/v1/namespaces/${namespace}/deployments/${name}`);
-  const deployment: Manifest = await answer.json();
-  if (!answer.ok) throw new Error(`Reading the Deployment "${name}" failed: ${deployment["message"]}`);
-  const { serviceAccountName, containers: [container] } = deployment["spec"].template.spec;
-  const [port] = freePorts(1) as [number];
-  const places = Object.entries({
+  const response = await kube.fetch(`/apis/apps/v1/namespaces/${namespace}/deployments/${name}`);
+  const deployment = await response.json();
+  if (!response.ok) throw new Error(`Cannot read Deployment "${name}": ${deployment.message}`);
+  const { command, args, env } = resolveContainer(deployment, {
     ...hosts,
     "kubernetes.default.svc:443": new URL(kube.url).host,
-    "0.0.0.0:8080": `127.0.0.1:${port}`,
+    "0.0.0.0:8080": `127.0.0.1:${freePorts(1)[0]}`,
   });
-  const here = (text: string) => places.reduce((said, [from, to]) => said.replaceAll(from, to), text);
-  const fields: Record<string, string> = { "metadata.name": "operator-0", "metadata.namespace": namespace };
-  const env: Record<string, string> = {};
-  for (const { name, value, valueFrom } of container.env) {
-    env[name] = here(value ?? fields[valueFrom.fieldRef.fieldPath]);
-  }
-  // Found by the kubeconfig instead, which holds the same token and authority as the pod's own files.
-  delete env["KUBERNETES_SERVICE_HOST"];
-  const words: string[] = container.command.map((word: string) =>
-    word.replace(/\$\((\w+)\)/g, (_, variable) => env[variable] ?? `$(${variable})`)
+  // A kubeconfig with the ServiceAccount's token replaces the in-cluster configuration.
+  delete env.KUBERNETES_SERVICE_HOST;
+  const kubeconfig = await accountKubeconfig(
+    kube,
+    namespace,
+    deployment.spec.template.spec.serviceAccountName,
   );
-  const kubeconfig = await accountKubeconfig(kube, namespace, serviceAccountName);
-  const permissions = words.filter((word) => /^--(allow|ignore)-/.test(word)).map((word) =>
-    word.startsWith("--allow-read=") ? `${word},${kube.dir}` : word
-  );
-  const args = [...container.args.map(here), `--kubeconfig=${kubeconfig}`];
-  return new Child(args, permissions, { env });
+  const permissions = command.filter((flag) => /^--(allow|ignore)-/.test(flag))
+    .map((flag) => flag.startsWith("--allow-read=") ? `${flag},${kube.dir}` : flag);
+  return new Child([...args, `--kubeconfig=${kubeconfig}`], permissions, { env });
 }

@@ -1,26 +1,22 @@
-/**
- * Runs Helm, and renders `deploy/` with Helm and kustomize.
- *
- * @module
- */
+/** Runs Helm and reads rendered manifests. */
+import { assertEquals } from "@std/assert";
 import { parseAllDocuments } from "yaml";
-import { findBinary, kubeBinaries } from "./kube.ts";
-import { must, type Output, run } from "./process.ts";
+import { findBinary, type Kube } from "./kube.ts";
+import { type Output, run } from "./process.ts";
 
-const ROOT = new URL("../../../", import.meta.url).pathname;
-
-/** The chart. */
+export const ROOT = new URL("../../../", import.meta.url).pathname;
 export const CHART = `${ROOT}deploy/helm/externaldatabase-operator`;
+/** The names of the chart's example values files. */
+export const EXAMPLES = [...Deno.readDirSync(`${CHART}/ci`)].map(({ name }) =>
+  name.replace("-values.yaml", "")
+).sort();
 
-/** The overlays of `deploy/` beside `deploy/` itself; the chart has an example of each name. */
-export const OVERLAYS = ["simulated", "http", "postgres", "aws-rds", "namespaced", "classes"] as const;
-
-/** The flag for the values of one of the chart's examples. */
+/** Returns the Helm flag that loads an example values file. */
 export function exampleValues(name: string): string {
   return `--values=${CHART}/ci/${name}-values.yaml`;
 }
 
-/** A Kubernetes object of a manifest. */
+/** Any Kubernetes object. */
 // deno-lint-ignore no-explicit-any
 export type Manifest = Record<string, any>;
 
@@ -29,73 +25,59 @@ export async function helmBinary(): Promise<string> {
   return Deno.env.get("HELM") || await findBinary("helm");
 }
 
-/**
- * Runs helm with settings of its own in `home`, and as the user of a kubeconfig. Without one it reaches no cluster. A
- * failure is in `code` and `stderr`.
- */
-export async function helm(
-  options: { readonly home: string; readonly kubeconfig?: string; readonly stdin?: string },
-  ...args: string[]
-): Promise<Output> {
-  const { home, kubeconfig, stdin } = options;
-  const env = {
-    HOME: home,
-    ...Object.fromEntries(
-      ["CACHE", "CONFIG", "DATA"].map((kind) => [`HELM_${kind}_HOME`, `${home}/${kind}`]),
-    ),
-    KUBECONFIG: kubeconfig ?? `${home}/none`,
-  };
-  const input = stdin === undefined ? {} : { stdin };
-  return await run(await helmBinary(), args, { env, timeoutMs: 120_000, ...input });
+/** Runs Helm as the administrator of `kube`, or without a cluster. Does not throw if Helm fails. */
+export async function helm(args: readonly string[], kube?: Kube): Promise<Output> {
+  const env = kube ? { KUBECONFIG: kube.kubeconfig, HOME: kube.dir } : { KUBECONFIG: "/nonexistent" };
+  return await run(await helmBinary(), args, { env, timeoutMs: 120_000 });
 }
 
-/** The objects of a text of YAML documents. Throws the first error of its syntax. */
-export function manifests(text: string): Manifest[] {
+/** Asserts that a command succeeds, and returns its standard output. */
+export async function succeeds(command: Promise<Output>): Promise<string> {
+  const { code, stdout, stderr } = await command;
+  assertEquals(code, 0, stdout + stderr);
+  return stdout;
+}
+
+/** Parses multi-document YAML. */
+export function parseManifests(text: string): Manifest[] {
   return parseAllDocuments(text).flatMap((document) => {
-    if (document.errors[0] !== undefined) throw document.errors[0];
-    const object = document.toJSON();
-    return object === null ? [] : [object];
+    assertEquals(document.errors, []);
+    return document.toJSON() ?? [];
   });
 }
 
-/** Objects as kubectl takes them on its standard input. */
+/** Serializes objects for `kubectl -f -`. */
 export function asList(items: readonly unknown[]): string {
   return JSON.stringify({ apiVersion: "v1", kind: "List", items });
 }
 
-/** What kustomize makes of a folder of `deploy/`; `.` is `deploy/` itself. */
-export async function kustomized(folder: string): Promise<Manifest[]> {
-  const { kubectl } = await kubeBinaries();
-  return manifests(await must(kubectl!, ["kustomize", `${ROOT}deploy/${folder}`]));
+/** Renders the chart with the default release name and namespace. */
+export async function renderChart(...flags: string[]): Promise<Manifest[]> {
+  const release = ["externaldatabase-operator", CHART, "--namespace=externaldatabase-system"];
+  return parseManifests(await succeeds(helm(["template", ...release, ...flags])));
 }
 
-/** What kustomize makes of folders of `deploy/`: the one, with components of it. */
-export async function composed(folder: string, components: readonly string[]): Promise<Manifest[]> {
-  const { kubectl } = await kubeBinaries();
-  const dir = await Deno.realPath(await Deno.makeTempDir({ prefix: "externaldatabase-kustomize-" }));
-  try {
-    // A kustomization names its parts by relative paths alone.
-    const deploy = `${"../".repeat(dir.split("/").length - 1)}${ROOT.slice(1)}deploy`;
-    const kustomization = {
-      resources: [`${deploy}/${folder}`],
-      components: components.map((name) => `${deploy}/components/${name}`),
-    };
-    await Deno.writeTextFile(`${dir}/kustomization.yaml`, JSON.stringify(kustomization));
-    return manifests(await must(kubectl!, ["kustomize", dir]));
-  } finally {
-    await Deno.remove(dir, { recursive: true });
-  }
+/** Renders only the operator's namespace, ServiceAccount, roles and bindings. */
+export async function renderRbac(...flags: string[]): Promise<Manifest[]> {
+  const objects = await renderChart("--set=renderNamespace=true,crds.install=false", ...flags);
+  return objects.filter(({ kind }) => /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/.test(kind));
 }
 
-/** What the chart makes of values, as the release `externaldatabase-operator` of the namespace that kustomize makes. */
-export async function templated(home: string, ...args: string[]): Promise<Manifest[]> {
-  const where = ["externaldatabase-operator", CHART, "--namespace=externaldatabase-system"];
-  const output = await helm({ home }, "template", ...where, ...args);
-  if (output.code !== 0) throw new Error(`helm template ${args.join(" ")}: ${output.stderr.trim()}`);
-  return manifests(output.stdout);
+/** Returns the first object of a kind. */
+export function findKind(objects: readonly Manifest[], kind: string): Manifest {
+  const object = objects.find((object) => object.kind === kind);
+  if (!object) throw new Error(`The manifest has no ${kind}.`);
+  return object;
 }
 
-/** `Kind namespace/name` of an object. */
-export function nameOf({ kind, metadata }: Manifest): string {
-  return `${kind} ${metadata.namespace === undefined ? "" : `${metadata.namespace}/`}${metadata.name}`;
+/** Applies objects with strict validation, and asserts that there are no warnings. */
+export async function applyAll(kube: Kube, objects: readonly unknown[], ...flags: string[]): Promise<void> {
+  const { code, stderr } = await kube.kubectlWith(
+    { stdin: asList(objects) },
+    "apply",
+    "--validate=strict",
+    "-f-",
+    ...flags,
+  );
+  assertEquals([code, stderr], [0, ""]);
 }

@@ -1,94 +1,60 @@
-/**
- * The operator installed in a cluster of its own, and at work with what it was installed with.
- *
- * @module
- */
-import { assertEquals } from "@std/assert";
-import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import { serveCloud } from "../../../src/providers/simulated/server.ts";
+/** Installs the operator with Helm in a test cluster and runs it. */
+import { assertEquals, assertNotMatch } from "@std/assert";
 import type { Child } from "../../unit/cli/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startDeployed } from "./deployed.ts";
-import { CHART, helm } from "./helm.ts";
+import { applyAll, CHART, helm, succeeds } from "./helm.ts";
 import { type Kube, startKube } from "./kube.ts";
-import { apply, conditionOf, fastCloud, manifest, read } from "./operator.ts";
+import { apply, conditionOf, manifest, read } from "./operator.ts";
 
 /** The namespace that the operator is installed in. */
 export const SYSTEM = "externaldatabase-system";
-/** Name of the release, and of what it makes. */
+/** The name of the release, its Deployment and its ServiceAccount. */
 export const NAME = "externaldatabase-operator";
-/** Namespaces for resources. */
-export const NAMESPACES = ["team-a", "team-b", "elsewhere"] as const;
+/** Tenant namespaces. */
+export const NAMESPACES = ["team-a", "team-b", "elsewhere"];
+/** Matches the errors with which Kubernetes and Deno deny access. */
+export const PERMISSION_ERROR = /forbidden|NotCapable|Requires \w+ access|allowNet/i;
 
-/** A cluster with the namespaces, and a folder for helm; all of it goes at the end. */
-export async function withKube(work: (kube: Kube, home: string) => Promise<void>): Promise<void> {
+const CLOUD_HOST = "db.cloud.example:443";
+/** The Helm flag that makes the test cloud the default provider. */
+export const HTTP_PROVIDER = `--set=provider=http,http.url=http://${CLOUD_HOST}`;
+
+/** Runs a test in a new cluster. */
+export async function withKube(test: (kube: Kube) => Promise<void>, namespaces = NAMESPACES): Promise<void> {
   const kube = await startKube();
   try {
-    for (const namespace of [SYSTEM, ...NAMESPACES]) {
-      const made = await kube.kubectl("create", "namespace", namespace);
-      assertEquals(made.code, 0, made.stderr);
-    }
-    const account = ["get", "serviceaccount", "default", "-n", SYSTEM];
-    await eventually("its default account", async () => (await kube.kubectl(...account)).code === 0);
-    await work(kube, `${kube.dir}/helm`);
+    const objects = namespaces.map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
+    if (objects.length > 0) await applyAll(kube, objects);
+    await test(kube);
   } finally {
     await kube.stop();
   }
 }
 
-/** Where the cloud of {@linkcode whileInstalled} is, by its own account. */
-const CLOUD = "cloud.example:443";
-
-/** A resource that asks for a Secret becomes Ready, and its Secret is whole. */
-export async function becomesReady(kube: Kube, namespace: string, name: string): Promise<void> {
-  await apply(kube, manifest(namespace, name, { connectionSecretRef: {} }));
-  await eventually(
-    `${namespace}/${name} is Ready`,
-    async () => conditionOf(await read(kube, namespace, name), "Ready") === "True/Available",
-    60_000,
-    50,
+/** Installs or upgrades the release and starts its operator. The caller must stop the process. */
+export async function installOperator(kube: Kube, cloudUrl: string, ...flags: string[]): Promise<Child> {
+  await succeeds(
+    helm(["upgrade", "--install", NAME, CHART, "-n", SYSTEM, "--create-namespace", ...flags], kube),
   );
-  const secret = await kube.kubectl("get", "secret", `${name}-connection`, "-n", namespace, "-o", "json");
-  assertEquals(secret.code, 0, secret.stderr);
+  return await startDeployed(kube, SYSTEM, NAME, { [CLOUD_HOST]: new URL(cloudUrl).host });
+}
+
+/** Applies a resource, waits until it is Ready, and checks the keys of its connection Secret. */
+export async function createDatabase(kube: Kube, namespace: string, name: string): Promise<void> {
+  await apply(kube, manifest(namespace, name, { connectionSecretRef: {} }));
+  const isReady = async () => conditionOf(await read(kube, namespace, name), "Ready") === "True/Available";
+  await eventually(`${namespace}/${name} is Ready`, isReady, 60_000, 100);
+  const response = await kube.fetch(`/api/v1/namespaces/${namespace}/secrets/${name}-connection`);
   assertEquals(
-    Object.keys(JSON.parse(secret.stdout).data).toSorted(),
+    Object.keys((await response.json()).data).toSorted(),
     ["database", "host", "password", "port", "provider", "type", "uri", "username"],
   );
 }
 
-/** The operator at work, as Helm installed it. */
-export interface Installed {
-  readonly kube: Kube;
-  readonly cloud: SimulatedCloud;
-  readonly child: Child;
-  /** Starts the process that the Deployment describes once more; whoever does must end it. */
-  readonly start: () => Promise<Child>;
-}
-
-/** helm install with `args`, then the process that its Deployment describes; all of it ends with `work`. */
-export async function whileInstalled(
-  args: readonly string[],
-  work: (installed: Installed) => Promise<void>,
-): Promise<void> {
-  await withKube(async (kube, home) => {
-    const cloud = fastCloud();
-    const server = serveCloud(cloud);
-    try {
-      const words = ["install", NAME, CHART, `--namespace=${SYSTEM}`, "--set=provider=http"];
-      const done = await helm(
-        { home, kubeconfig: kube.kubeconfig },
-        ...[...words, `--set=http.url=http://${CLOUD}`, ...args],
-      );
-      assertEquals(done.code, 0, done.stderr);
-      const start = () => startDeployed(kube, SYSTEM, NAME, { [CLOUD]: new URL(server.url).host });
-      const child = await start();
-      try {
-        await work({ kube, cloud, child, start });
-      } finally {
-        await child.end();
-      }
-    } finally {
-      await server.close();
-    }
-  });
+/** Stops the operator, and asserts that it exits normally and was never denied access. */
+export async function assertCleanExit(operator: Child): Promise<void> {
+  operator.kill("SIGTERM");
+  assertEquals([await operator.code(), operator.err], [0, ""]);
+  assertNotMatch(operator.out, PERMISSION_ERROR);
 }

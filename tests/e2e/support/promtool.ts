@@ -1,13 +1,7 @@
-/**
- * Prometheus' promtool, as `tools/promtool` finds it.
- *
- * @module
- */
-import { must, type Output, run } from "./process.ts";
+import { findBinary } from "./kube.ts";
+import { type Output, run } from "./process.ts";
 
-/** Runs promtool with `args`; a failure is in `code`, `stdout` and `stderr`. */
-export async function promtool(args: readonly string[], stdin?: string): Promise<Output> {
-  const find = new URL("../../../tools/promtool", import.meta.url).pathname;
-  const bin = (await must("bash", [find], { timeoutMs: 5 * 60_000 })).trim();
-  return await run(bin, args, { timeoutMs: 5 * 60_000, ...(stdin === undefined ? {} : { stdin }) });
+/** Runs Prometheus's promtool from the PATH. Does not throw if a check fails. */
+export async function promtool(args: readonly string[], stdin = ""): Promise<Output> {
+  return await run(await findBinary("promtool"), args, { timeoutMs: 300_000, stdin });
 }

@@ -1,4 +1,4 @@
-# As deploy/aws-rds.
+# Amazon RDS with an IAM role for the ServiceAccount.
 provider: aws-rds
 awsRds:
   region: eu-west-1

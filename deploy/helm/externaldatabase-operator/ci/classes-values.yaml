@@ -1,4 +1,4 @@
-# As deploy/classes: classes alone, and no right to any Secret but those that they name.
+# Uses the classes in examples/classes.yaml, and can read only the Secrets they reference.
 allowNet:
   - db.cloud.example:443
   - rds.eu-west-1.amazonaws.com:443

@@ -1,4 +1,4 @@
-# Every value that is off or empty by default.
+# Sets the optional values, for tests.
 image:
   repository: registry.example:5000/team/externaldatabase-operator
   digest: sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
@@ -55,3 +55,5 @@ networkPolicy:
     - to: [{ ipBlock: { cidr: 203.0.113.0/24 } }]
       ports: [{ port: 5432 }]
 serviceMonitor: { enabled: true, interval: 15s, labels: { release: prometheus }, endpoint: { tlsConfig: { insecureSkipVerify: true } } }
+prometheusRule: { enabled: true, labels: { release: prometheus } }
+grafanaDashboard: { enabled: true }

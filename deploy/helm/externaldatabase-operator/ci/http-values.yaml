@@ -1,4 +1,4 @@
-# As deploy/http.
+# A service that implements docs/cloud-api.md.
 provider: http
 http:
   url: https://cloud.example

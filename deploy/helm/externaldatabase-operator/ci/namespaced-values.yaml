@@ -1,2 +1,2 @@
-# As deploy/namespaced.
+# Restricts the operator to two namespaces.
 namespaces: [team-a, team-b]

@@ -1,4 +1,4 @@
-# As deploy/postgres.
+# Existing PostgreSQL servers.
 provider: postgres
 postgres:
   serversSecret: { name: externaldatabase-servers }

@@ -9,7 +9,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Name of what is of the whole cluster. One name for every release that works in all namespaces, so that Helm refuses a second. */}}
+{{/* The name of cluster-scoped objects. All cluster-wide releases share it, so Helm refuses to install a second one. */}}
 {{- define "edb.clusterName" -}}
 {{- if .Values.namespaces }}{{ include "edb.fullname" . }}{{ else }}{{ .Chart.Name }}{{ end -}}
 {{- end -}}
@@ -52,7 +52,7 @@ subjects:
 {{- end -}}
 {{- end -}}
 
-{{/* Every host and port that the process may reach or listen on. */}}
+{{/* Every host:port that the operator can connect to or listen on. */}}
 {{- define "edb.allowedHosts" -}}
 {{- $hosts := list "kubernetes.default.svc:443" "0.0.0.0:8080" -}}
 {{- if eq .Values.provider "http" -}}
@@ -74,37 +74,37 @@ subjects:
 {{- concat $hosts .Values.allowNet | uniq | join "," -}}
 {{- end -}}
 
-{{/* What the schema cannot say of values that have to go together. */}}
+{{/* Validates combinations of values. */}}
 {{- define "edb.check" -}}
 {{- if and (eq .Values.provider "http") (not .Values.http.url) -}}
-{{- fail "provider is http: set http.url to the cloud's base URL (and http.tokenSecret.name to the Secret with its token)" -}}
+{{- fail "The http provider needs a base URL. Set http.url." -}}
 {{- end -}}
 {{- if and (eq .Values.provider "postgres") (not .Values.postgres.serversSecret.name) -}}
-{{- fail "provider is postgres: set postgres.serversSecret.name to the Secret with one postgres:// URL a line" -}}
+{{- fail "The postgres provider needs a Secret with one postgres:// URL per line. Set postgres.serversSecret.name." -}}
 {{- end -}}
 {{- if and (eq .Values.provider "postgres") (not .Values.postgres.hosts) -}}
-{{- fail "provider is postgres: set postgres.hosts to the host:port of each server; the process may reach no other" -}}
+{{- fail "The operator can connect only to listed hosts. Set postgres.hosts to the host:port of each server." -}}
 {{- end -}}
 {{- if and (eq .Values.provider "aws-rds") (not .Values.awsRds.region) -}}
-{{- fail "provider is aws-rds: set awsRds.region" -}}
+{{- fail "The aws-rds provider needs a region. Set awsRds.region." -}}
 {{- end -}}
 {{- if and (eq .Values.provider "simulated") (gt (int .Values.replicas) 1) -}}
-{{- fail "provider is simulated: set replicas to 1, for its cloud is in the memory of one process" -}}
+{{- fail "Replicas cannot share the in-memory simulated provider. Set replicas to 1." -}}
 {{- end -}}
 {{- if and (eq .Values.connectionSecrets.scope "named") (not .Values.connectionSecrets.namespaces) -}}
-{{- fail "connectionSecrets.scope is named: set connectionSecrets.namespaces to where Secrets may be kept" -}}
+{{- fail "The scope 'named' needs at least one namespace. Set connectionSecrets.namespaces." -}}
 {{- end -}}
 {{- if and (ne .Values.connectionSecrets.scope "named") .Values.connectionSecrets.namespaces -}}
-{{- fail "connectionSecrets.namespaces goes with connectionSecrets.scope named: leave one of them out" -}}
+{{- fail "connectionSecrets.namespaces has no effect with this scope. Set connectionSecrets.scope to 'named'." -}}
 {{- end -}}
 {{- if .Values.namespaces -}}
 {{- range .Values.connectionSecrets.namespaces -}}
 {{- if not (has . $.Values.namespaces) -}}
-{{- fail (printf "connectionSecrets.namespaces names %q, which is not one of namespaces: the operator does not work there" .) -}}
+{{- fail (printf "The operator does not watch %q. Add it to namespaces or remove it from connectionSecrets.namespaces." .) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
 {{- if and .Values.awsRds.roleArn (not .Values.serviceAccount.create) -}}
-{{- fail "awsRds.roleArn annotates the chart's own ServiceAccount: annotate yours, or leave serviceAccount.create on" -}}
+{{- fail "awsRds.roleArn requires serviceAccount.create. To use your own ServiceAccount, annotate it with the role instead." -}}
 {{- end -}}
 {{- end -}}

@@ -1,5 +1,5 @@
 {{- if .Values.access.create }}
-# What people may do: whoever may view or edit a namespace may view or edit its external databases.
+# Users who can view or edit a namespace get the same access to its ExternalDatabases, but cannot write status.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -11,6 +11,7 @@ rules:
   - apiGroups: [crd.my.domain]
     resources: [externaldatabases]
     verbs: [get, list, watch]
+  # Applies only through a ClusterRoleBinding. Tenants must not read classes: adoption grants list other tenants' database IDs.
   - apiGroups: [crd.my.domain]
     resources: [externaldatabaseclasses]
     verbs: [get, list, watch]
@@ -29,7 +30,7 @@ rules:
     verbs: [create, update, patch, delete, deletecollection]
 {{- if .Values.httpAuth.enabled }}
 ---
-# For Prometheus: bind it to the service account that scrapes.
+# Bind this role to the ServiceAccount of Prometheus.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -40,11 +41,11 @@ rules:
   - nonResourceURLs: [/metrics]
     verbs: [get]
 ---
-# For people who may see the page and its API: the resources of all namespaces.
+# Grants access to the dashboard, which shows the resources of all namespaces.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: externaldatabase-page-reader
+  name: externaldatabase-dashboard-reader
   labels:
     {{- include "edb.labels" . | nindent 4 }}
 rules:

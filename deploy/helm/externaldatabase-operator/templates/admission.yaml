@@ -18,7 +18,11 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
   matchConditions:
     - name: operator
+      {{- if .Values.admissionPolicies.relocatable }}
+      expression: request.userInfo.username.matches('^system:serviceaccount:.*{{ include "edb.serviceAccountName" . }}$')
+      {{- else }}
       expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "edb.serviceAccountName" . }}'
+      {{- end }}
   validations:
     - expression: >-
         object == null || object.type.startsWith('servicebinding.io/') &&

@@ -1,7 +1,7 @@
 {{- include "edb.check" . }}
 {{- $fullname := include "edb.fullname" . }}
-{{- $read := concat (list "/app/dist/page" "/var/run/secrets/kubernetes.io/serviceaccount" "/var/run/secrets/eks.amazonaws.com/serviceaccount" "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount" "/etc/externaldatabase") .Values.allowRead }}
-{{- /* File at /etc/externaldatabase, Secret and key of the provider's credentials. */}}
+{{- $read := concat (list "/app/dist" "/home/nonroot" "/var/run/secrets/kubernetes.io/serviceaccount" "/var/run/secrets/eks.amazonaws.com/serviceaccount" "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount" "/etc/externaldatabase") .Values.allowRead }}
+{{- /* The provider's credentials: the file name in /etc/externaldatabase, and the Secret to mount there. */}}
 {{- $file := dict "http" "token" "postgres" "servers" "aws-rds" "credentials" | dig .Values.provider "" }}
 {{- $secret := dict "http" .Values.http.tokenSecret "postgres" .Values.postgres.serversSecret "aws-rds" .Values.awsRds.credentialsSecret | dig .Values.provider (dict "name" "") }}
 {{- $tls := .Values.tls.secretName }}
@@ -38,7 +38,7 @@ spec:
     spec:
       serviceAccountName: {{ include "edb.serviceAccountName" . }}
       automountServiceAccountToken: true
-      # Longer than one cloud call may take: calls in flight are waited for.
+      # On shutdown, the operator waits up to 50 seconds for provider calls to finish.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets:
@@ -84,14 +84,13 @@ spec:
           {{- with .Values.image.pullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
-          # As the image's own entry point, with the hosts of this installation.
+          # Repeats the image's entry point in order to set the allowed hosts and paths.
           command:
             - deno
             - run
             - --cached-only
             - --no-prompt
-            - --import-map=import_map.json
-            - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,POD_NAME,POD_NAMESPACE
+            - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE
             - --ignore-env
             - --allow-read={{ join "," $read }}
             - --allow-net=$(ALLOWED_HOSTS)
@@ -105,10 +104,10 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           env:
-            # Every host and port that the process may reach or listen on.
+            # Every host:port that the operator can connect to or listen on.
             - name: ALLOWED_HOSTS
               value: {{ include "edb.allowedHosts" . | quote }}
-            # By name rather than by address, so that ALLOWED_HOSTS can name it; the API server's certificate has this name.
+            # Replaces the cluster-specific IP address with a name that ALLOWED_HOSTS can list.
             - name: KUBERNETES_SERVICE_HOST
               value: kubernetes.default.svc
             - name: KUBERNETES_SERVICE_PORT

@@ -25,19 +25,18 @@ metadata:
   name: {{ $cluster }}
   labels: {{- $labels }}
 rules:
-  # The classes of databases. The Secret that one names is bound apart.
   - apiGroups: [crd.my.domain]
     resources: [externaldatabaseclasses]
     verbs: [get, list, watch]
   - apiGroups: [crd.my.domain]
     resources: [externaldatabaseclasses/status]
     verbs: [patch]
-  # Its own CRD: while that is being deleted, databases are kept.
+  # The operator retains databases if their resources are deleted because the CRD is being deleted.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames: [externaldatabases.crd.my.domain]
     verbs: [get]
-  # The UID of kube-system names the cluster in the databases' tags.
+  # The UID of kube-system is the cluster ID in database tags.
   - apiGroups: [""]
     resources: [namespaces]
     resourceNames: [kube-system]
@@ -54,7 +53,7 @@ roleRef:
   name: {{ $cluster }}
 {{ $subjects }}
 ---
-# The resources themselves, the finalizer on them, and Events about them.
+# Reconciling resources and recording Events.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -75,7 +74,7 @@ rules:
     resources: [namespaces]
     verbs: [get]
 ---
-# The connection Secrets. Where it is not bound, a resource that asks for one is told so.
+# Managing connection Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -85,7 +84,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, patch, delete]
-{{- /* Both are bound everywhere, or in the namespaces that are named. */}}
+{{- /* Bind the two roles above in the listed namespaces, or cluster-wide if the list is empty. */}}
 {{- $bound := dict "resources" .Values.namespaces "connections" .Values.namespaces }}
 {{- if eq .Values.connectionSecrets.scope "named" }}
 {{- $_ := set $bound "connections" .Values.connectionSecrets.namespaces }}
@@ -123,7 +122,7 @@ roleRef:
 {{- end }}
 {{- end }}
 ---
-# The Lease of the leader, in the operator's own namespace.
+# Leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -135,7 +134,7 @@ rules:
     resources: [leases]
     resourceNames: [{{ $fullname }}]
     verbs: [get, update, watch]
-  # RBAC cannot name an object that does not exist yet.
+  # RBAC cannot restrict create requests by name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
@@ -153,7 +152,7 @@ roleRef:
 {{ $subjects }}
 {{- with .Values.classSecrets }}
 ---
-# The Secrets that classes name, and no other.
+# Reading the credentials that classes reference.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -180,7 +179,7 @@ roleRef:
 {{- end }}
 {{- if .Values.httpAuth.enabled }}
 ---
-# What the operator needs to ask who may see what.
+# Authenticating and authorizing requests for the dashboard and metrics.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

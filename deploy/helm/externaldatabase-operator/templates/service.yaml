@@ -1,5 +1,5 @@
 {{- $fullname := include "edb.fullname" . }}
-# The page, the probes and the metrics.
+# Serves the dashboard, probes and metrics.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +9,7 @@ metadata:
     {{- include "edb.labels" . | nindent 4 }}
     app: {{ $fullname }}
 spec:
-  # Each replica by itself, for a scraper: the one that stands by has other metrics.
+  # Headless, because the leader and the standby report different metrics and must be scraped separately.
   clusterIP: None
   selector:
     app: {{ $fullname }}
@@ -19,7 +19,7 @@ spec:
       targetPort: http
 {{- if .Values.podDisruptionBudget.enabled }}
 ---
-# A drain takes one replica at a time; of a single replica it takes that one.
+# Uses maxUnavailable, because minAvailable would block node drains when there is only one replica.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -35,7 +35,7 @@ spec:
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
-# It knows addresses and not names; names are what ALLOWED_HOSTS is for, which holds inside the process.
+# Restricts traffic by IP address. ALLOWED_HOSTS in the Deployment also restricts it by host name.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -83,31 +83,4 @@ spec:
     {{- with .Values.networkPolicy.egress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-{{- end }}
-{{- if .Values.serviceMonitor.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: ServiceMonitor
-metadata:
-  name: {{ $fullname }}
-  namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "edb.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  selector:
-    matchLabels:
-      app: {{ $fullname }}
-  endpoints:
-    - port: http
-      path: /metrics
-      interval: {{ .Values.serviceMonitor.interval }}
-      {{- if .Values.tls.secretName }}
-      scheme: https
-      {{- end }}
-      {{- with .Values.serviceMonitor.endpoint }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
 {{- end }}

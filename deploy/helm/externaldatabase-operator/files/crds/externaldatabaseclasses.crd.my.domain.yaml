@@ -1,4 +1,4 @@
-# Made from src/api/class_schema.ts by `deno task crds`; do not edit.
+# Generated from src/api/ by `deno task generate`. Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -38,19 +38,19 @@ spec:
           type: string
           jsonPath: .status.account
           priority: 1
-          description: Identity of the provider account
+          description: ID of the provider account
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
           priority: 1
-          description: Why it is ready or not
+          description: Reason of the Ready condition
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
           type: object
-          description: "A class of external databases: the provider account that they are made in, with its credentials, and what a resource of the class may ask for. The one whose annotation db.my.domain/is-default-class is true holds for resources that name none."
+          description: 'ExternalDatabaseClass defines a provider account, its credentials, and the limits and defaults for its databases. Resources without spec.className use the class annotated with db.my.domain/is-default-class: "true".'
           properties:
             spec:
               type: object
@@ -65,22 +65,22 @@ spec:
                     - local
                   x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: provider cannot change, as databases would be looked for in another cloud; create another class
+                      message: provider is immutable; create a new class to use a different provider
                       reason: FieldValueForbidden
-                  description: "The kind of cloud: simulated, http, postgres, aws-rds or local. Cannot change."
+                  description: "Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."
                 parameters:
-                  description: Settings of the provider, such as url for http or region for aws-rds; docs/classes.md lists them. Condition Accepted names the one that is not right.
+                  description: Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.
                   type: object
                   additionalProperties:
                     type: string
                     maxLength: 4096
                   maxProperties: 64
                 credentialsSecretRef:
-                  description: "The Secret with the credentials: token for http; servers, one URL a line, for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN for aws-rds. It is watched: a rotation is used at once."
+                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
                   type: object
                   properties:
                     namespace:
-                      description: "Namespace of the Secret. Default: the operator's own."
+                      description: "Namespace of the Secret. Default: the operator's namespace."
                       type: string
                       minLength: 1
                       maxLength: 63
@@ -94,7 +94,7 @@ spec:
                   required:
                     - name
                 allowed:
-                  description: What a resource may ask for. One that asks for more is told so (reason NotAllowed) and nothing is created; a database that is there already is left as it is.
+                  description: Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.
                   type: object
                   properties:
                     namespaceSelector:
@@ -150,7 +150,7 @@ spec:
                           - Retain
                           - Snapshot
                     engines:
-                      description: "Engines that a database of this class may have. Default: all that the provider knows."
+                      description: "Allowed engines. Default: all engines that the provider supports."
                       maxItems: 32
                       type: array
                       items:
@@ -158,7 +158,7 @@ spec:
                         minLength: 1
                         maxLength: 63
                     versions:
-                      description: "Versions that may be asked for, each standing for all that begin with it: 16 allows 16.2."
+                      description: "Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."
                       maxItems: 64
                       type: array
                       items:
@@ -166,16 +166,16 @@ spec:
                         minLength: 1
                         maxLength: 63
                     sizeGb:
-                      description: Sizes that may be asked for.
+                      description: Allowed range of storage sizes.
                       type: object
                       properties:
                         min:
-                          description: Smallest size in GiB.
+                          description: Minimum size in GiB.
                           type: integer
                           minimum: 1
                           maximum: 65536
                         max:
-                          description: Largest size in GiB.
+                          description: Maximum size in GiB.
                           type: integer
                           minimum: 1
                           maximum: 65536
@@ -210,30 +210,30 @@ spec:
                       - rule: has(self.providerIds) || has(self.fromCluster)
                         message: a grant needs providerIds, fromCluster or both
                 defaults:
-                  description: What holds where a resource's spec says nothing.
+                  description: Defaults for fields that a resource does not set.
                   type: object
                   properties:
                     deletionPolicy:
-                      description: The deletionPolicy of resources that name none and whose database was created rather than adopted.
+                      description: Default deletionPolicy. Does not apply to adopted databases.
                       type: string
                       enum:
                         - Delete
                         - Retain
                         - Snapshot
                     driftPolicy:
-                      description: The driftPolicy of resources that name none and whose database was created rather than adopted.
+                      description: Default driftPolicy. Does not apply to adopted databases.
                       type: string
                       enum:
                         - Repair
                         - Report
                     onMissing:
-                      description: The onMissing of resources that name none and whose database was created rather than adopted.
+                      description: Default onMissing policy. Does not apply to adopted databases.
                       type: string
                       enum:
                         - Recreate
                         - Report
                     ifExists:
-                      description: The ifExists policy of resources that do not set one.
+                      description: Default ifExists policy.
                       type: string
                       enum:
                         - Report
@@ -243,40 +243,40 @@ spec:
                       x-kubernetes-validations:
                         - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
                           message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
-                      description: "How often the databases of this class are looked at when nothing changes, from 10s to 24h. Default: the operator's --poll-interval."
+                      description: "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag."
                       type: string
                       maxLength: 32
                 rateLimit:
-                  description: Bounds of the calls to this class's account.
+                  description: Limits on calls to this class's provider account.
                   type: object
                   properties:
                     concurrency:
-                      description: "Calls to the provider under way at once. Default: the operator's --concurrency."
+                      description: "Maximum number of concurrent provider calls. Default: the operator's --concurrency flag."
                       type: integer
                       minimum: 1
                       maximum: 4096
                     perSecond:
-                      description: "Calls to the provider a second. Default: the operator's --rate."
+                      description: "Maximum provider calls per second. Default: the operator's --rate flag."
                       type: integer
                       minimum: 1
                       maximum: 100000
               required:
                 - provider
-              description: Where databases of this class are made, and within which bounds.
+              description: Provider, credentials, limits and defaults of the class.
             status:
               type: object
               properties:
                 account:
-                  description: Identity of the provider account, as it last said itself.
+                  description: Account ID that the provider last reported.
                   type: string
                   maxLength: 1024
                 observedGeneration:
-                  description: The metadata.generation that the operator last acted on.
+                  description: The metadata.generation that the operator last reconciled.
                   type: integer
                   minimum: 0
                   format: int32
                 conditions:
-                  description: "Accepted: the spec can be used, its parameters included. Ready: the account answers."
+                  description: Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can reach the provider account.
                   maxItems: 16
                   type: array
                   items:
@@ -286,14 +286,14 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Accepted: the spec can be used. Ready: the account answers."
+                        description: "Type of the condition: Accepted or Ready."
                       status:
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Unknown while nobody can say.
+                        description: Status of the condition. Ready is Unknown until the provider first responds.
                       observedGeneration:
                         description: The metadata.generation that this condition was set for.
                         type: integer
@@ -302,16 +302,16 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status last changed.
+                        description: When the condition's status last changed.
                       reason:
                         type: string
                         minLength: 1
                         maxLength: 1024
-                        description: Why, in one CamelCase word, for machines.
+                        description: Machine-readable reason for the status, in CamelCase.
                       message:
                         type: string
                         maxLength: 32768
-                        description: Why, for people.
+                        description: Human-readable explanation of the status.
                     required:
                       - type
                       - status
@@ -321,5 +321,5 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
-              description: What the operator says of the class. Written by the operator alone.
+              description: Observed state of the class. Set by the operator.
               default: {}

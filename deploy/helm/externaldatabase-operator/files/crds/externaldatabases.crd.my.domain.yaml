@@ -1,4 +1,4 @@
-# Made from src/api/schema.ts by `deno task crds`; do not edit.
+# Generated from src/api/ by `deno task generate`. Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -31,7 +31,7 @@ spec:
         - name: Size
           type: integer
           jsonPath: .spec.sizeGb
-          description: Wanted size of the storage in GiB
+          description: Requested storage size in GiB
         - name: State
           type: string
           jsonPath: .status.state
@@ -41,7 +41,7 @@ spec:
         - name: Synced
           type: string
           jsonPath: .status.conditions[?(@.type=="Synced")].status
-          description: Whether the database is as the spec asks
+          description: Whether the database matches the spec
         - name: Endpoint
           type: string
           jsonPath: .status.endpoint
@@ -49,29 +49,29 @@ spec:
           type: string
           jsonPath: .status.className
           priority: 1
-          description: "Class that the database is of; none: the operator's flags"
+          description: Class that manages the database
         - name: ProviderId
           type: string
           jsonPath: .status.providerId
           priority: 1
-          description: Identifier at the provider
+          description: ID of the database at the provider
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
           priority: 1
-          description: Why it is ready or not
+          description: Reason of the Ready condition
         - name: SyncReason
           type: string
           jsonPath: .status.conditions[?(@.type=="Synced")].reason
           priority: 1
-          description: Why it is as the spec asks or not
+          description: Reason of the Synced condition
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
           type: object
-          description: "An external database: a database in a cloud, or on a server outside the cluster, that the operator creates, keeps as spec asks, and deletes."
+          description: ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.
           properties:
             spec:
               type: object
@@ -87,36 +87,36 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[0-9A-Za-z][0-9A-Za-z._+-]*$
-                  description: Engine version, such as 14.2. A prefix (14) accepts every version that starts with it. Never lowered.
+                  description: Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.
                 sizeGb:
                   type: integer
                   minimum: 1
                   maximum: 65536
                   description: Minimum storage size in GiB. A larger database is left at its size.
                 deletionPolicy:
-                  description: "What happens to the database when this resource is deleted. Snapshot: it is deleted once a final snapshot was taken, which status.finalSnapshot names. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
+                  description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
                   enum:
                     - Delete
                     - Retain
                     - Snapshot
                 deletionProtection:
-                  description: While true the operator does not delete the database, whatever deletionPolicy says; false lets a deletion that waits go on. Kept at the provider too where it can be; absent leaves the provider's own as it is.
+                  description: If true, the operator does not delete the database, regardless of deletionPolicy. Set it to false to let a blocked deletion continue. The value is also applied to the provider's deletion protection, if supported. If unset, the provider's setting is left unchanged.
                   type: boolean
                 managementPolicy:
-                  description: "ObserveOnly: the database of providerId is looked at and never changed, not even by a tag; deleting this resource leaves it as it is. Default: Full."
+                  description: "How much the operator manages. Full: create, update and delete the database. ObserveOnly: report the state of the database named by providerId, and never modify, tag or delete it. Default: Full."
                   type: string
                   enum:
                     - Full
                     - ObserveOnly
                 driftPolicy:
-                  description: "What happens when the database differs from this spec. Default: Repair for a created database, Report for an adopted one."
+                  description: "What to do when the database differs from the spec. Repair: update the database. Report: only report the difference. Default: Report for an adopted database. For a created database, the class default, else Repair."
                   type: string
                   enum:
                     - Repair
                     - Report
                 onMissing:
-                  description: "What happens when the database is gone though this resource lives. Default: Recreate for a created database, Report for an adopted one."
+                  description: "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate."
                   type: string
                   enum:
                     - Recreate
@@ -132,7 +132,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
                       message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
-                  description: "How often the database is looked at when nothing changes, from 10s to 24h. Default: the operator's --poll-interval."
+                  description: "How often to check the database for drift, from 10s to 24h. Default: the class default, else the operator's --poll-interval flag."
                   type: string
                   maxLength: 32
                 className:
@@ -146,30 +146,30 @@ spec:
                   minLength: 1
                   maxLength: 253
                 connectionSecretRef:
-                  description: "Asks for a Secret that holds all that a client needs to connect: type, provider, host, port, database, username, password and uri. Where the provider's databases are of no use without, there is one by default."
+                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.
                   type: object
                   properties:
                     name:
-                      description: "Name of the Secret, in the resource's namespace. Default: the resource's name with -connection."
+                      description: "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection."
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 paused:
-                  description: While true the operator changes nothing at the cloud, not even for a deletion.
+                  description: If true, the operator makes no changes at the provider, even when this resource is deleted.
                   type: boolean
               required:
                 - engine
                 - version
                 - sizeGb
-              description: What the database is to be.
+              description: Desired state of the database.
               x-kubernetes-validations:
                 - rule: |-
                     oldSelf.hasValue() ||
                     !has(self.managementPolicy) ||
                     self.managementPolicy != 'ObserveOnly' ||
                     has(self.providerId)
-                  message: "spec.providerId is required where managementPolicy is ObserveOnly: it names the database to look at"
+                  message: spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe
                   fieldPath: .providerId
                   optionalOldSelf: true
                   reason: FieldValueRequired
@@ -177,7 +177,7 @@ spec:
               type: object
               properties:
                 state:
-                  description: Where the resource is in its life.
+                  description: Lifecycle state of the resource.
                   type: string
                   enum:
                     - Pending
@@ -187,11 +187,11 @@ spec:
                     - Deleting
                     - Finalized
                 endpoint:
-                  description: host:port to connect to.
+                  description: Address of the database, as host:port.
                   type: string
                   maxLength: 1024
                 providerId:
-                  description: Identifier of the database at the provider.
+                  description: ID of the database at the provider.
                   type: string
                   maxLength: 253
                 resourceUid:
@@ -232,19 +232,19 @@ spec:
                   type: string
                   maxLength: 253
                 providerState:
-                  description: The provider's own word for the database's state.
+                  description: State of the database as reported by the provider.
                   type: string
                   maxLength: 253
                 account:
-                  description: Identity of the provider account that holds the database.
+                  description: ID of the provider account that holds the database.
                   type: string
                   maxLength: 1024
                 className:
-                  description: The ExternalDatabaseClass that the database is of; absent means the account of the operator's own flags.
+                  description: The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.
                   type: string
                   maxLength: 253
                 incarnation:
-                  description: Counts the databases created for this resource; absent means 1.
+                  description: Sequence number of the current database, which increases each time it is recreated. Unset means 1.
                   type: integer
                   minimum: 1
                   format: int32
@@ -252,37 +252,37 @@ spec:
                   description: True when the database was adopted rather than created.
                   type: boolean
                 observeOnly:
-                  description: "True while the database was only ever observed: nothing of this resource was written on it."
+                  description: True if this resource has only observed the database and has never modified or tagged it.
                   type: boolean
                 finalSnapshot:
-                  description: Name of the final snapshot that a deletion takes, or has taken, before it deletes the database.
+                  description: Name of the final snapshot taken before the database is deleted.
                   type: string
                   maxLength: 63
                 deletingProviderId:
-                  description: Identifier of the database whose deletion was, or is about to be, asked for.
+                  description: ID of the database being deleted. Recorded before the delete request is sent.
                   type: string
                   maxLength: 253
                 provisioningFailures:
-                  description: Databases in a row that failed before they were ever available.
+                  description: Number of consecutive databases that failed before becoming available.
                   type: integer
                   minimum: 0
                   format: int32
                 recreateCount:
-                  description: Databases in a row that were gone at the provider and were created anew; each makes the next wait longer.
+                  description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
                   type: integer
                   minimum: 0
                   format: int32
                 lastRecreateTime:
-                  description: When the last database of those that losses counts was given up.
+                  description: When the operator last started to recreate a missing database.
                   type: string
                   format: date-time
                 observedGeneration:
-                  description: The metadata.generation that the operator last acted on.
+                  description: The metadata.generation that the operator last reconciled.
                   type: integer
                   minimum: 0
                   format: int32
                 observed:
-                  description: What the provider last said of the database.
+                  description: Properties of the database as last reported by the provider.
                   type: object
                   properties:
                     engine:
@@ -294,15 +294,15 @@ spec:
                       type: string
                       maxLength: 253
                     sizeGb:
-                      description: Size of its storage in GiB.
+                      description: Storage size in GiB.
                       type: integer
                       format: int32
                     usedGb:
-                      description: What it holds, in GiB rounded up, where sizeGb is a quota that nothing enforces.
+                      description: Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.
                       type: integer
                       format: int32
                 updateAttempts:
-                  description: Repairs that have not taken effect yet.
+                  description: Updates that were sent to the provider and have not taken effect yet.
                   maxItems: 8
                   type: array
                   items:
@@ -314,20 +314,20 @@ spec:
                           - version
                           - sizeGb
                           - deletionProtection
-                        description: The field of spec that was repaired.
+                        description: The spec field being updated.
                       attempts:
                         type: integer
                         minimum: 0
                         format: int32
-                        description: Repairs sent for this wanted value.
+                        description: Number of updates sent for the desired value.
                       desired:
                         type: string
                         maxLength: 63
-                        description: The wanted value, as text. Another one starts a new count.
+                        description: The desired value. Changing it resets the count.
                       lastAttemptTime:
                         type: string
                         format: date-time
-                        description: When the last repair was sent.
+                        description: When the last update was sent.
                     required:
                       - field
                       - attempts
@@ -337,7 +337,7 @@ spec:
                   x-kubernetes-list-map-keys:
                     - field
                 binding:
-                  description: The Secret to connect by, as servicebinding.io asks of a provisioned service.
+                  description: Reference to the connection Secret, following the Service Binding specification (servicebinding.io).
                   type: object
                   properties:
                     name:
@@ -345,29 +345,29 @@ spec:
                       maxLength: 253
                       description: Name of the Secret.
                     id:
-                      description: Identifier of the database that the password was set at.
+                      description: ID of the database to which the password was applied.
                       type: string
                       maxLength: 253
                     revision:
-                      description: Opaque name of the password that was last set there; the Secret carries that of the one it holds.
+                      description: Opaque ID of the password last applied to the database. The Secret has a matching annotation.
                       type: string
                       maxLength: 63
                     rotation:
-                      description: The db.my.domain/rotate-password annotation last acted on.
+                      description: Last handled value of the db.my.domain/rotate-password annotation.
                       type: string
                       maxLength: 262144
                   required:
                     - name
                 lastHandledReconcile:
-                  description: The db.my.domain/reconcile annotation last acted on.
+                  description: Last handled value of the db.my.domain/reconcile annotation.
                   type: string
                   maxLength: 262144
                 lastHandledConfirmation:
-                  description: The db.my.domain/confirm-absence annotation last acted on.
+                  description: Last handled value of the db.my.domain/confirm-absence annotation.
                   type: string
                   maxLength: 262144
                 conditions:
-                  description: "What holds of the database now, and why. What each reason means, and what to do: on the operator's page, under /reasons. Wait with: kubectl wait --for=condition=Ready."
+                  description: Current conditions of the database. The dashboard explains each reason at /reasons. To wait for the database, use kubectl wait --for=condition=Ready.
                   maxItems: 16
                   type: array
                   items:
@@ -377,14 +377,14 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Ready: the database can be used now. Synced: it is as this resource asks. WithinQuota: it holds no more than sizeGb, where nothing enforces that."
+                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size)."
                       status:
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Unknown while the database cannot be read.
+                        description: Status of the condition. Unknown if the operator cannot read the database.
                       observedGeneration:
                         description: The metadata.generation that this condition was set for.
                         type: integer
@@ -393,16 +393,16 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status last changed.
+                        description: When the condition's status last changed.
                       reason:
                         type: string
                         minLength: 1
                         maxLength: 1024
-                        description: Why, in one CamelCase word, for machines.
+                        description: Machine-readable reason for the status, in CamelCase.
                       message:
                         type: string
                         maxLength: 32768
-                        description: Why, for people.
+                        description: Human-readable explanation of the status.
                     required:
                       - type
                       - status
@@ -412,13 +412,13 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
-              description: What the operator says of the database. Written by the operator alone.
+              description: Observed state of the database. Set by the operator.
               default: {}
           x-kubernetes-validations:
             - rule: |-
                 has(self.spec) ||
                 (oldSelf.hasValue() && !has(oldSelf.value().spec))
-              message: "spec is required: give at least engine, version and sizeGb"
+              message: spec is required; set at least engine, version and sizeGb
               fieldPath: .spec
               reason: FieldValueRequired
               optionalOldSelf: true

@@ -1,0 +1,197 @@
+# Prometheus alerting rules. Load this file with rule_files, or set the Helm value prometheusRule.enabled.
+groups:
+  - name: externaldatabase
+    rules:
+      - alert: ExternalDatabaseOperatorDown
+        expr: absent(leader_election_master_status{name="externaldatabase"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The operator is not reporting metrics
+          description: >-
+            Databases keep running, but none are created, updated or deleted. Check the operator's pods and the Prometheus
+            scrape errors.
+      - alert: ExternalDatabaseNotLeading
+        expr: max without (instance, pod) (leader_election_master_status{name="externaldatabase"}) == 0
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: The operator has no leader
+          description: >-
+            All scraped replicas are on standby. Check /readyz for the Lease holder or the leader election error, and check the
+            operator's permissions on Leases.
+      - alert: ExternalDatabaseKubernetesUnreachable
+        expr: >-
+          time() - externaldatabase_kubernetes_contact_timestamp_seconds > 300
+          or (externaldatabase_resources_synced == 0 and ignoring (name) leader_election_master_status == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The operator cannot watch its resources
+          description: >-
+            The Kubernetes API is unreachable, or the CRD or permissions are missing. Changes to resources are not reconciled.
+            Check /readyz for the cause.
+      - alert: ExternalDatabasePollStale
+        expr: >-
+          time() - externaldatabase_last_list_timestamp_seconds
+          > 3 * externaldatabase_list_period_seconds + 60
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Class {{ $labels.database_class }} has had no successful poll for {{ $value | humanizeDuration }}
+          description: >-
+            Drift and missing databases are not detected, and conditions become Unknown. Check the provider, its credentials
+            and the operator's log.
+      - alert: ExternalDatabaseThrottled
+        expr: rate(externaldatabase_cloud_throttled_seconds_total[10m]) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The provider throttles class {{ $labels.database_class }} {{ $value | humanizePercentage }} of the time
+          description: >-
+            The account has reached its API rate limit. Request a higher limit, lower --rate or --concurrency, or increase
+            --poll-interval.
+      - alert: ExternalDatabaseQueueSlow
+        expr: >-
+          histogram_quantile(0.9, sum without (instance, pod)
+          (rate(externaldatabase_cloud_queue_duration_seconds_bucket{lane="urgent"}[15m]))) > 30
+          unless ignoring (lane) sum without (instance, pod)
+          (rate(externaldatabase_cloud_throttled_seconds_total[15m])) > 0.2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Urgent calls for class {{ $labels.database_class }} are queued for {{ $value | humanizeDuration }}
+          description: >-
+            The operator's rate limiter is delaying updates and deletions. Raise --rate, --concurrency or the class's rateLimit
+            if the account allows it.
+      - alert: ExternalDatabaseCreatesFailing
+        expr: >-
+          sum without (instance, pod, reason)
+          (externaldatabase_attention{reason=~"CreateFailed|ProvisioningFailed"}) > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} databases cannot be created"
+          description: >-
+            The provider rejected the request or provisioning failed, often because of an unsupported spec or a quota. Find the
+            resources with `kubectl get edb -A` and read their conditions.
+      - alert: ExternalDatabaseNeedsAttention
+        expr: >-
+          sum without (instance, pod)
+          (externaldatabase_attention{reason!~"CreateFailed|ProvisioningFailed|MassAbsence"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} resources need attention: {{ $labels.reason }}"
+          description: >-
+            These resources are unlikely to recover without manual action. Run `kubectl describe edb` and look up the reason in
+            docs/reasons.md.
+      - alert: ExternalDatabaseMassAbsence
+        expr: externaldatabase_mass_absence > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} databases of class {{ $labels.database_class }} went missing at once"
+          description: >-
+            The operator is not recreating them, because the usual cause is a wrong account, region or credential. If the
+            databases are really gone, annotate their resources with db.my.domain/confirm-absence.
+      - alert: ExternalDatabaseReplaced
+        expr: externaldatabase_replaced > 0 and time() - externaldatabase_last_replacement_timestamp_seconds < 86400
+        labels: { severity: critical }
+        annotations:
+          summary: A missing database was replaced by an empty one in the last 24 hours
+          description: >-
+            The data is gone. The dashboard lists the affected resources, and status.lostProviderId names the lost database.
+            Restore a backup, grant the namespace access to it, and set spec.providerId to the restored database.
+      - alert: ExternalDatabaseOrphans
+        expr: externaldatabase_orphans > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} databases of class {{ $labels.database_class }} have no resource"
+          description: >-
+            A finalizer was removed manually, or a namespace was not restored from backup. Find the databases in the log or at
+            /api/orphans. Adopt them with spec.providerId or delete them at the provider.
+      - alert: ExternalDatabaseTimeToReadyBurn
+        expr: >-
+          1 - sum without (instance, pod, le) (increase(externaldatabase_time_to_ready_seconds_bucket{le=~"900([.]0)?"}[1h]))
+          / sum without (instance, pod) (increase(externaldatabase_time_to_ready_seconds_count[1h]))
+          > 0.3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of new databases of class {{ $labels.database_class }} took longer than 15 minutes"
+          description: >-
+            The objective is that 95% of resources are Ready within 15 minutes. This rate spends a month's error budget in five
+            days. Check provisioning times, throttling and queue times.
+      - alert: ExternalDatabaseCreatingLong
+        expr: externaldatabase_oldest_unready_seconds > 2700
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A new resource has been waiting for its database for {{ $value | humanizeDuration }}
+          description: >-
+            The resource is not Ready, although it has not failed and is not paused. Find it with `kubectl get edb -A` and read
+            its Ready condition.
+      - alert: ExternalDatabaseReconcileErrors
+        expr: >-
+          sum without (instance, pod) (rate(controller_runtime_reconcile_errors_total{controller="externaldatabase"}[10m]))
+          / sum without (instance, pod, result) (rate(controller_runtime_reconcile_total{controller="externaldatabase"}[10m]))
+          > 0.5
+          and sum without (instance, pod)
+          (increase(controller_runtime_reconcile_errors_total{controller="externaldatabase"}[10m])) > 30
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of operations fail"
+          description: >-
+            More than half of all operations fail and are retried. Check externaldatabase_retries_total for the operation and
+            error class, and the log for details.
+      - alert: ExternalDatabaseActorCrashes
+        expr: increase(controller_runtime_reconcile_panics_total{controller="externaldatabase"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The operator crashed while reconciling a resource
+          description: >-
+            This is a bug in the operator. The resource reports ActorFailed and is retried. Other resources are not affected.
+            Please report the error from the log.
+      - alert: ExternalDatabaseEventLoopLag
+        expr: histogram_quantile(0.9, rate(deno_event_loop_delay_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The operator's event loop is delayed by {{ $value | humanizeDuration }}
+          description: >-
+            The operator needs more CPU. It can lose leadership if the delay exceeds 10 seconds. Raise the container's CPU
+            request or limit.
+      - alert: ExternalDatabaseMemory
+        # 1 GiB is the chart's default memory limit. Update this rule if you change resources.limits.memory.
+        expr: >-
+          deno_heap_used_bytes / deno_heap_limit_bytes > 0.85
+          or process_resident_memory_bytes / (1024 * 1024 * 1024) > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The operator uses {{ $value | humanizePercentage }} of its memory
+          description: >-
+            The container restarts when it runs out of memory. Raise its memory limit.
+      - alert: ExternalDatabaseCertificate
+        expr: >-
+          externaldatabase_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          or increase(externaldatabase_tls_reload_failures_total[1h]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The operator's TLS certificate expires within a week or cannot be reloaded
+          description: >-
+            The dashboard and metrics become unreachable when the certificate expires. Check the log, the certificate issuer
+            and the mounted Secret.
+      - alert: ExternalDatabaseAccessReviewsFail
+        expr: rate(externaldatabase_http_access_total{outcome="failed"}[10m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The operator cannot authorize dashboard and metrics requests
+          description: >-
+            Requests fail with status 503. Check that the operator can create TokenReviews and SubjectAccessReviews. The Helm
+            value httpAuth.enabled grants these permissions.

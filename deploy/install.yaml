@@ -1,0 +1,1163 @@
+# Generated from the Helm chart by `deno task generate`. Do not edit.
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: externaldatabase-system
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+    pod-security.kubernetes.io/warn: restricted
+---
+# Uses maxUnavailable, because minAvailable would block node drains when there is only one replica.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: externaldatabase-operator
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app: externaldatabase-operator
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: externaldatabase-operator
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: externaldatabaseclasses.crd.my.domain
+spec:
+  group: crd.my.domain
+  names:
+    kind: ExternalDatabaseClass
+    listKind: ExternalDatabaseClassList
+    plural: externaldatabaseclasses
+    singular: externaldatabaseclass
+    shortNames:
+      - edbclass
+    categories:
+      - databases
+  scope: Cluster
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Provider
+          type: string
+          jsonPath: .spec.provider
+        - name: Default
+          type: string
+          jsonPath: .metadata.annotations.db\.my\.domain/is-default-class
+        - name: Accepted
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Accepted")].status
+        - name: Ready
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Account
+          type: string
+          jsonPath: .status.account
+          priority: 1
+          description: ID of the provider account
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          priority: 1
+          description: Reason of the Ready condition
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          type: object
+          description: 'ExternalDatabaseClass defines a provider account, its credentials, and the limits and defaults for its databases. Resources without spec.className use the class annotated with db.my.domain/is-default-class: "true".'
+          properties:
+            spec:
+              type: object
+              properties:
+                provider:
+                  type: string
+                  enum:
+                    - simulated
+                    - http
+                    - postgres
+                    - aws-rds
+                    - local
+                  x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: provider is immutable; create a new class to use a different provider
+                      reason: FieldValueForbidden
+                  description: "Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."
+                parameters:
+                  description: Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.
+                  type: object
+                  additionalProperties:
+                    type: string
+                    maxLength: 4096
+                  maxProperties: 64
+                credentialsSecretRef:
+                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
+                  type: object
+                  properties:
+                    namespace:
+                      description: "Namespace of the Secret. Default: the operator's namespace."
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    name:
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                      description: Name of the Secret.
+                  required:
+                    - name
+                allowed:
+                  description: Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.
+                  type: object
+                  properties:
+                    namespaceSelector:
+                      description: "Selects the namespaces that may use this class. Default: all namespaces."
+                      type: object
+                      properties:
+                        matchLabels:
+                          description: Labels that the namespace must have.
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                          maxProperties: 64
+                        matchExpressions:
+                          description: Requirements that the namespace's labels must all meet.
+                          maxItems: 64
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              key:
+                                type: string
+                                minLength: 1
+                                maxLength: 317
+                                description: Label key.
+                              operator:
+                                type: string
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
+                                description: How the label relates to values.
+                              values:
+                                description: Label values, for In and NotIn.
+                                maxItems: 256
+                                type: array
+                                items:
+                                  type: string
+                                  maxLength: 63
+                            required:
+                              - key
+                              - operator
+                    deletionPolicies:
+                      description: "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies."
+                      minItems: 1
+                      maxItems: 3
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - Delete
+                          - Retain
+                          - Snapshot
+                    engines:
+                      description: "Allowed engines. Default: all engines that the provider supports."
+                      maxItems: 32
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                    versions:
+                      description: "Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                    sizeGb:
+                      description: Allowed range of storage sizes.
+                      type: object
+                      properties:
+                        min:
+                          description: Minimum size in GiB.
+                          type: integer
+                          minimum: 1
+                          maximum: 65536
+                        max:
+                          description: Maximum size in GiB.
+                          type: integer
+                          minimum: 1
+                          maximum: 65536
+                adoption:
+                  description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Namespace whose resources receive the grant.
+                      providerIds:
+                        description: IDs of the databases that the namespace may adopt or observe.
+                        maxItems: 256
+                        type: array
+                        items:
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                      fromCluster:
+                        description: Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.
+                        type: string
+                        minLength: 1
+                        maxLength: 256
+                    required:
+                      - namespace
+                    x-kubernetes-validations:
+                      - rule: has(self.providerIds) || has(self.fromCluster)
+                        message: a grant needs providerIds, fromCluster or both
+                defaults:
+                  description: Defaults for fields that a resource does not set.
+                  type: object
+                  properties:
+                    deletionPolicy:
+                      description: Default deletionPolicy. Does not apply to adopted databases.
+                      type: string
+                      enum:
+                        - Delete
+                        - Retain
+                        - Snapshot
+                    driftPolicy:
+                      description: Default driftPolicy. Does not apply to adopted databases.
+                      type: string
+                      enum:
+                        - Repair
+                        - Report
+                    onMissing:
+                      description: Default onMissing policy. Does not apply to adopted databases.
+                      type: string
+                      enum:
+                        - Recreate
+                        - Report
+                    ifExists:
+                      description: Default ifExists policy.
+                      type: string
+                      enum:
+                        - Report
+                        - Adopt
+                        - Create
+                    pollInterval:
+                      x-kubernetes-validations:
+                        - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
+                          message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
+                      description: "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag."
+                      type: string
+                      maxLength: 32
+                rateLimit:
+                  description: Limits on calls to this class's provider account.
+                  type: object
+                  properties:
+                    concurrency:
+                      description: "Maximum number of concurrent provider calls. Default: the operator's --concurrency flag."
+                      type: integer
+                      minimum: 1
+                      maximum: 4096
+                    perSecond:
+                      description: "Maximum provider calls per second. Default: the operator's --rate flag."
+                      type: integer
+                      minimum: 1
+                      maximum: 100000
+              required:
+                - provider
+              description: Provider, credentials, limits and defaults of the class.
+            status:
+              type: object
+              properties:
+                account:
+                  description: Account ID that the provider last reported.
+                  type: string
+                  maxLength: 1024
+                observedGeneration:
+                  description: The metadata.generation that the operator last reconciled.
+                  type: integer
+                  minimum: 0
+                  format: int32
+                conditions:
+                  description: Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can reach the provider account.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      type:
+                        type: string
+                        minLength: 1
+                        maxLength: 316
+                        description: "Type of the condition: Accepted or Ready."
+                      status:
+                        type: string
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                        description: Status of the condition. Ready is Unknown until the provider first responds.
+                      observedGeneration:
+                        description: The metadata.generation that this condition was set for.
+                        type: integer
+                        minimum: 0
+                        format: int32
+                      lastTransitionTime:
+                        type: string
+                        format: date-time
+                        description: When the condition's status last changed.
+                      reason:
+                        type: string
+                        minLength: 1
+                        maxLength: 1024
+                        description: Machine-readable reason for the status, in CamelCase.
+                      message:
+                        type: string
+                        maxLength: 32768
+                        description: Human-readable explanation of the status.
+                    required:
+                      - type
+                      - status
+                      - lastTransitionTime
+                      - reason
+                      - message
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+              description: Observed state of the class. Set by the operator.
+              default: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: externaldatabases.crd.my.domain
+spec:
+  group: crd.my.domain
+  names:
+    kind: ExternalDatabase
+    listKind: ExternalDatabaseList
+    plural: externaldatabases
+    singular: externaldatabase
+    shortNames:
+      - edb
+    categories:
+      - databases
+  scope: Namespaced
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Engine
+          type: string
+          jsonPath: .spec.engine
+        - name: Version
+          type: string
+          jsonPath: .spec.version
+        - name: Size
+          type: integer
+          jsonPath: .spec.sizeGb
+          description: Requested storage size in GiB
+        - name: State
+          type: string
+          jsonPath: .status.state
+        - name: Ready
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Synced
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Synced")].status
+          description: Whether the database matches the spec
+        - name: Endpoint
+          type: string
+          jsonPath: .status.endpoint
+        - name: Class
+          type: string
+          jsonPath: .status.className
+          priority: 1
+          description: Class that manages the database
+        - name: ProviderId
+          type: string
+          jsonPath: .status.providerId
+          priority: 1
+          description: ID of the database at the provider
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          priority: 1
+          description: Reason of the Ready condition
+        - name: SyncReason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Synced")].reason
+          priority: 1
+          description: Reason of the Synced condition
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          type: object
+          description: ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.
+          properties:
+            spec:
+              type: object
+              properties:
+                engine:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                  description: Database engine, such as postgres or mysql. A change after the database exists is reported and not applied.
+                version:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  pattern: ^[0-9A-Za-z][0-9A-Za-z._+-]*$
+                  description: Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.
+                sizeGb:
+                  type: integer
+                  minimum: 1
+                  maximum: 65536
+                  description: Minimum storage size in GiB. A larger database is left at its size.
+                deletionPolicy:
+                  description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
+                  type: string
+                  enum:
+                    - Delete
+                    - Retain
+                    - Snapshot
+                deletionProtection:
+                  description: If true, the operator does not delete the database, regardless of deletionPolicy. Set it to false to let a blocked deletion continue. The value is also applied to the provider's deletion protection, if supported. If unset, the provider's setting is left unchanged.
+                  type: boolean
+                managementPolicy:
+                  description: "How much the operator manages. Full: create, update and delete the database. ObserveOnly: report the state of the database named by providerId, and never modify, tag or delete it. Default: Full."
+                  type: string
+                  enum:
+                    - Full
+                    - ObserveOnly
+                driftPolicy:
+                  description: "What to do when the database differs from the spec. Repair: update the database. Report: only report the difference. Default: Report for an adopted database. For a created database, the class default, else Repair."
+                  type: string
+                  enum:
+                    - Repair
+                    - Report
+                onMissing:
+                  description: "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate."
+                  type: string
+                  enum:
+                    - Recreate
+                    - Report
+                ifExists:
+                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report."
+                  type: string
+                  enum:
+                    - Report
+                    - Adopt
+                    - Create
+                pollInterval:
+                  x-kubernetes-validations:
+                    - rule: size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
+                      message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
+                  description: "How often to check the database for drift, from 10s to 24h. Default: the class default, else the operator's --poll-interval flag."
+                  type: string
+                  maxLength: 32
+                className:
+                  description: "Name of the ExternalDatabaseClass that selects the provider account. A change after provisioning starts is reported and not applied. If unset or empty: the default class, else the account configured by the operator's flags."
+                  type: string
+                  maxLength: 253
+                  pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
+                providerId:
+                  description: ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                connectionSecretRef:
+                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.
+                  type: object
+                  properties:
+                    name:
+                      description: "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection."
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                paused:
+                  description: If true, the operator makes no changes at the provider, even when this resource is deleted.
+                  type: boolean
+              required:
+                - engine
+                - version
+                - sizeGb
+              description: Desired state of the database.
+              x-kubernetes-validations:
+                - rule: |-
+                    oldSelf.hasValue() ||
+                    !has(self.managementPolicy) ||
+                    self.managementPolicy != 'ObserveOnly' ||
+                    has(self.providerId)
+                  message: spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe
+                  fieldPath: .providerId
+                  optionalOldSelf: true
+                  reason: FieldValueRequired
+            status:
+              type: object
+              properties:
+                state:
+                  description: Lifecycle state of the resource.
+                  type: string
+                  enum:
+                    - Pending
+                    - Creating
+                    - Available
+                    - Drifted
+                    - Deleting
+                    - Finalized
+                endpoint:
+                  description: Address of the database, as host:port.
+                  type: string
+                  maxLength: 1024
+                providerId:
+                  description: ID of the database at the provider.
+                  type: string
+                  maxLength: 253
+                resourceUid:
+                  description: UID of the resource that recorded providerId. It differs from metadata.uid after a restore from a backup.
+                  type: string
+                  maxLength: 253
+                identifier:
+                  description: Name of the database at the provider, such as the RDS DB instance identifier. The resource follows this name in a switchover.
+                  type: string
+                  maxLength: 253
+                previousIdentifier:
+                  description: The identifier before the database was last renamed.
+                  type: string
+                  maxLength: 253
+                supersededProviderId:
+                  description: The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.
+                  type: string
+                  maxLength: 253
+                defaultDeletionPolicy:
+                  description: The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.
+                  type: string
+                  enum:
+                    - Snapshot
+                    - Retain
+                repointingTo:
+                  description: ID of the database that the resource is being repointed to.
+                  type: string
+                  maxLength: 253
+                copies:
+                  description: IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.
+                  maxItems: 10
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 253
+                lostProviderId:
+                  description: ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.
+                  type: string
+                  maxLength: 253
+                providerState:
+                  description: State of the database as reported by the provider.
+                  type: string
+                  maxLength: 253
+                account:
+                  description: ID of the provider account that holds the database.
+                  type: string
+                  maxLength: 1024
+                className:
+                  description: The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.
+                  type: string
+                  maxLength: 253
+                incarnation:
+                  description: Sequence number of the current database, which increases each time it is recreated. Unset means 1.
+                  type: integer
+                  minimum: 1
+                  format: int32
+                adopted:
+                  description: True when the database was adopted rather than created.
+                  type: boolean
+                observeOnly:
+                  description: True if this resource has only observed the database and has never modified or tagged it.
+                  type: boolean
+                finalSnapshot:
+                  description: Name of the final snapshot taken before the database is deleted.
+                  type: string
+                  maxLength: 63
+                deletingProviderId:
+                  description: ID of the database being deleted. Recorded before the delete request is sent.
+                  type: string
+                  maxLength: 253
+                provisioningFailures:
+                  description: Number of consecutive databases that failed before becoming available.
+                  type: integer
+                  minimum: 0
+                  format: int32
+                recreateCount:
+                  description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
+                  type: integer
+                  minimum: 0
+                  format: int32
+                lastRecreateTime:
+                  description: When the operator last started to recreate a missing database.
+                  type: string
+                  format: date-time
+                observedGeneration:
+                  description: The metadata.generation that the operator last reconciled.
+                  type: integer
+                  minimum: 0
+                  format: int32
+                observed:
+                  description: Properties of the database as last reported by the provider.
+                  type: object
+                  properties:
+                    engine:
+                      description: Engine of the database.
+                      type: string
+                      maxLength: 253
+                    version:
+                      description: Version that the database runs.
+                      type: string
+                      maxLength: 253
+                    sizeGb:
+                      description: Storage size in GiB.
+                      type: integer
+                      format: int32
+                    usedGb:
+                      description: Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.
+                      type: integer
+                      format: int32
+                updateAttempts:
+                  description: Updates that were sent to the provider and have not taken effect yet.
+                  maxItems: 8
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      field:
+                        type: string
+                        enum:
+                          - version
+                          - sizeGb
+                          - deletionProtection
+                        description: The spec field being updated.
+                      attempts:
+                        type: integer
+                        minimum: 0
+                        format: int32
+                        description: Number of updates sent for the desired value.
+                      desired:
+                        type: string
+                        maxLength: 63
+                        description: The desired value. Changing it resets the count.
+                      lastAttemptTime:
+                        type: string
+                        format: date-time
+                        description: When the last update was sent.
+                    required:
+                      - field
+                      - attempts
+                      - desired
+                      - lastAttemptTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - field
+                binding:
+                  description: Reference to the connection Secret, following the Service Binding specification (servicebinding.io).
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 253
+                      description: Name of the Secret.
+                    id:
+                      description: ID of the database to which the password was applied.
+                      type: string
+                      maxLength: 253
+                    revision:
+                      description: Opaque ID of the password last applied to the database. The Secret has a matching annotation.
+                      type: string
+                      maxLength: 63
+                    rotation:
+                      description: Last handled value of the db.my.domain/rotate-password annotation.
+                      type: string
+                      maxLength: 262144
+                  required:
+                    - name
+                lastHandledReconcile:
+                  description: Last handled value of the db.my.domain/reconcile annotation.
+                  type: string
+                  maxLength: 262144
+                lastHandledConfirmation:
+                  description: Last handled value of the db.my.domain/confirm-absence annotation.
+                  type: string
+                  maxLength: 262144
+                conditions:
+                  description: Current conditions of the database. The dashboard explains each reason at /reasons. To wait for the database, use kubectl wait --for=condition=Ready.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      type:
+                        type: string
+                        minLength: 1
+                        maxLength: 316
+                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size)."
+                      status:
+                        type: string
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                        description: Status of the condition. Unknown if the operator cannot read the database.
+                      observedGeneration:
+                        description: The metadata.generation that this condition was set for.
+                        type: integer
+                        minimum: 0
+                        format: int32
+                      lastTransitionTime:
+                        type: string
+                        format: date-time
+                        description: When the condition's status last changed.
+                      reason:
+                        type: string
+                        minLength: 1
+                        maxLength: 1024
+                        description: Machine-readable reason for the status, in CamelCase.
+                      message:
+                        type: string
+                        maxLength: 32768
+                        description: Human-readable explanation of the status.
+                    required:
+                      - type
+                      - status
+                      - lastTransitionTime
+                      - reason
+                      - message
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+              description: Observed state of the database. Set by the operator.
+              default: {}
+          x-kubernetes-validations:
+            - rule: |-
+                has(self.spec) ||
+                (oldSelf.hasValue() && !has(oldSelf.value().spec))
+              message: spec is required; set at least engine, version and sizeGb
+              fieldPath: .spec
+              reason: FieldValueRequired
+              optionalOldSelf: true
+---
+# Users who can view or edit a namespace get the same access to its ExternalDatabases, but cannot write status.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: externaldatabase-view
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+rules:
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabases]
+    verbs: [get, list, watch]
+  # Applies only through a ClusterRoleBinding. Tenants must not read classes: adoption grants list other tenants' database IDs.
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabaseclasses]
+    verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: externaldatabase-edit
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+rules:
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabases]
+    verbs: [create, update, patch, delete, deletecollection]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: externaldatabase-operator
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+rules:
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabaseclasses]
+    verbs: [get, list, watch]
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabaseclasses/status]
+    verbs: [patch]
+  # The operator retains databases if their resources are deleted because the CRD is being deleted.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [externaldatabases.crd.my.domain]
+    verbs: [get]
+  # The UID of kube-system is the cluster ID in database tags.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
+    verbs: [get]
+---
+# Reconciling resources and recording Events.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: externaldatabase-operator-resources
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+rules:
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabases]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabases/status]
+    verbs: [patch]
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]
+  # The UID and labels of a namespace identify its tenant. A RoleBinding grants this for its own namespace only.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
+---
+# Managing connection Secrets.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: externaldatabase-operator-connections
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, watch, create, patch, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: externaldatabase-operator
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: externaldatabase-operator
+subjects:
+  - kind: ServiceAccount
+    name: externaldatabase-operator
+    namespace: externaldatabase-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: externaldatabase-operator-connections
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: externaldatabase-operator-connections
+subjects:
+  - kind: ServiceAccount
+    name: externaldatabase-operator
+    namespace: externaldatabase-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: externaldatabase-operator-resources
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: externaldatabase-operator-resources
+subjects:
+  - kind: ServiceAccount
+    name: externaldatabase-operator
+    namespace: externaldatabase-system
+---
+# Leader election.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: externaldatabase-operator-lease
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [externaldatabase-operator]
+    verbs: [get, update, watch]
+  # RBAC cannot restrict create requests by name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: externaldatabase-operator-lease
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: externaldatabase-operator-lease
+subjects:
+  - kind: ServiceAccount
+    name: externaldatabase-operator
+    namespace: externaldatabase-system
+---
+# Serves the dashboard, probes and metrics.
+apiVersion: v1
+kind: Service
+metadata:
+  name: externaldatabase-operator
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app: externaldatabase-operator
+spec:
+  # Headless, because the leader and the standby report different metrics and must be scraped separately.
+  clusterIP: None
+  selector:
+    app: externaldatabase-operator
+  ports:
+    - name: http
+      port: 8080
+      targetPort: http
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: externaldatabase-operator
+  namespace: externaldatabase-system
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app: externaldatabase-operator
+  template:
+    metadata:
+      labels:
+        app: externaldatabase-operator
+      annotations:
+        prometheus.io/port: "8080"
+        prometheus.io/scrape: "true"
+    spec:
+      serviceAccountName: externaldatabase-operator
+      automountServiceAccountToken: true
+      # On shutdown, the operator waits up to 50 seconds for provider calls to finish.
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: externaldatabase-operator
+      containers:
+        - name: operator
+          image: "externaldatabase-operator:0.1.0"
+          # Repeats the image's entry point in order to set the allowed hosts and paths.
+          command:
+            - deno
+            - run
+            - --cached-only
+            - --no-prompt
+            - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE
+            - --ignore-env
+            - --allow-read=/app/dist,/home/nonroot,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase
+            - --allow-net=$(ALLOWED_HOSTS)
+            - main.ts
+          args:
+            - start
+            - --leader-elect
+            - --lease-name=externaldatabase-operator
+            - --listen=0.0.0.0:8080
+          env:
+            # Every host:port that the operator can connect to or listen on.
+            - name: ALLOWED_HOSTS
+              value: "kubernetes.default.svc:443,0.0.0.0:8080"
+            # Replaces the cluster-specific IP address with a name that ALLOWED_HOSTS can list.
+            - name: KUBERNETES_SERVICE_HOST
+              value: kubernetes.default.svc
+            - name: KUBERNETES_SERVICE_PORT
+              value: "443"
+            - name: EDB_PROVIDER
+              value: none
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+          ports:
+            - name: http
+              containerPort: 8080
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            failureThreshold: 30
+          livenessProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+---
+# RBAC cannot restrict writes by Secret type. Without this policy, the operator's token could create a
+# service-account-token Secret and obtain the token of any ServiceAccount.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: externaldatabase-operator-secrets
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        resources: [secrets]
+        operations: [CREATE, UPDATE, DELETE]
+  matchConditions:
+    - name: operator
+      expression: request.userInfo.username.matches('^system:serviceaccount:.*externaldatabase-operator$')
+  validations:
+    - expression: >-
+        object == null || object.type.startsWith('servicebinding.io/') &&
+        'db.my.domain/uid' in object.metadata.?labels.orValue({})
+      reason: Forbidden
+      message: The operator can write only Secrets that have a servicebinding.io/ type and the db.my.domain/uid label.
+    # The annotation lets the operator restore a removed label. Earlier versions used an owner reference as the marker.
+    - expression: >-
+        oldObject == null || oldObject.type.startsWith('servicebinding.io/') && (
+        'db.my.domain/uid' in oldObject.metadata.?labels.orValue({}) ||
+        'db.my.domain/resource' in oldObject.metadata.?annotations.orValue({}) ||
+        oldObject.metadata.?ownerReferences.orValue([]).exists(owner,
+        owner.kind == 'ExternalDatabase' && owner.apiVersion.startsWith('crd.my.domain/')))
+      reason: Forbidden
+      message: The operator can modify or delete only its own connection Secrets.
+---
+# Kubernetes cannot undo an accepted deletion, so a protected resource must be refused at admission.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: externaldatabase-operator-deletion-protection
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [crd.my.domain]
+        apiVersions: ["*"]
+        resources: [externaldatabases]
+        operations: [DELETE]
+  validations:
+    - expression: "!oldObject.?spec.?deletionProtection.orValue(false)"
+      reason: Forbidden
+      messageExpression: >-
+        'Cannot delete ' + oldObject.metadata.name + ' while it is protected. Set spec.deletionProtection to false first.'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: externaldatabase-operator-secrets
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  policyName: externaldatabase-operator-secrets
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: externaldatabase-operator-deletion-protection
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+spec:
+  policyName: externaldatabase-operator-deletion-protection
+  validationActions: [Deny]

@@ -1,3 +1,0 @@
-namespace: team-a
-resources:
-  - ../../rights/namespace

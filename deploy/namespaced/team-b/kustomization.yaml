@@ -1,3 +1,0 @@
-namespace: team-b
-resources:
-  - ../../rights/namespace

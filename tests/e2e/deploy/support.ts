@@ -1,0 +1,93 @@
+/** Helpers for the installation tests. */
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
+import { accountKubeconfig } from "../support/account.ts";
+import { asList, helmBinary, type Manifest, ROOT, succeeds } from "../support/helm.ts";
+import { NAME, SYSTEM } from "../support/installed.ts";
+import type { Kube } from "../support/kube.ts";
+import { run } from "../support/process.ts";
+
+/** Creates an object and returns the API server's response. */
+export async function post(kube: Kube, path: string, object: Manifest, headers = {}): Promise<Manifest> {
+  const response = await kube.fetch(path, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...headers },
+    body: JSON.stringify(object),
+  });
+  const body = await response.json();
+  assertEquals(response.status, 201, body.message);
+  return body;
+}
+
+/** Returns the Helm and kubectl commands of a page in docs/. */
+export function documentedCommands(page: string): string[] {
+  const lines = Deno.readTextFileSync(`${ROOT}docs/${page}`).replaceAll("\\\n", "").split("\n");
+  return lines.flatMap((line) => /^\s*(?:\$ )?((?:helm|kubectl) .*)/.exec(line)?.[1] ?? []);
+}
+
+/** Runs a Helm or kubectl command line from the repository root. */
+export async function shell(kube: Kube, command: string): Promise<string> {
+  const env = {
+    KUBECONFIG: kube.kubeconfig,
+    HOME: kube.dir,
+    helm: await helmBinary(),
+    kubectl: kube.kubectlBin,
+  };
+  const script = command.replace(/^\w+/, (program) => `"$${program}"`);
+  return await succeeds(run("bash", ["-uc", script], { cwd: ROOT, env, timeoutMs: 180_000 }));
+}
+
+const BINDING = "servicebinding.io/postgresql";
+const MARKER = { "db.my.domain/uid": "1234" };
+
+/** Returns functions that run a kubectl command, split at spaces, as one user. */
+export function client(kube: Kube, kubeconfig = kube.kubeconfig) {
+  const run = (command: string, ...objects: unknown[]) =>
+    kube.kubectlWith(
+      { kubeconfig, ...(objects.length > 0 && { stdin: asList(objects) }) },
+      ...command.split(" "),
+    );
+  return {
+    run,
+    ok: (command: string, ...objects: unknown[]) => succeeds(run(command, ...objects)),
+    async denied(command: string, ...objects: unknown[]) {
+      assertStringIncludes((await run(command, ...objects)).stderr, "ValidatingAdmissionPolicy", command);
+    },
+  };
+}
+
+function secret(name: string, type: string, labels = {}) {
+  const annotations = { "kubernetes.io/service-account.name": "default" };
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    type,
+    metadata: { name, namespace: "kube-system", labels, annotations },
+  };
+}
+
+/** Asserts that the admission policy lets the operator write only its own connection Secrets. */
+export async function assertSecretWritesAreLimited(
+  kube: Kube,
+  namespace = SYSTEM,
+  account = NAME,
+): Promise<void> {
+  const operator = client(kube, await accountKubeconfig(kube, namespace, account));
+  const token = secret("token", "kubernetes.io/service-account-token", MARKER);
+  await eventually(
+    "the policy is active",
+    async () =>
+      /ValidatingAdmissionPolicy/.test((await operator.run("create --dry-run=server -f -", token)).stderr),
+  );
+  for (const foreign of [token, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
+    await operator.denied("create -f -", foreign);
+    await client(kube).ok("create -f -", foreign);
+    await operator.denied("label --overwrite -f - db.my.domain/uid=5678", foreign);
+    await operator.denied("delete -f -", foreign);
+  }
+  const own = secret("own", BINDING, MARKER);
+  await operator.ok("create -f -", own);
+  await operator.ok("label --overwrite -f - db.my.domain/uid=5678", own);
+  await operator.denied("label -f - db.my.domain/uid-", own);
+  await operator.ok("delete -f -", own);
+}

@@ -1,0 +1,22 @@
+/** Generates `deploy/install.yaml` from the Helm chart. */
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+const CHART = fileURLToPath(new URL("../deploy/helm/externaldatabase-operator", import.meta.url));
+const HEADER = "# Generated from the Helm chart by `deno task generate`. Do not edit.";
+/** Helm's own labels and comments, and blank lines, which vary between Helm versions. */
+const OMITTED =
+  /^\s*($|# Source:|# Generated|helm\.sh\/chart:|app\.kubernetes\.io\/(managed-by|instance|version):)/;
+
+/** Renders the manifest with the given Helm binary. */
+export function renderInstallManifest(helm: string): string {
+  const rendered = execFileSync(helm, [
+    "template",
+    "externaldatabase-operator",
+    CHART,
+    "--namespace=externaldatabase-system",
+    "--kube-version=1.30.0",
+    "--set=renderNamespace=true,admissionPolicies.relocatable=true,crds.keep=false",
+  ], { encoding: "utf8" });
+  return [HEADER, ...rendered.split("\n").filter((line) => !OMITTED.test(line)), ""].join("\n");
+}

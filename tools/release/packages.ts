@@ -1,0 +1,59 @@
+/** Finds the packages that the operator needs at run time. Both the image and the SBOM are built from this list. */
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+/** Whether this process loads `@std` from npm because JSR is unreachable. */
+export const USES_NPM_STD = import.meta.resolve("@std/async").startsWith("file:");
+
+export interface NpmPackage {
+  readonly name: string;
+  readonly version: string;
+  /** Lock file keys, such as `pg-pool@3.14.0_pg@8.23.1`. */
+  readonly dependencies: readonly string[];
+  readonly localPath: string;
+}
+
+/** The output of `deno info --json`. */
+export interface ModuleGraph {
+  readonly modules: readonly { specifier: string; npmPackage?: string; error?: string }[];
+  readonly npmPackages: Readonly<Record<string, NpmPackage>>;
+}
+
+export interface RuntimePackages {
+  /** Lock file keys of the npm packages that the source code imports. */
+  readonly direct: ReadonlySet<string>;
+  /** Direct and transitive npm packages by lock file key. */
+  readonly npm: ReadonlyMap<string, NpmPackage>;
+  /** Versions of JSR packages by name. */
+  readonly jsr: ReadonlyMap<string, string>;
+}
+
+/** Reads a file relative to the repository root. */
+export function readFile(path: string): string {
+  return Deno.readTextFileSync(ROOT + path);
+}
+
+/** Returns the modules of `main.ts`, and every npm package in the lock file. */
+export function readModuleGraph(): ModuleGraph {
+  const args = ["info", "--json", ...(USES_NPM_STD ? ["--import-map=npm.import_map.json"] : []), "main.ts"];
+  return JSON.parse(
+    execFileSync(Deno.execPath(), args, { cwd: ROOT, encoding: "utf8", maxBuffer: 64 << 20 }),
+  );
+}
+
+/** Returns the packages that are reachable from `main.ts`. Throws if an import cannot be resolved. */
+export function runtimePackages({ modules, npmPackages } = readModuleGraph()): RuntimePackages {
+  const direct = new Set<string>();
+  const jsr = new Map<string, string>();
+  for (const { specifier, npmPackage, error } of modules) {
+    if (error) throw new Error(`Cannot resolve ${specifier}: ${error}`);
+    if (npmPackage) direct.add(npmPackage);
+    const [, name, version] = /^https:\/\/[^/]+\/(@[^/]+\/[^/]+)\/([^/]+)\//.exec(specifier) ?? [];
+    if (name && version) jsr.set(name, version);
+  }
+  // Iterating over a Set also visits the keys that are added during the loop.
+  const keys = new Set(direct);
+  for (const key of keys) npmPackages[key]!.dependencies.forEach((dependency) => keys.add(dependency));
+  return { direct, jsr, npm: new Map([...keys].map((key) => [key, npmPackages[key]!])) };
+}
