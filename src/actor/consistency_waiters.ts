@@ -1,5 +1,5 @@
 /**
- * Counts, for each site, the resources that wait for their settle window (rule 5).
+ * Tracks the resources that are waiting for a consistency window.
  *
  * @module
  */
@@ -7,22 +7,24 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { ActorRunner } from "./runner.ts";
 import type { ProviderAccount } from "../account/account.ts";
 
-/** Who waits, by site. */
+/** Counts waiting resources per account. */
 export class ConsistencyWaiters {
   readonly #waiting = new Map<ProviderAccount, number>();
-  /** At which site each that waits was counted: its resource may name another since. */
+  /**
+   * The account in which each runner was counted, because its resource's class can change during the wait.
+   */
   readonly #countedAt = new WeakMap<ActorRunner, ProviderAccount>();
 
-  /** How many wait at a site. */
-  of(site: ProviderAccount): number {
-    return this.#waiting.get(site) ?? 0;
+  /** Returns the number of waiting resources in an account. */
+  of(account: ProviderAccount): number {
+    return this.#waiting.get(account) ?? 0;
   }
 
-  /** One more (1) or one less (−1) waits. */
-  follow(keeper: ActorRunner, delta: 1 | -1, siteOf: (object: ExternalDatabase) => ProviderAccount): void {
-    const site = this.#countedAt.get(keeper) ?? siteOf(keeper.object);
-    if (delta === 1) this.#countedAt.set(keeper, site);
-    else this.#countedAt.delete(keeper);
-    this.#waiting.set(site, this.of(site) + delta);
+  /** Records that a runner started (1) or stopped (-1) waiting. */
+  follow(runner: ActorRunner, delta: 1 | -1, accountOf: (object: ExternalDatabase) => ProviderAccount): void {
+    const account = this.#countedAt.get(runner) ?? accountOf(runner.object);
+    if (delta === 1) this.#countedAt.set(runner, account);
+    else this.#countedAt.delete(runner);
+    this.#waiting.set(account, this.of(account) + delta);
   }
 }

@@ -1,6 +1,5 @@
 /**
- * Says that an actor crashed (F4): in the log, and in the condition `ActorFailed`, written past the actor that cannot
- * write it.
+ * Reports an actor crash in the log and in the resource's conditions.
  *
  * @module
  */
@@ -13,14 +12,17 @@ import { type Cluster, KubeError } from "../kube/port.ts";
 import { withTimes } from "../statechart/status.ts";
 import { keyOf, timestamp } from "./operations/env.ts";
 
-/** What a report works with. */
+/** The dependencies of {@linkcode reportCrash}. */
 export interface CrashEnv {
   readonly cluster: Cluster;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** Logs the `crashes`th crash in a row and writes the condition; a write that fails is logged and not tried again, for the restart follows. */
+/**
+ * Logs a crash and sets the reason `ActorFailed`. A failed write is not retried, because the actor restarts
+ * soon.
+ */
 export function reportCrash(
   env: CrashEnv,
   object: ExternalDatabase,
@@ -57,10 +59,10 @@ async function writeCondition(
   const failed = {
     status: "Unknown" as const,
     reason: "ActorFailed",
-    message: `The operator failed on this resource and tries again: ${message}`.slice(0, 512),
+    message: `Reconciliation hit an internal error and will be retried: ${message}`.slice(0, 512),
     observedGeneration: object.metadata.generation,
   };
-  const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? []; // no word on that
+  const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? [];
   const conditions = withTimes(
     object.status,
     [{ type: "Ready", ...failed }, { type: "Synced", ...failed }, ...quota],

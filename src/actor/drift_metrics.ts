@@ -1,25 +1,23 @@
 /**
- * Counts drift: a database that came to differ though its spec had not changed, and its end.
- *
- * What follows an edit of the spec is no drift, though the statechart goes through the same states.
+ * Counts detected and repaired drift. A spec edit passes through the same states but is not counted.
  *
  * @module
  */
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { Transition } from "./runner.ts";
 
-/** Follows the transitions of all actors. */
+/** Derives drift metrics from the state transitions of all actors. */
 export class DriftMetrics {
-  /** UIDs of those that differ, with the reason that was counted. */
+  /** The counted reason for each drifted resource, by UID. */
   readonly #open = new Map<string, string>();
 
   constructor(private readonly metrics: Pick<Metrics, "drift">) {}
 
-  /** Takes one transition in. */
+  /** Updates the metrics for a transition. */
   follow({ object: { metadata, status }, from, to, reason }: Transition): void {
     const { uid } = metadata;
     if (to === "Drifted") {
-      // An edit that was not acted on yet explains the difference.
+      // A difference caused by an unreconciled spec edit is not drift.
       if (status?.observedGeneration !== metadata.generation || this.#open.has(uid)) return;
       this.#open.set(uid, reason);
       this.metrics.drift("found", reason);

@@ -1,6 +1,6 @@
 /**
- * One span for each pass of an actor: from the first effect after a rest to the next rest. Its effects are spans inside
- * of it, and their calls inside of those.
+ * Creates one span per reconcile, from an actor's first operation until it next waits. Operations are child
+ * spans.
  *
  * @module
  */
@@ -9,15 +9,15 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { OpenSpan, Tracing } from "../telemetry/tracing.ts";
 import type { DatabaseSnapshot } from "./runner.ts";
 
-/** The passes of all actors. */
+/** Tracks the open reconcile span of each actor. */
 export class ReconcileTracer {
   readonly #open = new Map<string, OpenSpan>();
 
   constructor(private readonly tracing: Tracing) {}
 
-  /** Runs an effect of a resource's actor inside of its pass, which begins with it where none is under way. */
-  effect<T>(object: ExternalDatabase, effect: string, work: () => Promise<T>): Promise<T> {
-    if (!this.tracing.on) return work();
+  /** Runs an operation in a child span, starting a reconcile span if none is open. */
+  operation<T>(object: ExternalDatabase, operation: string, work: () => Promise<T>): Promise<T> {
+    if (!this.tracing.enabled) return work();
     const { uid, namespace, name, generation } = object.metadata;
     let pass = this.#open.get(uid);
     if (pass === undefined) {
@@ -30,16 +30,16 @@ export class ReconcileTracer {
       });
       this.#open.set(uid, pass);
     }
-    return pass.within(() => this.tracing.span(effect, {}, work));
+    return pass.within(() => this.tracing.span(operation, {}, work));
   }
 
-  /** Runs `work`, such as a log line, inside of the pass that is under way, if one is. */
+  /** Runs `work` in the resource's reconcile span, if one is open. */
   within<T>(uid: string, work: () => T): T {
     const pass = this.#open.get(uid);
     return pass === undefined ? work() : pass.within(work);
   }
 
-  /** Ends the pass of an actor that crashed, of which XState tells no inspector. */
+  /** Ends the span of a crashed actor, for which XState emits no inspection event. */
   crashed(uid: string): void {
     const pass = this.#open.get(uid);
     this.#open.delete(uid);
@@ -47,12 +47,12 @@ export class ReconcileTracer {
     pass?.end();
   }
 
-  /** Ends the pass of an actor that rests, or has ended. */
+  /** An XState inspector that ends the span when the actor waits or stops. */
   readonly inspect = (inspection: InspectionEvent): void => {
-    if (!this.tracing.on || inspection.type !== "@xstate.snapshot") return;
+    if (!this.tracing.enabled || inspection.type !== "@xstate.snapshot") return;
     const snapshot = inspection.snapshot as Partial<DatabaseSnapshot>;
     const knowledge = snapshot.context?.knowledge;
-    if (knowledge === undefined) return; // of an effect
+    if (knowledge === undefined) return; // Skip child actors.
     const { uid } = knowledge.object.metadata;
     const pass = this.#open.get(uid);
     if (pass === undefined || (snapshot.status === "active" && !snapshot.hasTag?.("rest"))) return;
@@ -62,9 +62,9 @@ export class ReconcileTracer {
       "externaldatabase.ready": ready.reason,
       "externaldatabase.synced": synced.reason,
     });
-    // What is told of this step in the same tick belongs to it.
+    // Defer the end so that log lines from this tick belong to the span.
     queueMicrotask(() => {
-      if (this.#open.get(uid) !== pass) return; // it crashed in the same tick
+      if (this.#open.get(uid) !== pass) return; // The actor crashed in the same tick.
       this.#open.delete(uid);
       pass.end();
     });

@@ -1,6 +1,5 @@
 /**
- * Keeps one CR's actor alive: starts it, restarts it from cluster state after a crash (F4), puts it to sleep when it
- * has long been idle and wakes it (rule 24), and ends it.
+ * Starts and stops a resource's actor, restarts it after a crash and hibernates it when idle.
  *
  * @module
  */
@@ -9,7 +8,7 @@ import { ANNOTATION } from "../api/constants.ts";
 import { isOlder, isOlderVersion, newerOf } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { SecretSeen } from "../statechart/model/connection_secret.ts";
+import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import type { Random } from "../util/random.ts";
@@ -35,42 +34,42 @@ export interface Transition {
   readonly durationMs: number;
 }
 
-/** What a {@linkcode ActorRunner} works with; shared by all. */
+/** The dependencies that all runners share. */
 export interface RunnerEnv {
   readonly machine: DatabaseMachine;
   readonly world: World;
   readonly clock: Clock;
   readonly random: Random;
   readonly onTransition: (transition: Transition) => void;
-  /** Told of all that XState tells an inspector of the actors. */
+  /** Receives the XState inspection events of every actor. */
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
-  /** The actor crashed for the `crashes`th time in a row. */
-  readonly onCrash: (keeper: ActorRunner, error: unknown, crashes: number) => void;
-  /** A change of the CR was judged by the cached observation alone. */
+  /** Called when an actor crashes. `crashes` counts consecutive crashes. */
+  readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
+  /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
-  /** One more (1) or one less (−1) waits for its settle window. */
-  readonly onSettling: (keeper: ActorRunner, delta: 1 | -1) => void;
-  /** The actor reached its final state. */
-  readonly onFinal: (keeper: ActorRunner, snapshot: DatabaseSnapshot) => void;
+  /** Called when an actor starts (1) or stops (-1) waiting for a consistency window. */
+  readonly onSettling: (runner: ActorRunner, delta: 1 | -1) => void;
+  /** Called when an actor reaches its final state. */
+  readonly onFinal: (runner: ActorRunner, snapshot: DatabaseSnapshot) => void;
 }
 
-/** Waits between restarts of a crashed actor. */
+/** Backoff for restarting a crashed actor. */
 const RESTART = { baseMs: 1_000, capMs: 60_000 };
-/** An actor that lived this long, in milliseconds, has no crash behind it any more. */
+/** Uptime after which an actor's crash count resets, in milliseconds. */
 const HEALTHY_MS = 300_000;
 
 type Kept = NonNullable<DatabaseInput["kept"]>;
 
-/** One CR's actor. */
+/** Manages the actor of one resource. */
 export class ActorRunner {
   #object: ExternalDatabase;
   #actor: ActorRefFrom<DatabaseMachine> | undefined;
-  /** What a sleeping actor keeps. */
+  /** State saved during hibernation. */
   #kept: Kept | undefined;
-  /** The connection Secret that a sleeping actor knew. */
-  #keptSecret: SecretSeen | undefined;
-  /** What a crashed actor leaves to the next. */
-  #left: Kept | undefined;
+  /** The last observed connection Secret, saved during hibernation. */
+  #keptSecret: ObservedSecret | undefined;
+  /** State passed to the next actor after a crash or cluster restore. */
+  #carriedOver: Kept | undefined;
   #state: TopState | undefined;
   #since: number;
   #idleSince: number | undefined;
@@ -81,18 +80,20 @@ export class ActorRunner {
   #lastEvent = "start";
   #settling = false;
 
-  /** `back`: the CR was gone, or is older than one that was known, so that its past is not what it seems. */
-  constructor(private readonly env: RunnerEnv, object: ExternalDatabase, back = false) {
+  /**
+   * Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated.
+   */
+  constructor(private readonly env: RunnerEnv, object: ExternalDatabase, restored = false) {
     this.#object = object;
     this.#since = env.clock.monotonic();
-    if (back) this.#left = this.#restored();
+    if (restored) this.#carriedOver = this.#restored();
   }
 
-  /** The newest copy of the CR. */
+  /** The runner's cached copy of the resource. */
   get object(): ExternalDatabase {
     return this.#object;
   }
-  /** The newest copy of the CR that the actor holds: its own writes may be newer than what a watch has told. */
+  /** The newest copy of the resource, including the actor's writes that the watch has not delivered yet. */
   get newest(): ExternalDatabase {
     return newerOf(this.#object, this.snapshot?.context?.knowledge.object);
   }
@@ -104,19 +105,19 @@ export class ActorRunner {
   get state(): TopState | undefined {
     return this.#state;
   }
-  /** The actor sleeps. */
+  /** Whether the actor is hibernating. */
   get hibernating(): boolean {
     return this.#kept !== undefined;
   }
-  /** The connection Secret as the actor knows it, or knew it when it fell asleep. */
-  get secret(): SecretSeen | undefined {
+  /** The last observed connection Secret. */
+  get secret(): ObservedSecret | undefined {
     return this.snapshot?.context?.knowledge.secret ?? this.#keptSecret;
   }
-  /** The final state was reached: the CR may still be there for others' finalizers. */
+  /** Whether the actor has finished. Other finalizers may still hold the resource. */
   get finished(): boolean {
     return this.#finished;
   }
-  /** A mutating call, or the record of one, is under way (rule 14). */
+  /** Whether a mutation or the write of a database ID is in flight. */
   get busy(): boolean {
     const snapshot = this.snapshot;
     if (snapshot === undefined || snapshot.status !== "active") return false;
@@ -128,10 +129,10 @@ export class ActorRunner {
   start(): void {
     if (this.#finished || this.#actor !== undefined) return;
     const { clock, machine, world, inspect } = this.env;
-    const kept = this.#kept ?? this.#left;
+    const kept = this.#kept ?? this.#carriedOver;
     this.#kept = undefined;
     this.#keptSecret = undefined;
-    this.#left = undefined;
+    this.#carriedOver = undefined;
     const actor = createActor(machine, {
       input: { object: this.#object, world, ...(kept === undefined ? {} : { kept }) },
       clock,
@@ -140,40 +141,43 @@ export class ActorRunner {
     this.#actor = actor;
     this.#startedAt = clock.monotonic();
     actor.subscribe({
-      next: (snapshot) => this.#follow(actor, snapshot),
+      next: (snapshot) => this.#onSnapshot(actor, snapshot),
       complete: () => this.#ended(actor),
-      // Without an error observer a throw in a guard would be an unhandled error of the process (F4).
+      // Without an error observer, an exception in a guard would crash the process.
       error: (error) => this.#crashed(actor, error),
     });
     actor.start();
   }
 
-  /** Tells the actor of a newer copy of the CR, or of one that stands for a newer one that is `lost` (rewind.ts). */
+  /**
+   * Delivers a changed resource. After a cluster restore, `lost` is the resourceVersion that no longer
+   * exists.
+   */
   upsert(object: ExternalDatabase, lost?: string): void {
     if (lost !== undefined && !isOlderVersion(this.newest.metadata.resourceVersion, lost)) {
-      return this.#rewind(object, lost);
+      return this.#handleRestore(object, lost);
     }
     if (isOlder(object, this.#object)) return;
-    // Only a restored cluster brings back what was let go: nobody can give a deleted object a finalizer.
+    // Kubernetes cannot undo a deletion or add a finalizer during one, so either change indicates a restore.
     const { deletionTimestamp, resourceVersion } = object.metadata;
     if (this.#finished && (hasFinalizer(object) || deletionTimestamp === undefined)) {
-      return this.#rewind(object, resourceVersion);
+      return this.#handleRestore(object, resourceVersion);
     }
     const before = this.#object;
     this.#object = object;
     if (this.#finished) return;
-    if (this.#kept !== undefined && !concerns(before, object)) return;
+    if (this.#kept !== undefined && !isRelevantChange(before, object)) return;
     this.send({ type: "object.changed", object });
   }
 
-  /** Sends an event; wakes a sleeping actor. One that waits for its restart starts from the CR anyway. */
+  /** Sends an event, waking the actor if needed. Drops events while a crashed actor waits to restart. */
   send(event: DatabaseEvent): void {
     if (this.#finished || this.#restart !== undefined) return;
     if (this.#actor === undefined) this.start();
     this.#actor?.send(event);
   }
 
-  /** The list showed the database: news for the actor, or nothing new to a sleeping one. */
+  /** Delivers a poll result. A hibernating actor wakes only if the result changed. */
   listed(event: DatabaseEvent & { readonly type: "external.listed" }): void {
     const seen = this.#kept?.observation;
     if (
@@ -190,7 +194,7 @@ export class ActorRunner {
     this.send(event);
   }
 
-  /** Puts the actor to sleep if it has been idle for `ms`, with nothing pending (rule 24). */
+  /** Hibernates the actor if it has been idle for `ms` with no pending work. Returns whether it did. */
   hibernate(ms: number): boolean {
     const snapshot = this.snapshot;
     if (this.#actor === undefined || snapshot === undefined || this.#idleSince === undefined) return false;
@@ -201,7 +205,7 @@ export class ActorRunner {
     const pending = Object.values(k.failures).some((f) => f.until > now) || k.unreadable !== undefined ||
       k.modifyUnknownSince !== undefined || decision.synced.status !== "True" ||
       decision.ready.status !== "True" || ownTimer ||
-      mustReport(k, decision); // a write that failed waits for the rest, which is longer than its back-off
+      mustReport(k, decision); // A failed status write can still be pending after its backoff.
     if (pending || k.observation === undefined) return false;
     const {
       bornHere,
@@ -221,7 +225,7 @@ export class ActorRunner {
     return true;
   }
 
-  /** Ends the actor and forgets it. */
+  /** Stops the actor and cancels any pending restart. */
   stop(): void {
     if (this.#restart !== undefined) this.env.clock.clearTimeout(this.#restart);
     this.#restart = undefined;
@@ -231,23 +235,25 @@ export class ActorRunner {
     this.#finished = true;
   }
 
-  /** The cluster went back in time: what this process did may be forgotten there. */
-  #rewind(object: ExternalDatabase, lost: string): void {
+  /** Handles a cluster restore, which may have undone this process's writes. */
+  #handleRestore(object: ExternalDatabase, lost: string): void {
     this.#object = object;
-    if (this.#actor !== undefined) return this.#actor.send({ type: "object.changed", object, rewound: lost });
-    this.#left = { ...this.#kept, ...this.#left, ...this.#restored() };
+    if (this.#actor !== undefined) {
+      return this.#actor.send({ type: "object.changed", object, lostVersion: lost });
+    }
+    this.#carriedOver = { ...this.#kept, ...this.#carriedOver, ...this.#restored() };
     this.#kept = undefined;
     if (this.#restart !== undefined) return;
-    this.#finished = false; // what was done with once may be there again
+    this.#finished = false; // A restore can bring back a finalized resource.
     this.start();
   }
 
-  /** What an actor starts with that cannot know what was done for its CR: the settle window begins anew (rule 5). */
+  /** Returns initial state that reopens the consistency window, because a create may be in flight. */
   #unsure(): Kept {
     return { bornHere: false, unknownSince: this.env.clock.monotonic() };
   }
 
-  /** The same of a cluster that went back in time: what its Secret holds may be of before the last password (K1). */
+  /** Returns initial state after a restore, when the Secret may also hold an old password. */
   #restored(): Kept {
     return { ...this.#unsure(), passwordUnsure: true };
   }
@@ -266,14 +272,14 @@ export class ActorRunner {
     this.#idleSince = undefined;
   }
 
-  /** The actor took in an event. */
-  #follow(actor: ActorRefFrom<DatabaseMachine>, snapshot: DatabaseSnapshot): void {
+  /** Updates the runner from a new actor snapshot. */
+  #onSnapshot(actor: ActorRefFrom<DatabaseMachine>, snapshot: DatabaseSnapshot): void {
     if (this.#actor !== actor) return;
     const { decision, decidedOn, knowledge } = snapshot.context;
     this.#lastEvent = decidedOn;
     this.#settles(snapshot.status === "active" && decision.settling === true);
-    const judged = decidedOn === "object.changed" && snapshot.hasTag("rest");
-    if (judged && knowledge.observation?.kind === "present") this.env.onCacheHit();
+    const reconciled = decidedOn === "object.changed" && snapshot.hasTag("rest");
+    if (reconciled && knowledge.observation?.kind === "present") this.env.onCacheHit();
     const idle = snapshot.status === "active" && snapshot.matches({ Available: "idle" });
     this.#idleSince = idle ? this.#idleSince ?? this.env.clock.monotonic() : undefined;
     const value = snapshot.value;
@@ -281,7 +287,7 @@ export class ActorRunner {
     this.#moved(top, decision.synced.reason);
   }
 
-  /** The actor has ended: by itself, in its final state, or as it was told. */
+  /** Reports completion if the actor reached its final state rather than being stopped. */
   #ended(actor: ActorRefFrom<DatabaseMachine>): void {
     const snapshot = actor.getSnapshot();
     if (this.#actor !== actor || snapshot.status !== "done") return;
@@ -310,12 +316,12 @@ export class ActorRunner {
   #crashed(actor: ActorRefFrom<DatabaseMachine>, error: unknown): void {
     if (this.#actor !== actor || this.#finished) return;
     const { clock, random } = this.env;
-    // One that crashes in its first step knows nothing yet.
+    // An actor that crashes during initialization has no context.
     const context = actor.getSnapshot()?.context as Partial<DatabaseSnapshot["context"]> | undefined;
     this.#object = newerOf(this.#object, context?.knowledge?.object);
-    // A create may be under way, or its answer be lost with the actor; where its database is, is known (A2).
+    // A create may be in flight, so the next actor needs the account that received it.
     const { account, seenUnder, unknownUnder, passwordUnsure } = context?.knowledge ?? {};
-    this.#left = { ...this.#unsure(), account, seenUnder, unknownUnder, passwordUnsure };
+    this.#carriedOver = { ...this.#unsure(), account, seenUnder, unknownUnder, passwordUnsure };
     this.#stopActor();
     if (clock.monotonic() - this.#startedAt > HEALTHY_MS) this.#crashes = 0;
     this.#crashes++;
@@ -327,8 +333,8 @@ export class ActorRunner {
   }
 }
 
-/** Whether a change of the CR can matter to an idle actor: labels and foreign annotations cannot. */
-function concerns(before: ExternalDatabase, after: ExternalDatabase): boolean {
+/** Returns whether a change should wake a hibernating actor. Labels and unrelated annotations do not. */
+function isRelevantChange(before: ExternalDatabase, after: ExternalDatabase): boolean {
   return before.metadata.generation !== after.metadata.generation ||
     before.metadata.deletionTimestamp !== after.metadata.deletionTimestamp ||
     hasFinalizer(before) !== hasFinalizer(after) ||

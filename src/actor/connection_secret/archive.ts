@@ -7,18 +7,18 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
 import { equal } from "../../util/equal.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
-import { isSecretAsked, secretName } from "../../statechart/binding.ts";
+import { needsSecret, secretName } from "../../statechart/binding.ts";
 import type { ReleaseCause } from "../../statechart/decision.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "../operations/events.ts";
-import type { EffectEnv } from "../operations/env.ts";
+import type { OperationEnv } from "../operations/env.ts";
 import { SecretClient } from "./client.ts";
 
 /** Archives the resource's connection Secret, if it has one. Repeated calls create one archive. */
 export async function archiveCredentials(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<void> {
@@ -29,7 +29,7 @@ export async function archiveCredentials(
 
 /** Copies a connection Secret to a Secret that the operator never changes or deletes. */
 export async function archive(
-  env: EffectEnv,
+  env: OperationEnv,
   client: SecretClient,
   object: ExternalDatabase,
   secret: StoredSecret,
@@ -55,7 +55,7 @@ export async function archive(
 
 /** Reads the Secrets that belong to the resource, except the Secret named `skip`. */
 export async function ownSecrets(
-  env: EffectEnv,
+  env: OperationEnv,
   client: SecretClient,
   object: ExternalDatabase,
   skip?: string,
@@ -72,7 +72,7 @@ export async function ownSecrets(
 
 /** Deletes the resource's Secrets if its database was deleted or never created, and otherwise keeps them. */
 export async function releaseSecrets(
-  env: EffectEnv,
+  env: OperationEnv,
   k: Knowledge,
   cause: ReleaseCause | undefined,
   signal: AbortSignal,
@@ -80,7 +80,7 @@ export async function releaseSecrets(
   const { object } = k;
   const { namespace, name, uid } = object.metadata;
   const view = env.view(uid);
-  const mayHaveSecret = object.status?.binding !== undefined || isSecretAsked(k, view) ||
+  const mayHaveSecret = object.status?.binding !== undefined || needsSecret(k, view) ||
     view.secrets?.length;
   if (env.secrets === undefined || !mayHaveSecret) return;
   const client = new SecretClient(env, namespace, signal);

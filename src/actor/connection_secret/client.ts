@@ -1,18 +1,18 @@
 /**
- * Secret requests for effects. Failures are reported as {@linkcode OperationError}.
+ * A Secret client for operations. Failures are reported as {@linkcode OperationError}.
  *
  * @module
  */
 import { type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { NewSecret, Secrets, StoredSecret } from "../../kube/secrets_port.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
-import { type EffectEnv, stepError } from "../operations/env.ts";
+import { type OperationEnv, toOperationError } from "../operations/env.ts";
 
 /** Reads and writes the Secrets of one namespace, bypassing the watch cache. */
 export class SecretClient {
   readonly #secrets: Secrets;
 
-  constructor(env: EffectEnv, private readonly namespace: string, private readonly signal: AbortSignal) {
+  constructor(env: OperationEnv, private readonly namespace: string, private readonly signal: AbortSignal) {
     if (env.secrets === undefined) {
       throw new OperationError("kubernetes", "The operator has no access to Secrets");
     }
@@ -55,5 +55,5 @@ export function ignoreNotFound(error: unknown): undefined {
 
 function fail(error: unknown): never {
   const changed = error instanceof KubeError && (error.kind === "conflict" || error.kind === "notFound");
-  throw changed ? new OperationError("conflict", error.message, { cause: error }) : stepError(error);
+  throw changed ? new OperationError("conflict", error.message, { cause: error }) : toOperationError(error);
 }

@@ -1,39 +1,39 @@
 /**
- * The effects of the connection Secret: bind writes it, setPassword makes the database take its password (K1 to K3).
+ * Operations that write the connection Secret and apply its password to the database.
  *
- * A password is read, or made, and used within one effect. What an actor is told of it is its revision.
+ * A password never leaves the operation that uses it. The actor stores only its revision.
  *
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type ConnectionFacts } from "../../statechart/model/connection_secret.ts";
+import { type ConnectionDetails } from "../../statechart/model/connection_secret.ts";
 import {
   ARCHIVED,
   type Credentials,
   credentialsOf,
+  describeOwner,
   isForDatabase,
-  mend,
   newSecret,
   ownerOf,
   ownerUid,
-  ownerWords,
   type Password,
-  seenOf,
+  secretPatch,
+  summarizeSecret,
 } from "./secret.ts";
 import { newPassword, newRevision } from "../../util/passwords.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import {
+  appliedRevision,
+  desiredDetails,
+  intactSecret,
   isRotationDue,
-  isSecretAsked,
-  isSecretInOrder,
+  isSecretInSync,
+  needsSecret,
+  obsoleteSecrets,
   restartWindowMs,
   secretName,
-  setRevision,
-  soundSecret,
-  straySecrets,
-  wantedFacts,
 } from "../../statechart/binding.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { ownership, specOf } from "../../statechart/facts.ts";
@@ -45,21 +45,21 @@ import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "../operations/events.ts";
 import { archive, ownSecrets } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
-import { isUnchanged, liveRead, showed } from "../operations/precondition_check.ts";
+import { isUnchanged, liveRead, recheckResult } from "../operations/precondition_check.ts";
 import {
   changeFailed,
-  type EffectEnv,
-  type EffectFunction,
-  having,
+  type OperationEnv,
+  type OperationFunction,
   present,
   readById,
   readObject,
   stillWanted,
   SupersededError,
+  withResource,
 } from "../operations/env.ts";
 
-/** Creates, mends or removes the connection Secret, as the newest CR asks. */
-export const bind: EffectFunction = async (env, { latest }, signal) => {
+/** Creates, updates or deletes the connection Secret to match the resource. */
+export const bind: OperationFunction = async (env, { latest }, signal) => {
   // A lagging watch can hide a deletion, which must not cause a new password.
   const live = await readObject(env, latest().object, signal);
   if (live === undefined) return { gone: true };
@@ -67,36 +67,36 @@ export const bind: EffectFunction = async (env, { latest }, signal) => {
   const { object } = k;
   if (!isHandled(k) || !isUnchanged(live, object)) return { object: live };
   const view = env.view(object.metadata.uid);
-  const asked = isSecretAsked(k, view);
+  const asked = needsSecret(k, view);
   const name = asked ? secretName(object) : undefined;
   if (asked !== false && name === undefined) return { object: live };
   const client = new SecretClient(env, object.metadata.namespace, signal);
-  const context = { env, client, k, facts: wantedFacts(k, view), signal };
+  const context = { env, client, k, facts: desiredDetails(k, view), signal };
   const secretAt = env.clock.monotonic();
-  return await having(live, async () => {
+  return await withResource(live, async () => {
     const former = await ownSecrets(env, client, object, name);
     const secret = name === undefined ? undefined : await write(context, name, former[0]);
-    for (const stray of former) await discard(context, stray, secret);
+    for (const obsolete of former) await discard(context, obsolete, secret);
     return {
       object: live,
-      secretsRemoved: straySecrets(k, view).map((s) => s.uid),
-      secret: secret === undefined ? { kind: "unasked" } : seenOf(secret),
+      secretsRemoved: obsoleteSecrets(k, view).map((s) => s.uid),
+      secret: secret === undefined ? { kind: "unasked" } : summarizeSecret(secret),
       secretAt,
     };
   });
 };
 
-/** Nothing is written for a CR that is going, is not held by our finalizer, or is paused (D3). */
+/** Returns whether the resource has the finalizer and is neither terminating nor paused. */
 function isHandled({ object, gone }: Knowledge): boolean {
   return !gone && hasFinalizer(object) && object.metadata.deletionTimestamp === undefined &&
     specOf(object).paused !== true;
 }
 
 interface Context {
-  readonly env: EffectEnv;
+  readonly env: OperationEnv;
   readonly client: SecretClient;
   readonly k: Knowledge;
-  readonly facts: ConnectionFacts;
+  readonly facts: ConnectionDetails;
   readonly signal: AbortSignal;
 }
 
@@ -116,7 +116,7 @@ async function write(
   const credentials = advance(context, source === undefined ? {} : credentialsOf(source));
   const desired = newSecret(object, name, facts, credentials);
   if (existing !== undefined) {
-    const operations = mend(existing, object, facts, credentials);
+    const operations = secretPatch(existing, object, facts, credentials);
     requireMutable(object, existing, operations);
     if (existing !== source && losesPassword(existing, credentials)) {
       await archive(env, client, object, existing);
@@ -131,7 +131,7 @@ async function write(
     type: "Normal",
     reason: "SecretWritten",
     action: "Bind",
-    note: `Wrote the connection Secret ${quote(name)}`,
+    note: `Created connection Secret ${quote(name)}.`,
   });
   return created;
 }
@@ -172,7 +172,7 @@ async function findKept({ client, k: { object: { status } } }: Context): Promise
 
 /** Publishes a pending password that the provider has applied, and generates a pending password if one is needed. */
 function advance({ env, k }: Context, { published, pending }: Credentials): Credentials {
-  if (pending !== undefined && pending.revision === setRevision(k)) {
+  if (pending !== undefined && pending.revision === appliedRevision(k)) {
     [published, pending] = [pending, undefined];
   }
   if (published === undefined || isRotationDue(k.object, published.rotation)) {
@@ -189,7 +189,7 @@ function losesPassword(secret: StoredSecret, next: Credentials): boolean {
   return [published, pending].some((held) => held !== undefined && !kept.includes(held.password));
 }
 
-function fresh({ entropy }: EffectEnv, object: ExternalDatabase): Password {
+function fresh({ entropy }: OperationEnv, object: ExternalDatabase): Password {
   return {
     password: newPassword(entropy),
     revision: newRevision(entropy),
@@ -212,7 +212,7 @@ async function discard(
     type: "Normal",
     reason: "SecretRemoved",
     action: "Bind",
-    note: `Removed the connection Secret ${quote(name)}, which is not asked for any more`,
+    note: `Deleted connection Secret ${quote(name)} because the resource no longer uses it.`,
   });
 }
 
@@ -224,13 +224,17 @@ function conflict(secret: StoredSecret): OperationError {
   const name = quote(secret.metadata.name);
   return new OperationError(
     "taken",
-    `The Secret ${name} ${ownerWords(secret)} and is not touched; give another name in ` +
-      "spec.connectionSecretRef.name, or remove that Secret",
-    { learned: { secret: { kind: "absent" } } },
+    `Secret ${name} ${
+      describeOwner(secret)
+    }. Choose another name in spec.connectionSecretRef.name, or delete that Secret`,
+    { result: { secret: { kind: "absent" } } },
   );
 }
 
-/** A person made it so, and it may be in use: it is not deleted over their head (K2). */
+/**
+ * Throws if the patch changes an immutable Secret's data. The Secret may be in use, so only a user may delete
+ * it.
+ */
 function requireMutable(
   object: ExternalDatabase,
   secret: StoredSecret,
@@ -240,39 +244,38 @@ function requireMutable(
   if (!isOwn(object, secret)) throw conflict(secret);
   throw new OperationError(
     "taken",
-    `The Secret ${
+    `Secret ${
       quote(secret.metadata.name)
-    } is this resource's but immutable, and what it is to hold has ` +
-      "changed; delete it, and it is made anew with another password, or give another name in spec.connectionSecretRef.name",
-    { learned: { secret: seenOf(secret) } },
+    } needs an update but is immutable. Delete it to get a new Secret and password, or choose another name in spec.connectionSecretRef.name`,
+    { result: { secret: summarizeSecret(secret) } },
   );
 }
 
-/** What of a connection Secret is sent to the provider; nothing, with what was learned, where it is not as it was written. */
-export type Held =
-  | { readonly password: Password; readonly learned: OperationResult }
-  | { readonly password?: undefined; readonly learned: OperationResult };
+/** The result of reading a password. `password` is undefined if the Secret is missing or was edited. */
+export type PasswordRead =
+  | { readonly password: Password; readonly result: OperationResult }
+  | { readonly password?: undefined; readonly result: OperationResult };
 
-/** A quorum read of the Secret, just before its password is sent: never from anything that was kept (K1). */
+/** Reads the password from the API server, because a cached Secret could hold an old one. */
 export async function readPassword(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
-): Promise<Held> {
+): Promise<PasswordRead> {
   const name = secretName(object) ?? "";
   const secretAt = env.clock.monotonic();
   const secret = await new SecretClient(env, object.metadata.namespace, signal).get(name);
-  if (secret === undefined || !isOwn(object, secret)) return { learned: { secret: { kind: "absent" } } };
+  if (secret === undefined || !isOwn(object, secret)) return { result: { secret: { kind: "absent" } } };
   const { published, pending } = credentialsOf(secret);
   const password = pending ?? published;
-  const learned = { secret: seenOf(secret), secretAt };
-  return password === undefined ? { learned } : { password, learned };
+  const result = { secret: summarizeSecret(secret), secretAt };
+  return password === undefined ? { result } : { password, result };
 }
 
-/** Makes the recorded database take the password that the Secret holds; setting it again changes nothing. */
-export const setPassword: EffectFunction = async (env, { knowledge, latest }, signal) => {
+/** Applies the Secret's password to the recorded database. The operation is idempotent. */
+export const setPassword: OperationFunction = async (env, { knowledge, latest }, signal) => {
   const id = knowledge.object.status?.providerId;
-  if (id === undefined) throw new OperationError("bug", "There is no providerId to set a password at");
+  if (id === undefined) throw new OperationError("bug", "Cannot set a password without status.providerId");
   const observation = await readById(env, id, "urgent", signal);
   if (observation.kind === "absent") return { observation };
   const now = latest();
@@ -283,53 +286,56 @@ export const setPassword: EffectFunction = async (env, { knowledge, latest }, si
     !database.unknownState;
   if (!ready || object.status?.providerId !== id || !isHandled(now)) return { observation };
   const held = await readPassword(env, object, signal).catch((error: unknown) => {
-    throw error instanceof OperationError ? error.knowing({ ...error.learned, observation }) : error;
+    throw error instanceof OperationError ? error.withResult({ ...error.result, observation }) : error;
   });
-  const learned: OperationResult = { ...held.learned, observation };
-  if (held.password === undefined) return learned;
-  // One that the Secret says nothing new of is mended first: its facts may be those of another database.
-  const current = learn(now, learned, view.now);
-  if (!isSecretInOrder(current, view)) return learned;
+  const result: OperationResult = { ...held.result, observation };
+  if (held.password === undefined) return result;
+  // An outdated Secret may describe another database, so it must be updated first.
+  const current = learn(now, result, view.now);
+  if (!isSecretInSync(current, view)) return result;
   const { password, revision } = held.password;
-  const again = liveRead(env, object, signal);
+  const recheck = liveRead(env, object, signal);
   let sentAt = env.clock.monotonic();
   const wanted = () => {
     stillWanted(latest, "password")();
     sentAt = env.clock.monotonic();
-    if (isSecretAsked(latest(), view) !== true) {
-      throw new SupersededError("The password is no longer wanted");
+    if (needsSecret(latest(), view) !== true) {
+      throw new SupersededError("The resource no longer needs a password");
     }
   };
   try {
-    const prepare = () => again.whenLate();
-    const answer = await env.gateway.modify(id, { password }, "urgent", signal, wanted, prepare);
-    if (soundSecret(current)?.pending === revision) announcePassword(env, object, id, revision);
+    const prepare = () => recheck.runIfStale();
+    const response = await env.client.modify(id, { password }, "urgent", signal, wanted, prepare);
+    if (intactSecret(current)?.pending === revision) emitPasswordRotated(env, object, id, revision);
     return {
-      ...learned,
-      observation: present(answer),
-      modify: { outcome: "answered", at: answer.answeredAt },
+      ...result,
+      observation: present(response),
+      modify: { outcome: "answered", at: response.receivedAt },
       passwordSet: {
         id,
         revision,
         provisional: restartWindowMs(now, view) > 0,
-        pendingSince: answer.value.state === "Available" ? undefined : answer.answeredAt,
+        pendingSince: response.value.state === "Available" ? undefined : response.receivedAt,
       },
     };
   } catch (error) {
-    return changeFailed(env, error, { id, sentAt, seen: { ...learned, ...showed(again) } });
+    return changeFailed(env, error, { id, sentAt, seen: { ...result, ...recheckResult(recheck) } });
   }
 };
 
-/** Says that a password took the place of another; the first one is no news. */
-function announcePassword(env: EffectEnv, object: ExternalDatabase, id: string, revision: string): void {
+/** Emits an Event for a rotated password, but not for the initial one. */
+function emitPasswordRotated(
+  env: OperationEnv,
+  object: ExternalDatabase,
+  id: string,
+  revision: string,
+): void {
   const before = object.status?.binding;
   if (before?.id !== id || before.revision === revision) return;
   emit(env, object, {
     type: "Normal",
     reason: "PasswordRotated",
     action: "Bind",
-    note: `The password of the database ${quote(id)} was changed to that of the connection Secret ${
-      quote(before.name)
-    }`,
+    note: `Rotated the password of database ${quote(id)} for connection Secret ${quote(before.name)}.`,
   });
 }

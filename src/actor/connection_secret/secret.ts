@@ -1,5 +1,5 @@
 /**
- * The connection Secret itself: how it is made, judged and mended. Here alone a password is at hand.
+ * Builds, parses and patches connection Secrets.
  *
  * @module
  */
@@ -18,18 +18,18 @@ import type { JsonPatchOperation } from "../../kube/port.ts";
 import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
 import type { NewSecret, OwnerReference, StoredSecret } from "../../kube/secrets_port.ts";
 import {
-  type ConnectionFacts,
-  factsText,
+  type ConnectionDetails,
   isComplete,
-  type SecretSeen,
+  type ObservedSecret,
+  serializeDetails,
 } from "../../statechart/model/connection_secret.ts";
 
-/** A password and what is said of it. */
+/** A password and its metadata. */
 export interface Password {
   readonly password: string;
-  /** Its opaque name. */
+  /** A random identifier that is safe to store in the status. */
   readonly revision: string;
-  /** The `rotate-password` annotation that it was made for. */
+  /** Value of the `rotate-password` annotation when the password was generated. */
   readonly rotation?: string | undefined;
 }
 
@@ -85,7 +85,7 @@ function isResource({ kind, apiVersion }: OwnerReference): boolean {
 }
 
 /** Describes the owner of a Secret for a conflict message. */
-export function ownerWords({ metadata }: Pick<StoredSecret, "metadata">): string {
+export function describeOwner({ metadata }: Pick<StoredSecret, "metadata">): string {
   const { name } = ownerOf({ metadata });
   const owner = name ? { kind: KIND, name } : controllerOf(metadata) ?? metadata.ownerReferences?.[0];
   if (owner !== undefined) return `belongs to ${owner.kind} ${owner.name}`;
@@ -95,7 +95,6 @@ export function ownerWords({ metadata }: Pick<StoredSecret, "metadata">): string
     : `is managed by ${manager}`;
 }
 
-/** Kubernetes lets an object have one at most. */
 function controllerOf({ ownerReferences }: StoredSecret["metadata"]): OwnerReference | undefined {
   return ownerReferences?.find((o) => o.controller);
 }
@@ -121,13 +120,17 @@ export function credentialsOf(secret: StoredSecret): Credentials {
 }
 
 /** Returns whether a Secret is for this database. A switchover changes the ID but keeps the address and login. */
-export function isForDatabase(secret: StoredSecret, id: string | undefined, facts: ConnectionFacts): boolean {
+export function isForDatabase(
+  secret: StoredSecret,
+  id: string | undefined,
+  facts: ConnectionDetails,
+): boolean {
   if (id === undefined) return false;
   return secret.metadata.annotations?.[SECRET_ANNOTATION.providerId] === id ||
-    (isComplete(facts) && factsText(storedFacts(secret)) === factsText(facts));
+    (isComplete(facts) && serializeDetails(storedDetails(secret)) === serializeDetails(facts));
 }
 
-function storedFacts({ data }: StoredSecret): ConnectionFacts {
+function storedDetails({ data }: StoredSecret): ConnectionDetails {
   const key = (name: string) => decode(data?.[name]);
   return {
     type: key("type") ?? "",
@@ -140,10 +143,10 @@ function storedFacts({ data }: StoredSecret): ConnectionFacts {
 }
 
 /** Summarizes a Secret without its passwords. */
-export function seenOf(secret: StoredSecret): SecretSeen & { readonly kind: "ours" } {
+export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readonly kind: "ours" } {
   const { name, uid, resourceVersion, labels = {}, ownerReferences = [] } = secret.metadata;
   const { providerId, published, pending } = credentialsOf(secret);
-  const facts = storedFacts(secret);
+  const facts = storedDetails(secret);
   const marked = labels[MANAGED_BY] === OPERATOR_NAME && SECRET_OWNER_LABEL in labels &&
     !ownerReferences.some(isResource);
   const intact = published === undefined || decode(secret.data?.["uri"]) === uriOf(facts, published.password);
@@ -156,7 +159,7 @@ export function seenOf(secret: StoredSecret): SecretSeen & { readonly kind: "our
     pending: pending?.revision,
     revision: published?.revision,
     rotation: published?.rotation,
-    facts: marked && intact ? factsText(facts) : "",
+    facts: marked && intact ? serializeDetails(facts) : "",
   };
 }
 
@@ -164,7 +167,7 @@ export function seenOf(secret: StoredSecret): SecretSeen & { readonly kind: "our
 export function newSecret(
   object: ExternalDatabase,
   name: string,
-  facts: ConnectionFacts,
+  facts: ConnectionDetails,
   credentials: Credentials,
 ): NewSecret {
   return {
@@ -196,10 +199,10 @@ export function archiveOf(secret: StoredSecret): NewSecret {
 }
 
 /** Returns the patch that brings a Secret up to date. Keys that others added are preserved. */
-export function mend(
+export function secretPatch(
   secret: StoredSecret,
   object: ExternalDatabase,
-  facts: ConnectionFacts,
+  facts: ConnectionDetails,
   credentials: Credentials,
 ): JsonPatchOperation[] {
   const data = { ...absent(KEYS), ...encoded(contents(facts, credentials)) };
@@ -268,7 +271,7 @@ function merged(
   });
 }
 
-function contents(facts: ConnectionFacts, { published, pending }: Credentials): Entries {
+function contents(facts: ConnectionDetails, { published, pending }: Credentials): Entries {
   return {
     ...facts,
     password: published?.password,
@@ -277,15 +280,15 @@ function contents(facts: ConnectionFacts, { published, pending }: Credentials): 
   };
 }
 
-/** The whole of it as one URI (RFC 3986); `undefined` until every part is known. */
-export function uriOf(facts: ConnectionFacts, password: string): string | undefined {
+/** Returns the RFC 3986 connection URI, or `undefined` if the details are incomplete. */
+export function uriOf(facts: ConnectionDetails, password: string): string | undefined {
   if (!isComplete(facts)) return undefined;
   const { type, host = "", port, database = "", username = "" } = facts;
   const [user, pass, path] = [username, password, database].map(percentEncoded);
   return `${type}://${user}:${pass}@${host.includes(":") ? `[${host}]` : host}:${port}/${path}`;
 }
 
-/** Every character that RFC 3986 reserves is escaped, those that `encodeURIComponent` leaves too. */
+/** Escapes all RFC 3986 reserved characters, including those that `encodeURIComponent` skips. */
 function percentEncoded(part: string): string {
   return encodeURIComponent(part).replace(
     /[!'()*]/g,
@@ -311,7 +314,7 @@ function labelsOf(owner: string): Record<string, string> {
   return { [MANAGED_BY]: OPERATOR_NAME, [SECRET_OWNER_LABEL]: owner };
 }
 
-/** Of a random password of 190 bits: it cannot be guessed from this. */
+/** An unsalted hash is safe here because generated passwords have 190 bits of entropy. */
 function checksum(password: string): string {
   return createHash("sha256").update(password).digest("hex");
 }
@@ -331,6 +334,6 @@ function decode(value: string | undefined): string | undefined {
   try {
     return UTF8.decode(Uint8Array.fromBase64(value));
   } catch {
-    return undefined; // not what we wrote
+    return undefined; // Treat invalid base64 or UTF-8 as a missing value.
   }
 }

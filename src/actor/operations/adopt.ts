@@ -13,9 +13,9 @@ import type { OperationResult } from "../../statechart/operation_result.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import { emit } from "./events.ts";
 import {
-  type EffectEnv,
-  type EffectFunction,
   isManaged,
+  type OperationEnv,
+  type OperationFunction,
   readObject,
   stillAllowed,
   SupersededError,
@@ -27,7 +27,7 @@ import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.
 import { isGranted } from "../../statechart/model/access.ts";
 
 /** Authorizes the adoption, writes the tags and verifies them. */
-export const adopt: EffectFunction = async (env, { knowledge, decision, latest }, signal) => {
+export const adopt: OperationFunction = async (env, { knowledge, decision, latest }, signal) => {
   const readAt = env.clock.monotonic();
   const object = await readObject(env, knowledge.object, signal);
   if (object === undefined) return { gone: true };
@@ -44,17 +44,17 @@ export const adopt: EffectFunction = async (env, { knowledge, decision, latest }
       if (recorded && !mayReclaim(object, adoption.database)) {
         return { object, observation: await writer.read(id) };
       }
-      const learned = await writeOwnerTags(writer, adoption);
+      const result = await writeOwnerTags(writer, adoption);
       // Otherwise, recording the ID emits the Event.
       if (recorded) {
         emit(env, object, {
           type: "Normal",
           reason: "Adopted",
           action: "Adopt",
-          note: `Adopted the database ${quote(id)}`,
+          note: `Adopted database ${quote(id)}.`,
         });
       }
-      return { object, ...learned };
+      return { object, ...result };
     })
   );
 };
@@ -69,9 +69,9 @@ interface Lock {
 
 const underWay = new WeakMap<ProviderClient, Map<string, Lock>>();
 
-function adoptionsOf({ gateway, clock }: EffectEnv) {
-  const adoptions = underWay.get(gateway) ?? new Map<string, Lock>();
-  underWay.set(gateway, adoptions);
+function adoptionsOf({ client, clock }: OperationEnv) {
+  const adoptions = underWay.get(client) ?? new Map<string, Lock>();
+  underWay.set(client, adoptions);
   for (const [id, { until }] of adoptions) if (until <= clock.monotonic()) adoptions.delete(id);
   return adoptions;
 }
@@ -81,7 +81,7 @@ function adoptionsOf({ gateway, clock }: EffectEnv) {
  * and overwrite each other's tags. After an unknown outcome, the lock is held until the write can no longer take effect.
  */
 export async function exclusively<T>(
-  env: EffectEnv,
+  env: OperationEnv,
   id: string,
   object: ExternalDatabase,
   work: () => Promise<T>,
@@ -98,7 +98,7 @@ export async function exclusively<T>(
   adoptions.set(id, mine);
   const settled = () => {
     if (earlier === undefined) adoptions.delete(id);
-    else adoptions.set(id, earlier); // its own write of before may still be on the way
+    else adoptions.set(id, earlier); // This resource's earlier write may still take effect.
   };
   try {
     const result = await work();
@@ -187,23 +187,23 @@ export async function writeOwnerTags(
       }
     }).catch((error: unknown) => {
       throw error instanceof OperationError && error.errorClass === "unknown"
-        ? error.knowing(tagged())
+        ? error.withResult(tagged())
         : error;
     });
   }
-  const learned = tagged();
+  const result = tagged();
   const observation = await writer.read(id).catch((error: unknown) => {
-    throw error instanceof OperationError ? error.knowing(learned) : error;
+    throw error instanceof OperationError ? error.withResult(result) : error;
   });
-  if (observation.kind === "absent") throw notFound(id, learned);
-  if (observation.database.tags[TAG.uid] !== uid) throw accessRefused(id, learned);
-  return { ...learned, observation };
+  if (observation.kind === "absent") throw notFound(id, result);
+  if (observation.database.tags[TAG.uid] !== uid) throw accessRefused(id, result);
+  return { ...result, observation };
 }
 
-function notFound(id: string, learned: OperationResult = {}): OperationError {
+function notFound(id: string, result: OperationResult = {}): OperationError {
   return new OperationError(
     "rejected",
     `The provider does not have database ${quote(id)}. Check spec.providerId`,
-    { learned },
+    { result },
   );
 }

@@ -15,7 +15,7 @@ import type { OperationResult } from "../../statechart/operation_result.ts";
 import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
-import { type EffectEnv, lookUp, stepError } from "./env.ts";
+import { lookUp, type OperationEnv, toOperationError } from "./env.ts";
 
 /**
  * Reads the resource's namespace and checks that the class accepts it.
@@ -24,13 +24,13 @@ import { type EffectEnv, lookUp, stepError } from "./env.ts";
  * @throws {OperationError} With code `NotAllowed` if the class does not accept the namespace.
  */
 export async function authorizeNamespace(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<string> {
   const { namespace, uid } = object.metadata;
   const found = await env.cluster.namespace(namespace, { signal }).catch((error: unknown) => {
-    throw stepError(error);
+    throw toOperationError(error);
   });
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
@@ -46,7 +46,7 @@ export async function authorizeNamespace(
 
 /** Like {@linkcode authorizeNamespace}, but makes no request if the class has no namespace selector. */
 export async function checkNamespaceSelector(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<void> {
@@ -62,7 +62,7 @@ export async function checkNamespaceSelector(
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
 export async function authorizeAccess(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   namespaceUid: string,
   database: ExternalState,
@@ -94,24 +94,24 @@ export async function authorizeAccess(
 }
 
 /** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */
-export function accessRefused(id: string, learned: OperationResult = {}): OperationError {
+export function accessRefused(id: string, result: OperationResult = {}): OperationError {
   return new OperationError(
     "taken",
     `Access to database ${
       quote(id)
     } is not authorized. An administrator must grant it in the class's spec.adoption ` +
       "(or with --allow-adoption if there is no class), and no other resource may own it",
-    { learned },
+    { result },
   );
 }
 
-function isFromAnotherCluster(env: EffectEnv, { tags }: ExternalState): boolean {
+function isFromAnotherCluster(env: OperationEnv, { tags }: ExternalState): boolean {
   return (tags[TAG.cluster] ?? env.clusterId()) !== env.clusterId();
 }
 
 /** Reads the resource that the database's tags name. Returns `undefined` if it does not exist in this cluster. */
 async function taggedResource(
-  env: EffectEnv,
+  env: OperationEnv,
   database: ExternalState,
   signal: AbortSignal,
 ): Promise<ExternalDatabase | undefined> {
@@ -146,7 +146,7 @@ function mayOwn(resource: ExternalDatabase, database: ExternalState): boolean {
 }
 
 async function isSoleCandidate(
-  env: EffectEnv,
+  env: OperationEnv,
   { id, tags }: ExternalState,
   signal: AbortSignal,
 ): Promise<boolean> {

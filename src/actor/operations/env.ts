@@ -1,5 +1,5 @@
 /**
- * What the effects work with, and what several of them do alike.
+ * The dependencies and shared helpers of operations.
  *
  * @module
  */
@@ -12,8 +12,8 @@ import type { Metrics } from "../../telemetry/metrics.ts";
 import { type Cluster, type EventRecorder, KubeError } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
-import type { EffectInput } from "../../statechart/context.ts";
-import { classVerdict, notAllowed, withClass } from "../../statechart/class_view.ts";
+import type { OperationInput } from "../../statechart/context.ts";
+import { classCondition, notAllowed, withClass } from "../../statechart/class_view.ts";
 import {
   clientToken,
   incarnationOf,
@@ -27,24 +27,27 @@ import type { OperationResult } from "../../statechart/operation_result.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import type { View } from "../../statechart/view.ts";
 import type { CrdStateCache } from "../../kube/crd_state_cache.ts";
-import { type Answer, NotSentError, type ProviderClient } from "../../account/client.ts";
+import { NotSentError, type ProviderClient, type TimedResponse } from "../../account/client.ts";
 import type { History } from "../history/history.ts";
 import type { ReconcileTracer } from "../reconcile_tracer.ts";
 import type { Priority } from "../../account/rate_limiter.ts";
 
-/** The part of {@linkcode EffectEnv} that belongs to the account that a resource's database is at. */
-export interface SiteEnv {
-  readonly gateway: ProviderClient;
+/** The dependencies that are specific to a provider account. */
+export interface AccountEnv {
+  readonly client: ProviderClient;
   readonly view: (uid: string) => View;
-  /** Asks the observer for a list soon: an absence is only certain once a whole list was counted (rule 12). */
-  readonly requestRound: () => void;
-  /** Asks for the account soon: an absence counts only under the account that holds the database (S4, A2). */
-  readonly requestAccount: () => void;
-  /** Resolves once the account has said its name in answer to a request of this time or later, or did not answer. */
-  readonly accountHeard: (since: number, signal: AbortSignal) => Promise<void>;
-  /** An absence by id was read. */
+  /**
+   * Requests a poll. The circuit breaker needs a complete list before a missing database is treated as
+   * deleted.
+   */
+  readonly requestPoll: () => void;
+  /** Requests an account check. "Not found" is trusted only from the account that holds the database. */
+  readonly requestAccountCheck: () => void;
+  /** Resolves when an account check sent at or after `since` succeeds or fails. */
+  readonly awaitAccountCheck: (since: number, signal: AbortSignal) => Promise<void>;
+  /** Reports to the circuit breaker that a read by ID did not find the resource's database. */
   readonly noteAbsent: (uid: string) => void;
-  /** A database was read by id: whatever a list said, it is there (rule 10). */
+  /** Reports that a read by ID found the resource's database, which overrides a poll that missed it. */
   readonly notePresent: (uid: string) => void;
   /** Records that a database is confirmed to be gone, before the next list shows that. */
   readonly noteDeleted: (id: string) => void;
@@ -52,53 +55,53 @@ export interface SiteEnv {
   readonly recordedBy: (id: string) => readonly ExternalDatabase[];
 }
 
-/** Everything that effects reach beyond their actor. */
-export interface EffectEnv extends SiteEnv {
+/** All dependencies of an operation. */
+export interface OperationEnv extends AccountEnv {
   readonly cluster: Cluster;
-  /** What is known of the operator's own CRD (rule 13). */
+  /** The cached state of the CRD. Databases are never deleted while the CRD is terminating. */
   readonly crd: CrdStateCache;
-  /** The cluster's Secrets; absent where this operator was given no way to them. */
+  /** The Secret client, if the operator has access to Secrets. */
   readonly secrets: Secrets | undefined;
-  /** What passwords are made of. */
+  /** The source of randomness for passwords. */
   readonly entropy: Entropy;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Absent: no spans are made. */
-  readonly passes?: Pick<ReconcileTracer, "effect"> | undefined;
+  /** Omit to disable tracing. */
+  readonly tracer?: Pick<ReconcileTracer, "operation"> | undefined;
   readonly clusterId: () => string;
-  /** Asks for a list of the cluster: what was read says that it went back in time. */
+  /** Requests a new list of all resources after a cluster restore is detected. */
   readonly requestRelist: () => void;
-  /** Told of each effect that begins, so that its calls are known as its own; absent: no history is kept. */
+  /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
-  /** The class that is to be pinned with a resource's finalizer; "" is the account of the flags. */
+  /** Returns the class to pin when adding the finalizer, or "" for the account configured by flags. */
   readonly classOf: (object: ExternalDatabase) => string;
 }
 
-/** One effect. */
-export type EffectFunction = (
-  env: EffectEnv,
-  input: EffectInput,
+/** The implementation of an operation. */
+export type OperationFunction = (
+  env: OperationEnv,
+  input: OperationInput,
   signal: AbortSignal,
 ) => Promise<OperationResult>;
 
-/** The mutation is no longer wanted: the CR is being deleted, was paused, only observes, or is gone (rule 14). Nothing was sent. */
+/** Cancels a mutation before it is sent, because its preconditions no longer hold. */
 export class SupersededError extends Error {
   override readonly name = "SupersededError";
 }
 
-/** Namespace and name of a CR. */
+/** Returns a resource's namespace and name. */
 export function keyOf(object: ExternalDatabase): ObjectKey {
   return { namespace: object.metadata.namespace, name: object.metadata.name };
 }
 
-/** Wall time for a status: RFC 3339, whole seconds, as `metav1.Time`. */
+/** Returns the current time in RFC 3339 format with whole seconds, like `metav1.Time`. */
 export function timestamp(clock: Clock): string {
   return rfc3339(clock.now());
 }
 
-/** The tags of a CR's database (S3). */
+/** Returns the ownership tags for a resource's database. */
 export function tagsOf(
   object: ExternalDatabase,
   clusterId: string,
@@ -118,8 +121,8 @@ export function tagsOf(
 }
 
 /**
- * The create request of a CR. Deletion protection is not of it but set once the database is available, as drift is
- * repaired: one that failed before takes no change any more, and could not be removed to make room for the next (rule 7).
+ * Builds the create request. Deletion protection is enabled later, because a protected database that fails to
+ * provision could be neither unprotected nor replaced.
  */
 export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
   const { engine, version, sizeGb } = object.spec;
@@ -133,59 +136,59 @@ export function createRequestOf(object: ExternalDatabase, clusterId: string, nam
   };
 }
 
-/** An answer of a read or a mutation as an observation. */
-export function present(answer: Answer<Database>): Observation & { readonly kind: "present" } {
-  return { kind: "present", database: answer.value, sentAt: answer.sentAt };
+/** Converts a provider response to an observation. */
+export function present(response: TimedResponse<Database>): Observation & { readonly kind: "present" } {
+  return { kind: "present", database: response.value, sentAt: response.sentAt };
 }
 
-/** A word of the account that is younger than this, in milliseconds, is not asked for again before a read. */
-const FRESH_WORD_MS = 1_000;
+/** Maximum age of an account check that is reused before a read, in milliseconds. */
+const ACCOUNT_CHECK_MAX_AGE_MS = 1_000;
 
-/** Waits for a word of the account that is fresh, so that what is read next lies between two of them (A2). */
-export async function freshWord(env: EffectEnv, signal: AbortSignal): Promise<void> {
-  await env.accountHeard(env.clock.monotonic() - FRESH_WORD_MS, signal);
+/** Waits for a recent account check, so that the next read can be attributed to that account. */
+export async function ensureAccountChecked(env: OperationEnv, signal: AbortSignal): Promise<void> {
+  await env.awaitAccountCheck(env.clock.monotonic() - ACCOUNT_CHECK_MAX_AGE_MS, signal);
 }
 
-/** Reads a database by id; absence is an observation, not an error. */
+/** Reads a database by ID. "Not found" is returned as an observation, not thrown. */
 export async function readById(
-  env: EffectEnv,
+  env: OperationEnv,
   id: string,
-  lane: Priority,
+  priority: Priority,
   signal: AbortSignal,
 ): Promise<Observation> {
   let sentAt = env.clock.monotonic();
   try {
-    // Its turn may come long after it was asked for: an absence counts between two words of the account (A2).
-    return present(await env.gateway.get(id, lane, signal, (at) => sentAt = at));
+    // The request can wait in the rate limiter, and account checks are compared with the actual send time.
+    return present(await env.client.get(id, priority, signal, (at) => sentAt = at));
   } catch (error) {
     if (error instanceof ProviderError && error.errorClass === "absent") {
       return { kind: "absent", id, sentAt };
     }
-    throw stepError(error);
+    throw toOperationError(error);
   }
 }
 
-/** Looks a CR's databases up by UID tag. */
+/** Finds the databases tagged with a resource's UID. */
 export async function lookUp(
-  env: EffectEnv,
+  env: OperationEnv,
   uid: string,
-  lane: Priority,
+  priority: Priority,
   signal: AbortSignal,
 ): Promise<Lookup> {
   try {
-    const { value, sentAt } = await env.gateway.lookup({ [TAG.uid]: uid }, lane, signal);
+    const { value, sentAt } = await env.client.lookup({ [TAG.uid]: uid }, priority, signal);
     return { sentAt, found: value };
   } catch (error) {
-    throw stepError(error);
+    throw toOperationError(error);
   }
 }
 
 /**
- * A quorum read of the CR. `undefined` when that UID is gone, a namesake or not. Kubernetes errors become
- * {@linkcode OperationError}s.
+ * Reads the resource from the API server. Returns `undefined` if it was deleted or replaced.
+ * @throws {OperationError} If the request fails.
  */
 export async function readObject(
-  env: EffectEnv,
+  env: OperationEnv,
   known: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<ExternalDatabase | undefined> {
@@ -194,16 +197,16 @@ export async function readObject(
     return object.metadata.uid === known.metadata.uid ? object : undefined;
   } catch (error) {
     if (error instanceof KubeError && error.kind === "notFound") return undefined;
-    throw stepError(error);
+    throw toOperationError(error);
   }
 }
 
 /**
- * Runs a patch of the CR. A CR that is gone is a fact; a refused guard (409, 422) re-reads the CR and fails as
- * `conflict` with what it read, so that the next decision is made on the newest object (C2, D6).
+ * Patches the resource, and returns `gone` if it no longer exists.
+ * @throws {OperationError} After a 409 or 422, a `conflict` error that carries the current resource.
  */
-export async function patching(
-  env: EffectEnv,
+export async function patchResource(
+  env: OperationEnv,
   known: ExternalDatabase,
   signal: AbortSignal,
   patch: () => Promise<ExternalDatabase>,
@@ -211,35 +214,39 @@ export async function patching(
   try {
     return { object: await patch() };
   } catch (error) {
-    if (!(error instanceof KubeError)) throw stepError(error);
+    if (!(error instanceof KubeError)) throw toOperationError(error);
     if (error.kind === "notFound") return { gone: true };
-    if (error.kind !== "conflict" && error.kind !== "invalid") throw stepError(error);
+    if (error.kind !== "conflict" && error.kind !== "invalid") throw toOperationError(error);
     const object = await readObject(env, known, signal).catch((failed: unknown) => {
-      // Of the answer alone nobody knows whether it refused what a proxy had sent twice, and what landed at first.
-      throw failed instanceof OperationError ? failed.of(error.kind) : failed;
+      // Keep the original code. If a proxy sent the patch twice, the first attempt may have succeeded.
+      throw failed instanceof OperationError ? failed.withCode(error.kind) : failed;
     });
     if (object === undefined) return { gone: true };
-    throw new OperationError("conflict", error.message, { learned: { object }, cause: error });
+    throw new OperationError("conflict", error.message, { result: { object }, cause: error });
   }
 }
 
-/** Does what follows a read of the CR; where it fails, what was read is learned all the same, or it would be told again (L4, S5). */
-export async function having<T>(object: ExternalDatabase, work: () => Promise<T>): Promise<T> {
+/**
+ * Runs `work` and attaches `object` to its error, so that the actor does not continue with a stale resource.
+ */
+export async function withResource<T>(object: ExternalDatabase, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (!(error instanceof OperationError) || error.learned.object !== undefined) throw error;
-    throw error.knowing({ ...error.learned, object });
+    if (!(error instanceof OperationError) || error.result.object !== undefined) throw error;
+    throw error.withResult({ ...error.result, object });
   }
 }
 
-/** Translates what ports reject with into a {@linkcode OperationError}; what is unknown stays as it is. */
-export function stepError(error: unknown, learned?: OperationResult): unknown {
+/**
+ * Converts a provider or Kubernetes error to an {@linkcode OperationError}. Returns other errors unchanged.
+ */
+export function toOperationError(error: unknown, result?: OperationResult): unknown {
   if (error instanceof ProviderError) {
     return new OperationError(error.errorClass, error.message, {
       code: error.code,
       retryAfterMs: error.retryAfterMs ?? (error.errorClass === "throttled" ? 1_000 : undefined),
-      learned,
+      result,
       cause: error,
     });
   }
@@ -247,23 +254,22 @@ export function stepError(error: unknown, learned?: OperationResult): unknown {
     return new OperationError("kubernetes", error.message, {
       code: error.kind,
       retryAfterMs: error.retryAfterMs,
-      learned,
+      result,
       cause: error,
     });
   }
   if (error instanceof NotSentError) {
-    return new OperationError("retryable", error.message, { learned, cause: error });
+    return new OperationError("retryable", error.message, { result, cause: error });
   }
   return error;
 }
 
 /**
- * What a change of the database `id` that failed says: nothing new where it was not sent, an absence at the time it was
- * sent, else the failure, which leaves open whether it took effect where nobody answered (rule 8). `seen` is what was
- * learned before.
+ * Handles a failed update. Returns a result if the update was canceled or the database was not found, and
+ * throws otherwise. `seen` is the operation's result so far.
  */
 export function changeFailed(
-  env: EffectEnv,
+  env: OperationEnv,
   error: unknown,
   { id, sentAt, seen }: { readonly id: string; readonly sentAt: number; readonly seen: OperationResult },
 ): OperationResult {
@@ -271,36 +277,40 @@ export function changeFailed(
   const known = error instanceof ProviderError ? error.errorClass : undefined;
   if (known === "absent") return { ...seen, observation: { kind: "absent", id, sentAt } };
   const at = env.clock.monotonic();
-  throw stepError(error, known === "unknown" ? { ...seen, modify: { outcome: "unknown", at } } : seen);
+  throw toOperationError(error, known === "unknown" ? { ...seen, modify: { outcome: "unknown", at } } : seen);
 }
 
-/** Throws {@linkcode SupersededError} when a CR that is not to be deleted no longer wants `what`. */
+/** Returns a check that throws {@linkcode SupersededError} if the resource is no longer managed. */
 export function stillWanted(latest: () => Knowledge, what: string): () => void {
   return () => {
     const { object, gone } = latest();
-    if (gone || !isManaged(object)) throw new SupersededError(`The ${what} is no longer wanted`);
+    if (gone || !isManaged(object)) {
+      throw new SupersededError(`The ${what} was canceled because the resource changed`);
+    }
   };
 }
 
-/** A CR with what its class says now: the actor knows what it said at the last decision. */
-export function byClassOfNow(env: EffectEnv, object: ExternalDatabase): ExternalDatabase {
+/** Applies the current class settings, which may have changed since the operation started. */
+export function withCurrentClass(env: OperationEnv, object: ExternalDatabase): ExternalDatabase {
   return withClass(object, env.view(object.metadata.uid));
 }
 
-/** Throws {@linkcode SupersededError} where the class of a CR, as it is now, is not that of its spec, or does not allow what that asks for. */
-export function stillAllowed(env: EffectEnv, object: ExternalDatabase): void {
+/**
+ * Throws {@linkcode SupersededError} if the class is unavailable, differs from the spec or forbids the spec.
+ */
+export function stillAllowed(env: OperationEnv, object: ExternalDatabase): void {
   const view = env.view(object.metadata.uid);
-  const why = notAllowed(object, view) ?? classVerdict(object, view)?.message;
+  const why = notAllowed(object, view) ?? classCondition(object, view)?.message;
   if (why !== undefined) throw new SupersededError(why);
 }
 
-/** Whether anything is done for a CR at the provider while it lives. */
+/** Returns whether the operator may create or update the resource's database. */
 export function isManaged(object: ExternalDatabase): boolean {
   return object.metadata.deletionTimestamp === undefined && !specOf(object).paused &&
     !isObserveOnly(object) && specProblem(object) === undefined;
 }
 
-/** Whether pause and management let a deletion touch the database of a CR: another build's policies need not be known here. */
-export function isInReach(object: ExternalDatabase): boolean {
+/** Returns whether `paused` and `managementPolicy` allow deleting or retaining the database. */
+export function allowsCleanup(object: ExternalDatabase): boolean {
   return !specOf(object).paused && !isObserveOnly(object) && isManagementKnown(object);
 }

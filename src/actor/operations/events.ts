@@ -1,5 +1,5 @@
 /**
- * Events and log lines about what happened, for the owner of the CR (L4, F2).
+ * Emits Kubernetes Events and log lines for changes in a resource's lifecycle.
  *
  * @module
  */
@@ -9,26 +9,26 @@ import type { ReleaseCause } from "../../statechart/decision.ts";
 import { quote, quoteAll } from "../../statechart/model/drift.ts";
 import { isObserveOnly, presentDatabase, wasAdopted } from "../../statechart/facts.ts";
 import type { ExternalState, Knowledge } from "../../statechart/knowledge.ts";
-import type { EffectEnv } from "./env.ts";
+import type { OperationEnv } from "./env.ts";
 
-/** Records an Event about a CR. */
+/** Records an Event for a resource. */
 export function emit(
-  env: EffectEnv,
+  env: OperationEnv,
   regarding: ExternalDatabase,
   event: Omit<EventRecord, "regarding">,
 ): void {
   env.recorder.record({ regarding, ...event });
 }
 
-/** Ways in which a CR comes by its database, with what was done for it. */
+/** The Event action for each reason that a database ID is recorded. */
 const RECORDED = { Observing: "Observe", Adopted: "Adopt", Created: "Create", Recorded: "Record" } as const;
 
 /**
- * Says that a database was recorded, and how the CR came by it. One that no create of this process made was found by its
- * tags: it may have been told as created long ago, before the status was wiped (A4).
+ * Emits the Event for a recorded ID. A database found by its tags is `Recorded`, so that `Created` is not
+ * repeated.
  */
-export function announceRecord(
-  env: EffectEnv,
+export function emitRecorded(
+  env: OperationEnv,
   k: Knowledge,
   after: ExternalDatabase,
   database: ExternalState,
@@ -47,12 +47,12 @@ export function announceRecord(
     return emit(env, after, { type: "Normal", reason, action: "Record", note });
   }
   const reason = howRecorded(k, after, database);
-  const found = reason === "Recorded" ? ", which carries this resource's UID" : "";
+  const found = reason === "Recorded" ? ", found by this resource's UID tag" : "";
   emit(env, after, {
     type: "Normal",
     reason,
     action: RECORDED[reason],
-    note: `${reason} the database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}`,
+    note: `${reason} database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}.`,
   });
 }
 
@@ -66,9 +66,9 @@ function howRecorded(
   return made ? "Created" : "Recorded";
 }
 
-/** Events for a status that says something new: what went wrong, or that all is well again. */
-export function announceStatus(env: EffectEnv, before: ExternalDatabase, after: ExternalDatabase): void {
-  announceQuota(env, before, after);
+/** Emits Events for the problems and recoveries in a status change. */
+export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+  emitQuotaEvent(env, before, after);
   const copies = after.status?.copies?.filter((id) => !before.status?.copies?.includes(id)) ?? [];
   if (copies.length > 0) {
     const note = `Other databases carry this resource's tags: ${
@@ -80,9 +80,9 @@ export function announceStatus(env: EffectEnv, before: ExternalDatabase, after: 
   const is = condition(after, "Synced");
   if (is === undefined) return;
   const ready = condition(after, "Ready");
-  if (ready?.status === "True" && isFirst(before)) {
+  if (ready?.status === "True" && wasNeverReady(before)) {
     const age = env.clock.now() - Date.parse(after.metadata.creationTimestamp ?? "");
-    if (Number.isFinite(age)) env.metrics.ready(env.gateway.databaseClass, age / 1_000);
+    if (Number.isFinite(age)) env.metrics.ready(env.client.databaseClass, age / 1_000);
   }
   if (is.status === "True" && ready?.status === "True") {
     if (was?.status === "True" && condition(before, "Ready")?.status === "True") return;
@@ -90,14 +90,14 @@ export function announceStatus(env: EffectEnv, before: ExternalDatabase, after: 
       type: "Normal",
       reason: "Available",
       action: "Observe",
-      note: `${ready.message}; ${is.message.charAt(0).toLowerCase()}${is.message.slice(1)}`,
+      note: `${ready.message}. ${is.message}`,
     });
     return;
   }
-  if (is.status === "True") return; // no trouble is left to warn of; what Ready waits for still is no news of its own
-  // D4: what held the resource back before holds its deletion now, which is news.
-  const begun = before.status?.state !== "Deleting" && after.status?.state === "Deleting";
-  if ((was?.reason === is.reason && !begun) || QUIET.has(is.reason)) return;
+  if (is.status === "True") return; // Waiting for readiness needs no warning.
+  // Report an existing problem again when it starts to block deletion.
+  const deletionStarted = before.status?.state !== "Deleting" && after.status?.state === "Deleting";
+  if ((was?.reason === is.reason && !deletionStarted) || QUIET.has(is.reason)) return;
   emit(env, after, {
     type: is.reason === "Paused" ? "Normal" : "Warning",
     reason: is.reason,
@@ -106,8 +106,8 @@ export function announceStatus(env: EffectEnv, before: ExternalDatabase, after: 
   });
 }
 
-/** That the database outgrew its quota, once however far it grows, and that it is within it again. */
-function announceQuota(env: EffectEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+/** Emits an Event when storage use crosses the quota in either direction. */
+function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
   const is = condition(after, "WithinQuota");
   const within = is?.status !== "False";
   if (is === undefined || within === (condition(before, "WithinQuota")?.status !== "False")) return;
@@ -119,44 +119,48 @@ function announceQuota(env: EffectEnv, before: ExternalDatabase, after: External
   });
 }
 
-/** Reasons of the ordinary course, which the Events of create, change and delete tell already. */
+/** Reasons for normal progress, which the operations report in their own Events. */
 const QUIET: ReadonlySet<string> = new Set(["Pending", "Creating", "Updating", "Deleting"]);
 
-const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly words: (id: string) => string }> = {
-  deleted: { reason: "Deleted", words: (id) => `The database ${id} is deleted` },
-  neverCreated: { reason: "Deleted", words: () => "No database was ever created" },
-  retain: {
-    reason: "Retained",
-    words: (id) => `The database ${id} is kept (deletionPolicy Retain) and marked as retained`,
-  },
-  abandon: {
-    reason: "Abandoned",
-    words: (id) => `The database ${id} is left as it is, as the abandon annotation asks`,
-  },
-  observeOnly: {
-    reason: "Released",
-    words: (id) => `The database ${id} is left as it is, as it was only observed`,
-  },
-  crdDeleted: {
-    reason: "Retained",
-    words: (id) => `The database ${id} is kept, as the CustomResourceDefinition itself is being deleted`,
-  },
-};
+const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly message: (id: string) => string }> =
+  {
+    deleted: { reason: "Deleted", message: (id) => `Deleted database ${id}.` },
+    neverCreated: {
+      reason: "Deleted",
+      message: () => "No database was created, so there is nothing to delete.",
+    },
+    retain: {
+      reason: "Retained",
+      message: (id) => `Kept database ${id} and tagged it as retained because the deletion policy is Retain.`,
+    },
+    abandon: {
+      reason: "Abandoned",
+      message: (id) => `Kept database ${id} because the abandon annotation is set.`,
+    },
+    observeOnly: {
+      reason: "Released",
+      message: (id) => `Kept database ${id} because the resource only observed it.`,
+    },
+    crdDeleted: {
+      reason: "Retained",
+      message: (id) => `Kept database ${id} because the CustomResourceDefinition is being deleted.`,
+    },
+  };
 
-/** Says in Event, log and metric why the finalizer went, and names what is left behind (rule 16); returns its words. */
-export function announceRelease(
-  env: EffectEnv,
+/** Reports why the finalizer was removed in an Event, the log and a metric. Returns the message. */
+export function reportFinalizerRemoved(
+  env: OperationEnv,
   object: ExternalDatabase,
   cause: ReleaseCause,
   k: Knowledge,
 ): string {
   const id = object.status?.providerId ?? presentDatabase(k)?.id;
-  const { reason, words } = RELEASED[cause];
+  const { reason, message } = RELEASED[cause];
   const note = id === undefined && cause === "deleted"
-    ? "This resource owns no database"
+    ? "This resource owns no database."
     : kept(cause, k)
-    ? words(id === undefined ? "(none known)" : quote(id))
-    : `The database ${quote(id ?? "")} was to be kept, but is gone or being deleted at the provider`;
+    ? message(id === undefined ? "(ID unknown)" : quote(id))
+    : `Cannot retain database ${quote(id ?? "")} because it is missing or being deleted at the provider.`;
   emit(env, object, { type: cause === "abandon" ? "Warning" : "Normal", reason, action: "Delete", note });
   const left = cause !== "deleted" && cause !== "neverCreated";
   if (left) env.metrics.released(cause);
@@ -171,20 +175,20 @@ export function announceRelease(
   return note;
 }
 
-/** Whether a database that was to be kept can be: nobody is told so of one that was last seen gone, or on its way. */
+/** Returns false if a database to retain was last observed missing or being deleted. */
 function kept(cause: ReleaseCause, k: Knowledge): boolean {
   const { observation } = k;
   if (cause !== "retain" || observation === undefined) return true;
   return observation.kind === "present" && observation.database.state !== "Deleting";
 }
 
-/** Whether a resource as it was before it became Ready had never been Ready: a lost database is another matter. */
-function isFirst(before: ExternalDatabase): boolean {
+/** Returns whether the resource has never been ready. A recreated database does not count as new. */
+function wasNeverReady(before: ExternalDatabase): boolean {
   const ready = condition(before, "Ready");
   if (ready?.status === "True" || before.status?.recreateCount !== undefined) return false;
   const state = before.status?.state ?? "Pending";
   if (state === "Pending" || state === "Creating") return true;
-  // It serves, and waits for the first password of its connection Secret.
+  // The database is available but its initial password has not been applied.
   return state === "Available" && ready?.reason === "SecretPending" &&
     before.status?.binding?.revision === undefined;
 }

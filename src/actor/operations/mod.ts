@@ -1,21 +1,21 @@
 /**
- * The effects by name, as the machine invokes them.
+ * Connects the operations to the state machine, with tracing, metrics and logging.
  *
  * @module
  */
 import { fromPromise } from "xstate";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
-import { isRewound } from "../../kube/rewind.ts";
-import type { EffectInput, World } from "../../statechart/context.ts";
+import { provesRestore } from "../../kube/reflector/restore.ts";
+import type { OperationInput, World } from "../../statechart/context.ts";
 import type { OperationResult } from "../../statechart/operation_result.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import { type DatabaseMachine, databaseMachine } from "../../statechart/machine.ts";
-import { type Effect, EFFECTS } from "../../statechart/vocabulary.ts";
+import { type Operation, OPERATIONS } from "../../statechart/vocabulary.ts";
 import { adopt } from "./adopt.ts";
 import { bind, setPassword } from "../connection_secret/operations.ts";
 import { create } from "./create.ts";
-import type { EffectEnv, EffectFunction } from "./env.ts";
+import type { OperationEnv, OperationFunction } from "./env.ts";
 import { modify } from "./modify.ts";
 import { confirm, lookup, observe } from "./reads.ts";
 import { discard, remove } from "./remove.ts";
@@ -23,8 +23,8 @@ import { retain } from "./retain.ts";
 import { finalize, record, reincarnate, release, report } from "./writes.ts";
 import { repoint } from "./repoint.ts";
 
-/** Every effect: a machine runs them, and a plan foresees what they would do. */
-export const EFFECT_FUNCTIONS: Readonly<Record<Effect, EffectFunction>> = {
+/** The implementation of each operation, used by the machine and the `plan` command. */
+export const OPERATION_FUNCTIONS: Readonly<Record<Operation, OperationFunction>> = {
   adopt,
   bind,
   confirm,
@@ -44,20 +44,20 @@ export const EFFECT_FUNCTIONS: Readonly<Record<Effect, EffectFunction>> = {
   setPassword,
 };
 
-/** The world of an actor that runs {@linkcode operatorMachine}. */
+/** The dependencies of an actor that runs {@linkcode operatorMachine}. */
 export interface OperatorWorld extends World {
-  /** What the effects of this resource's actor work with. */
-  envOf(object: ExternalDatabase): EffectEnv;
+  /** Returns the dependencies for a resource's operations. */
+  envOf(object: ExternalDatabase): OperationEnv;
 }
 
-/** The machine with its effects, shared by all actors: making one costs milliseconds, so what differs comes with an actor's world. */
+/** The machine with its operations. All actors share it, because building a machine takes milliseconds. */
 export const operatorMachine: DatabaseMachine = databaseMachine.provide({
-  actors: Object.fromEntries(EFFECTS.map((effect) => [
-    effect,
-    fromPromise<OperationResult, EffectInput>(({ input, signal }) =>
+  actors: Object.fromEntries(OPERATIONS.map((operation) => [
+    operation,
+    fromPromise<OperationResult, OperationInput>(({ input, signal }) =>
       traced(
         (input.world as OperatorWorld).envOf(input.knowledge.object),
-        effect,
+        operation,
         input,
         signal,
       )
@@ -66,37 +66,41 @@ export const operatorMachine: DatabaseMachine = databaseMachine.provide({
 });
 
 function traced(
-  env: EffectEnv,
-  effect: Effect,
-  input: EffectInput,
+  env: OperationEnv,
+  operation: Operation,
+  input: OperationInput,
   signal: AbortSignal,
 ): Promise<OperationResult> {
-  if (env.passes === undefined) return measured(env, effect, input, signal);
-  return env.passes.effect(input.knowledge.object, effect, () => measured(env, effect, input, signal));
+  if (env.tracer === undefined) return measured(env, operation, input, signal);
+  return env.tracer.operation(
+    input.knowledge.object,
+    operation,
+    () => measured(env, operation, input, signal),
+  );
 }
 
 async function measured(
-  env: EffectEnv,
-  effect: Effect,
-  input: EffectInput,
+  env: OperationEnv,
+  operation: Operation,
+  input: OperationInput,
   signal: AbortSignal,
 ): Promise<OperationResult> {
-  const begun = env.clock.monotonic();
+  const startedAt = env.clock.monotonic();
   env.history?.begin(input.knowledge.object.metadata.uid, signal);
   try {
-    const learned = await EFFECT_FUNCTIONS[effect](env, input, signal);
-    env.metrics.reconcile("success", (env.clock.monotonic() - begun) / 1_000, effect);
-    return judged(env, input, learned);
+    const result = await OPERATION_FUNCTIONS[operation](env, input, signal);
+    env.metrics.reconcile("success", (env.clock.monotonic() - startedAt) / 1_000, operation);
+    return detectRestore(env, input, result);
   } catch (error) {
     if (!signal.aborted) {
-      env.metrics.reconcile("error", (env.clock.monotonic() - begun) / 1_000, effect);
-      env.metrics.retry(error instanceof OperationError ? error.errorClass : "bug", effect);
+      env.metrics.reconcile("error", (env.clock.monotonic() - startedAt) / 1_000, operation);
+      env.metrics.retry(error instanceof OperationError ? error.errorClass : "bug", operation);
       const { namespace, name, uid } = input.knowledge.object.metadata;
-      // A throttled account throttles every call; the scheduler's pause is told once.
+      // Throttling affects every call, and the rate limiter already logs it once.
       const throttled = error instanceof OperationError && error.errorClass === "throttled";
-      env.log.log(throttled ? "debug" : "warn", `Failed: ${effect}`, {
+      env.log.log(throttled ? "debug" : "warn", `The ${operation} operation failed`, {
         code: "OperationFailed",
-        operation: effect,
+        operation,
         namespace,
         name,
         uid,
@@ -105,26 +109,28 @@ async function measured(
       });
     }
     if (!(error instanceof OperationError)) throw error;
-    const learned = judged(env, input, error.learned);
-    throw learned === error.learned ? error : error.knowing(learned);
+    const result = detectRestore(env, input, error.result);
+    throw result === error.result ? error : error.withResult(result);
   }
 }
 
-/** Effects answer with what quorum reads and writes said: older than what was known before they began, it proves that the cluster went back. */
-function judged(
-  env: EffectEnv,
-  { knowledge, latest }: EffectInput,
-  learned: OperationResult,
+/** Detects a cluster restore: the API server returned an older resource than the operation started with. */
+function detectRestore(
+  env: OperationEnv,
+  { knowledge, latest }: OperationInput,
+  result: OperationResult,
 ): OperationResult {
-  const { object } = learned;
-  // Told of that meanwhile: what was read before it bears a version that would hide what is there now.
+  const { object } = result;
+  // A restore happened during the operation. Discard its Kubernetes responses, whose versions would appear
+  // newer.
   if (latest().rewinds !== knowledge.rewinds) {
-    return { ...learned, object: undefined, reported: undefined, gone: undefined, crdTerminating: undefined };
+    return { ...result, object: undefined, reported: undefined, gone: undefined, crdTerminating: undefined };
   }
-  if (object === undefined || !isRewound(object, knowledge.object)) return learned;
-  // The write that lets an object go is answered with its last version, changed; no other shows one that nothing holds.
+  if (object === undefined || !provesRestore(object, knowledge.object)) return result;
+  // Removing the last finalizer returns changed content under the same resourceVersion, which is not a
+  // restore.
   const { deletionTimestamp, finalizers = [] } = object.metadata;
-  if (deletionTimestamp !== undefined && finalizers.length === 0) return learned;
+  if (deletionTimestamp !== undefined && finalizers.length === 0) return result;
   env.requestRelist();
-  return { ...learned, rewound: knowledge.object.metadata.resourceVersion };
+  return { ...result, lostVersion: knowledge.object.metadata.resourceVersion };
 }

@@ -1,5 +1,5 @@
 /**
- * A read of the CR that a queued mutation relies on, made again where its turn at the cloud comes late.
+ * Rechecks a mutation's preconditions after it has waited in the rate limiter.
  *
  * @module
  */
@@ -7,34 +7,34 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { PROOF_MS } from "../../statechart/facts.ts";
 import type { Knowledge } from "../../statechart/knowledge.ts";
 import type { OperationResult } from "../../statechart/operation_result.ts";
-import { type EffectEnv, isManaged, readObject, SupersededError } from "./env.ts";
+import { isManaged, type OperationEnv, readObject, SupersededError } from "./env.ts";
 
-/** A read of a CR, and when it was sent (monotonic milliseconds). */
+/** A live read of a resource and its send time, in monotonic milliseconds. */
 export interface Read {
   readonly object: ExternalDatabase;
   readonly readAt: number;
 }
 
-/** What was read before a mutation was queued, read anew before it is sent: watches may have been silent since (rule 14). */
+/** Rereads the resource before a delayed mutation is sent, because a stalled watch can hide changes. */
 export class PreconditionCheck {
-  /** What it showed, where it was made: no object where that UID is gone. */
-  shown: { readonly object: ExternalDatabase | undefined } | undefined;
+  /** The result of the second read, if there was one. `object` is undefined if the resource was deleted. */
+  reread: { readonly object: ExternalDatabase | undefined } | undefined;
 
-  /** `judge` throws a {@linkcode SupersededError} where what it shows does not ask for the mutation. */
+  /** `check` throws {@linkcode SupersededError} to cancel the mutation. */
   constructor(
-    private readonly env: EffectEnv,
+    private readonly env: OperationEnv,
     private readonly read: Read,
     private readonly signal: AbortSignal,
-    private readonly judge: (object: ExternalDatabase | undefined) => void,
+    private readonly check: (object: ExternalDatabase | undefined) => void,
   ) {}
 
-  /** Reads again, if the read is older than {@linkcode PROOF_MS}; rejects as `judge` and {@linkcode readObject} do. */
-  async whenLate(): Promise<void> {
+  /** Rereads and checks the resource if the first read is older than {@linkcode PROOF_MS}. */
+  async runIfStale(): Promise<void> {
     const { env, read } = this;
     if (env.clock.monotonic() - read.readAt <= PROOF_MS) return;
     const object = await readObject(env, read.object, this.signal);
-    this.shown = { object };
-    this.judge(object);
+    this.reread = { object };
+    this.check(object);
   }
 }
 
@@ -45,19 +45,23 @@ export function isUnchanged(live: ExternalDatabase, cached: ExternalDatabase): b
 }
 
 /** Returns a check that always reads the resource, for an irreversible change that was planned from the watch cache. */
-export function liveRead(env: EffectEnv, object: ExternalDatabase, signal: AbortSignal): PreconditionCheck {
+export function liveRead(
+  env: OperationEnv,
+  object: ExternalDatabase,
+  signal: AbortSignal,
+): PreconditionCheck {
   return new PreconditionCheck(env, { object, readAt: Number.NEGATIVE_INFINITY }, signal, (live) => {
     if (live === undefined || !isUnchanged(live, object)) throw new SupersededError("The resource changed");
   });
 }
 
-/** What a late read of a CR that is not known to be gone showed; nothing where there was none. */
-export function showed({ shown }: PreconditionCheck): OperationResult {
-  if (shown === undefined) return {};
-  return shown.object === undefined ? { gone: true } : { object: shown.object };
+/** Converts the second read, if any, to an operation result. */
+export function recheckResult({ reread }: PreconditionCheck): OperationResult {
+  if (reread === undefined) return {};
+  return reread.object === undefined ? { gone: true } : { object: reread.object };
 }
 
-/** What is known where a change was superseded: by what was read late, or else by what a watch told. */
-export function superseded({ object }: Knowledge, again: PreconditionCheck): OperationResult {
-  return again.shown === undefined ? { object } : showed(again);
+/** Returns the result of a canceled mutation: the reread resource, or else the cached one. */
+export function superseded({ object }: Knowledge, recheck: PreconditionCheck): OperationResult {
+  return recheck.reread === undefined ? { object } : recheckResult(recheck);
 }

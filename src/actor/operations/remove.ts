@@ -1,5 +1,5 @@
 /**
- * The effects that delete a database: remove (the CR is deleted) and discard (it failed before it was ever usable).
+ * Operations that delete a database, either with its resource or after provisioning failed.
  *
  * @module
  */
@@ -8,32 +8,32 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { everAvailable, ownership, policiesOf, specOf } from "../../statechart/facts.ts";
-import type { EffectInput } from "../../statechart/context.ts";
+import type { OperationInput } from "../../statechart/context.ts";
 import type { ExternalState } from "../../statechart/knowledge.ts";
 import type { OperationResult } from "../../statechart/operation_result.ts";
 import { learn } from "../../statechart/learn.ts";
-import { isSnapshotSaid, snapshotOf } from "../../statechart/model/snapshot.ts";
+import { isSnapshotRecorded, snapshotOf } from "../../statechart/model/snapshot.ts";
 import { vanished } from "../../statechart/vanished.ts";
 import {
-  byClassOfNow,
-  type EffectEnv,
-  type EffectFunction,
-  having,
-  isInReach,
+  allowsCleanup,
   isManaged,
+  type OperationEnv,
+  type OperationFunction,
   readById,
   readObject,
-  stepError,
   stillWanted,
   SupersededError,
+  toOperationError,
+  withCurrentClass,
+  withResource,
 } from "./env.ts";
 import { emit } from "./events.ts";
-import { PreconditionCheck, type Read, showed } from "./precondition_check.ts";
+import { PreconditionCheck, type Read, recheckResult } from "./precondition_check.ts";
 import { absent } from "./reads.ts";
 import { forbiddenDeletion } from "../../statechart/class_view.ts";
 
-/** Deletes one database of a CR that is being deleted (rules 9 and 13). */
-export const remove: EffectFunction = async (env, input, signal) => {
+/** Deletes the database of a terminating resource. */
+export const remove: OperationFunction = async (env, input, signal) => {
   const { knowledge } = input;
   const lost = vanished(knowledge)?.object;
   const readAt = env.clock.monotonic();
@@ -41,21 +41,21 @@ export const remove: EffectFunction = async (env, input, signal) => {
   if (found !== undefined && lost !== undefined) return { foundAlive: true };
   const object = found ?? lost;
   if (object === undefined) return { gone: true };
-  // What stands in for a vanished CR is nothing that was read.
+  // The placeholder for a removed resource must not be returned as a live read.
   const base: OperationResult = lost === undefined ? { object } : {};
   if (!mayRemove(object)) return base;
   const work = async () => {
     const crd = await crdState(env, signal);
-    if (crd !== "established") return { ...base, crdTerminating: true }; // rule 13: abandoned, not deleted
+    if (crd !== "established") return { ...base, crdTerminating: true }; // Deleting the CRD keeps databases.
     return await env.crd.whileWaiting(() => removeOne(env, input, { object, readAt }, base, signal));
   };
-  return await (lost === undefined ? having(object, work) : work());
+  return await (lost === undefined ? withResource(object, work) : work());
 };
 
-/** Reads the database and deletes it, if it is the CR's. */
+/** Reads the database and deletes it if the resource owns it. */
 async function removeOne(
-  env: EffectEnv,
-  { knowledge, decision, latest }: EffectInput,
+  env: OperationEnv,
+  { knowledge, decision, latest }: OperationInput,
   { object, readAt }: Read,
   base: OperationResult,
   signal: AbortSignal,
@@ -72,89 +72,89 @@ async function removeOne(
   env.notePresent(object.metadata.uid);
   const { database } = observation;
   const view = env.view(object.metadata.uid);
-  if (ownership({ object }, database, view) !== "ours") return seen; // S3
-  // Q4; one that has been in an unknown state for long is tried all the same (L2).
+  if (ownership({ object }, database, view) !== "ours") return seen;
+  // Wait for a stable state, unless the database is stuck in an unrecognized one.
   const stuck = database.unknownState === true && decision.database?.unknownState === true;
   if (database.state !== "Available" && database.state !== "Failed" && !stuck) return seen;
 
   if (lost !== undefined) {
     const { namespace, name, uid } = object.metadata;
-    const what = "A resource vanished while its database was being made; the database is deleted";
+    const what = "Deleting a new database because its resource was removed during the create";
     env.log.log("warn", what, { code: "UnrecordedDatabaseDeleted", namespace, name, uid, providerId: id });
   }
   const finalSnapshot = snapshotOf(object, database);
   if (finalSnapshot !== undefined) {
-    // Rule 17: said in the status that was read just now, so that whoever comes next finds it.
-    if (!isSnapshotSaid(latest(), object, finalSnapshot)) return seen;
+    // The snapshot name must be in the status first, so that it can be found after a crash.
+    if (!isSnapshotRecorded(latest(), object, finalSnapshot)) return seen;
     if (view.provider?.snapshots !== true) return seen;
   }
-  const stillDoomed = (now: ExternalDatabase) => {
-    if (!mayRemove(now)) throw new SupersededError("The deletion is no longer wanted");
-    // A snapshot that is asked for meanwhile must be taken; one that is not any more does no harm.
+  const requireDeletable = (now: ExternalDatabase) => {
+    if (!mayRemove(now)) throw new SupersededError("The resource changed before the delete was sent");
+    // Cancel if the policy now requires a snapshot. Taking one that is no longer required is harmless.
     if (finalSnapshot === undefined && snapshotOf(now, database) !== undefined) {
-      throw new SupersededError("A final snapshot is wanted now");
+      throw new SupersededError("The deletion policy now requires a final snapshot");
     }
   };
-  const wanted = () => {
+  const beforeSend = () => {
     const now = vanished(latest()) ?? latest();
-    if (now.gone) throw new SupersededError("The deletion is no longer wanted");
-    stillDoomed(byClassOfNow(env, now.object));
-    // Turns at a slow cloud can be minutes away, and `kubectl delete crd` may come before them (rule 13).
-    if (!env.crd.isEstablished) throw new SupersededError("The CRD may be going");
+    if (now.gone) throw new SupersededError("The resource was removed before the delete was sent");
+    requireDeletable(withCurrentClass(env, now.object));
+    // The CRD can be deleted while this request waits in the rate limiter.
+    if (!env.crd.isEstablished) throw new SupersededError("The CRD may be terminating");
   };
-  const again = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
+  const recheck = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
     if ((now === undefined) !== (lost !== undefined)) {
-      throw new SupersededError("The deletion is no longer wanted");
+      throw new SupersededError("The resource changed before the delete was sent");
     }
-    if (now !== undefined) stillDoomed(now);
+    if (now !== undefined) requireDeletable(now);
   });
-  const heard = (): OperationResult =>
-    lost === undefined ? showed(again) : again.shown?.object ? { foundAlive: true } : {};
+  const canceledResult = (): OperationResult =>
+    lost === undefined ? recheckResult(recheck) : recheck.reread?.object ? { foundAlive: true } : {};
   try {
-    await unprotect(env, object, database, signal, wanted, again);
+    await unprotect(env, object, database, signal, beforeSend, recheck);
   } catch (error) {
-    if (error instanceof SupersededError) return { ...seen, ...heard() };
-    throw stepError(error, seen);
+    if (error instanceof SupersededError) return { ...seen, ...canceledResult() };
+    throw toOperationError(error, seen);
   }
-  return await send(env, { object, id, seen, wanted, again, heard, finalSnapshot }, signal);
+  return await send(env, { object, id, seen, beforeSend, recheck, canceledResult, finalSnapshot }, signal);
 }
 
-/** Whether policy, protection, pause and abandonment let the database go. */
+/** Returns whether the spec, class and annotations allow deleting the database. */
 function mayRemove(object: ExternalDatabase): boolean {
   const { deletion } = policiesOf(object);
-  return object.metadata.deletionTimestamp !== undefined && isInReach(object) &&
+  return object.metadata.deletionTimestamp !== undefined && allowsCleanup(object) &&
     specOf(object).deletionProtection !== true && forbiddenDeletion(object) === undefined &&
     (deletion === "Delete" || deletion === "Snapshot") &&
     object.metadata.annotations?.[ANNOTATION.abandon] !== object.metadata.uid;
 }
 
 /**
- * D5: protection that the spec lifts is lifted at the provider, though the CR is terminating. Whether that helped the
- * delete after it tells, so that it is sent as seldom as that.
+ * Disables deletion protection at the provider if the spec sets it to false. Shares the backoff of the
+ * delete.
  */
 async function unprotect(
-  env: EffectEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   database: ExternalState,
   signal: AbortSignal,
-  wanted: () => void,
-  again: PreconditionCheck,
+  beforeSend: () => void,
+  recheck: PreconditionCheck,
 ): Promise<void> {
   if (database.deletionProtection !== true || specOf(object).deletionProtection !== false) return;
-  if (database.state !== "Available") return; // takes no change
-  const prepare = () => again.whenLate();
-  await env.gateway.modify(database.id, { deletionProtection: false }, "urgent", signal, wanted, prepare);
+  if (database.state !== "Available") return; // Other states reject updates.
+  const prepare = () => recheck.runIfStale();
+  await env.client.modify(database.id, { deletionProtection: false }, "urgent", signal, beforeSend, prepare);
 }
 
-/** Deletes a database that failed before it was ever available, to make room for the next incarnation (rule 7). */
-export const discard: EffectFunction = async (env, { knowledge, latest }, signal) => {
+/** Deletes a database that failed before it was ever available, so that it can be replaced. */
+export const discard: OperationFunction = async (env, { knowledge, latest }, signal) => {
   const readAt = env.clock.monotonic();
   const object = await readObject(env, knowledge.object, signal);
   if (object === undefined) return { gone: true };
   const id = object.status?.providerId;
   if (id === undefined || !isManaged(object)) return { object };
-  const observation = await having(object, () => readById(env, id, "followUp", signal));
-  if (observation.kind === "absent") return { object, observation }; // not asked for: to be confirmed (S6, rule 12)
+  const observation = await withResource(object, () => readById(env, id, "followUp", signal));
+  if (observation.kind === "absent") return { object, observation }; // A later step confirms the absence.
   const view = env.view(object.metadata.uid);
   const k = learn(knowledge, { object, observation }, view.now);
   if (
@@ -163,63 +163,77 @@ export const discard: EffectFunction = async (env, { knowledge, latest }, signal
   ) {
     return { object, observation };
   }
-  const again = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
+  const recheck = new PreconditionCheck(env, { object, readAt }, signal, (now) => {
     if (now === undefined || now.status?.providerId !== id || !isManaged(now)) {
-      throw new SupersededError("The removal is no longer wanted");
+      throw new SupersededError("The resource changed before the delete was sent");
     }
   });
   const seen = { object, observation };
-  const wanted = stillWanted(latest, "removal");
-  return await send(env, { object, id, seen, wanted, again, heard: () => showed(again) }, signal);
+  const beforeSend = stillWanted(latest, "removal");
+  return await send(env, {
+    object,
+    id,
+    seen,
+    beforeSend,
+    recheck,
+    canceledResult: () => recheckResult(recheck),
+  }, signal);
 };
 
-/** A delete that is to be sent. */
-interface Doomed {
+/** A delete request and its precondition checks. */
+interface DeleteRequest {
   readonly object: ExternalDatabase;
   /** The provider's id of the database. */
   readonly id: string;
-  /** What was learned before it. */
+  /** The operation's result so far. */
   readonly seen: OperationResult;
-  /** Throws a {@linkcode SupersededError} in the tick that would send it, where it is not wanted any more. */
-  readonly wanted: () => void;
-  readonly again: PreconditionCheck;
-  /** What is learned of `again` where it was superseded. */
-  readonly heard: () => OperationResult;
+  /** Runs immediately before sending. Throws {@linkcode SupersededError} to cancel the delete. */
+  readonly beforeSend: () => void;
+  readonly recheck: PreconditionCheck;
+  /** Returns the result to report if the delete is canceled. */
+  readonly canceledResult: () => OperationResult;
   readonly finalSnapshot?: string | undefined;
 }
 
 async function send(
-  env: EffectEnv,
-  { object, id, seen, wanted, again, heard, finalSnapshot }: Doomed,
+  env: OperationEnv,
+  { object, id, seen, beforeSend, recheck, canceledResult, finalSnapshot }: DeleteRequest,
   signal: AbortSignal,
 ): Promise<OperationResult> {
-  const prepare = () => again.whenLate();
+  const prepare = () => recheck.runIfStale();
   try {
-    const { answeredAt } = await env.gateway.delete(id, "urgent", signal, wanted, prepare, finalSnapshot);
+    const { receivedAt: answeredAt } = await env.client.delete(
+      id,
+      "urgent",
+      signal,
+      beforeSend,
+      prepare,
+      finalSnapshot,
+    );
     emit(env, object, {
       type: "Normal",
       reason: "Deleting",
       action: "Delete",
-      note: `Deleting the database ${quote(id)}${
-        finalSnapshot === undefined ? "" : `; its final snapshot is ${quote(finalSnapshot)}`
-      }`,
+      note: `Deleting database ${quote(id)}${
+        finalSnapshot === undefined ? "" : ` with final snapshot ${quote(finalSnapshot)}`
+      }.`,
     });
     return { ...seen, observation: undefined, removed: { id, at: answeredAt } };
   } catch (error) {
-    if (error instanceof SupersededError) return { ...seen, ...heard() };
+    if (error instanceof SupersededError) return { ...seen, ...canceledResult() };
     const at = env.clock.monotonic();
-    if (!(error instanceof ProviderError)) throw stepError(error, seen);
+    if (!(error instanceof ProviderError)) throw toOperationError(error, seen);
     // The provider did not accept the delete, so the absence must be confirmed like any other.
     if (error.errorClass === "absent") return { ...seen, observation: { kind: "absent", id, sentAt: at } };
-    // It may have taken effect: an absence found later is one that we asked for.
-    throw stepError(error, error.errorClass === "unknown" ? { ...seen, asked: { id, at } } : seen);
+    // The delete may have succeeded, so a later "not found" is expected.
+    throw toOperationError(error, error.errorClass === "unknown" ? { ...seen, asked: { id, at } } : seen);
   }
 }
 
-async function crdState(env: EffectEnv, signal: AbortSignal) {
+async function crdState(env: OperationEnv, signal: AbortSignal) {
   try {
     return await env.crd.read(signal);
   } catch (error) {
-    throw stepError(error); // unreadable means wait (rule 13)
+    throw toOperationError(error); // Never delete while the CRD's state is unknown.
   }
 }

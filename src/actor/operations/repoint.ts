@@ -1,7 +1,7 @@
 /**
  * Repoints a resource to the database that `spec.providerId` names, and retains the previous database.
  *
- * Every step is idempotent, so the effect resumes after a crash by running again. While `status.repointingTo` is set,
+ * Every step is idempotent, so the operation resumes after a crash by running again. While `status.repointingTo` is set,
  * deleting the resource retains both databases.
  *
  * @module
@@ -16,13 +16,13 @@ import { OperationError } from "../../statechart/operation_error.ts";
 import { exclusively, prepareAdoption, writeOwnerTags } from "./adopt.ts";
 import { emit } from "./events.ts";
 import { archiveCredentials } from "../connection_secret/archive.ts";
-import { type EffectFunction, isManaged, readObject } from "./env.ts";
+import { isManaged, type OperationFunction, readObject } from "./env.ts";
 import { retainTarget, setRetained } from "./retain.ts";
 import { TagWriter } from "./tag_writer.ts";
 import { statusPatch, writeStatus } from "./writes.ts";
 
 /** Repoints the resource, or rolls back an unfinished attempt whose target the spec no longer names. */
-export const repoint: EffectFunction = async (env, { knowledge, latest }, signal) => {
+export const repoint: OperationFunction = async (env, { knowledge, latest }, signal) => {
   const readAt = env.clock.monotonic();
   const object = await readObject(env, knowledge.object, signal);
   if (object === undefined) return { gone: true };

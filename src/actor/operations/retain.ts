@@ -8,24 +8,24 @@ import { isRenamed, isRetained, policiesOf } from "../../statechart/facts.ts";
 import type { Observation } from "../../statechart/knowledge.ts";
 import { isOriginal, originalTag } from "../../statechart/model/ownership.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
-import { type EffectFunction, isInReach, readObject } from "./env.ts";
+import { allowsCleanup, type OperationFunction, readObject } from "./env.ts";
 import { absent } from "./reads.ts";
 import { TagWriter } from "./tag_writer.ts";
 
 /** Retains the recorded database, and the target of an unfinished repointing. */
-export const retain: EffectFunction = async (env, { knowledge, latest }, signal) => {
+export const retain: OperationFunction = async (env, { knowledge, latest }, signal) => {
   const readAt = env.clock.monotonic();
   const object = await readObject(env, knowledge.object, signal);
   if (object === undefined) return { gone: true };
   const { providerId: id, repointingTo } = object.status ?? {};
   const kept = policiesOf(object).deletion === "Retain" || knowledge.crdTerminating;
-  if (id === undefined || !kept || !isInReach(object)) return { object };
+  if (id === undefined || !kept || !allowsCleanup(object)) return { object };
   const writer = new TagWriter(
     env,
     { object, readAt },
     latest,
     signal,
-    (now) => now.metadata.deletionTimestamp !== undefined && isInReach(now),
+    (now) => now.metadata.deletionTimestamp !== undefined && allowsCleanup(now),
   );
   return await writer.run(async () => {
     if (repointingTo !== undefined) await retainTarget(writer, repointingTo);

@@ -10,7 +10,7 @@ import type { ExternalState, Knowledge, Observation } from "../../statechart/kno
 import type { OperationResult } from "../../statechart/operation_result.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import type { Priority } from "../../account/rate_limiter.ts";
-import { type EffectEnv, having, readById, stepError, SupersededError } from "./env.ts";
+import { type OperationEnv, readById, SupersededError, toOperationError, withResource } from "./env.ts";
 import { PreconditionCheck, type Read, superseded } from "./precondition_check.ts";
 
 /** Sends tag changes only while the resource still asks for them. */
@@ -21,7 +21,7 @@ export class TagWriter {
 
   /** `isWanted` is evaluated on the newest copy of the resource just before each change is sent. */
   constructor(
-    readonly env: EffectEnv,
+    readonly env: OperationEnv,
     read: Read,
     private readonly latest: () => Knowledge,
     readonly signal: AbortSignal,
@@ -34,7 +34,7 @@ export class TagWriter {
   /** Runs `work`. If a change is no longer wanted, returns the newest resource instead of failing. */
   async run(work: () => Promise<OperationResult>): Promise<OperationResult> {
     try {
-      return await having(this.object, work);
+      return await withResource(this.object, work);
     } catch (error) {
       if (error instanceof SupersededError) return superseded(this.latest(), this.#recheck);
       throw error;
@@ -43,7 +43,7 @@ export class TagWriter {
 
   /** Reads a database by ID. */
   read(id: string): Promise<Observation> {
-    return readById(this.env, id, this.#lane, this.signal);
+    return readById(this.env, id, this.#priority, this.signal);
   }
 
   /** Returns whether the database carries the resource's UID and cluster tags and has not been renamed. */
@@ -64,22 +64,22 @@ export class TagWriter {
       check?.(now);
     };
     try {
-      await this.env.gateway.modify(
+      await this.env.client.modify(
         id,
         { tags },
-        this.#lane,
+        this.#priority,
         this.signal,
         beforeSend,
-        () => this.#recheck.whenLate(),
+        () => this.#recheck.runIfStale(),
       );
     } catch (error) {
-      const failure = stepError(error);
+      const failure = toOperationError(error);
       if (!(failure instanceof OperationError) || failure.errorClass !== "unknown") throw failure;
-      throw failure.knowing({ modify: { outcome: "unknown", at: this.env.clock.monotonic() } });
+      throw failure.withResult({ modify: { outcome: "unknown", at: this.env.clock.monotonic() } });
     }
   }
 
-  get #lane(): Priority {
+  get #priority(): Priority {
     return this.object.metadata.deletionTimestamp === undefined ? "create" : "urgent";
   }
 
