@@ -1,49 +1,51 @@
 /**
- * From a cloud's refusal (HTTP status and code of cloud-api.md) to the class that decides what happens next.
+ * Maps HTTP error responses to provider error classes.
  *
  * @module
  */
-import { beginningOf } from "../util/text.ts";
+import { truncateText } from "../util/text.ts";
 import { ProviderError, type ProviderErrorClass } from "./provider.ts";
 
-/** The calls of the port. */
-export type CallVerb = "info" | "get" | "list" | "create" | "modify" | "delete";
+/** The methods of a provider. */
+export const VERBS = ["info", "get", "list", "create", "modify", "delete"] as const;
 
-/** Longest wait that a cloud can ask for, in milliseconds (L3). */
+/** The name of a provider method. */
+export type CallVerb = typeof VERBS[number];
+
+/** Upper limit on `Retry-After`, so that a bad header cannot stall the operator. */
 export const MAX_RETRY_AFTER_MS = 300_000;
-/** The wait after a 429 that names none or a useless one, in milliseconds. */
+/** Lower limit on `Retry-After`, also used if the header is invalid. */
 export const MIN_RETRY_AFTER_MS = 1_000;
 
-/** Whether the verb changes something: then a lost answer leaves an unknown outcome. */
+/** Returns true for calls that change a database. */
 export function mutates(verb: CallVerb): boolean {
   return verb === "create" || verb === "modify" || verb === "delete";
 }
 
-/** The class of a call whose answer was lost, or came as a 5xx: `unknown` for a mutation, `retryable` for a read. */
-export function lostClass(verb: CallVerb): ProviderErrorClass {
+/** Returns the error class for a lost or 5xx response. A mutation may still have taken effect. */
+export function lostResponseClass(verb: CallVerb): ProviderErrorClass {
   return mutates(verb) ? "unknown" : "retryable";
 }
 
-/** What is known of a refusal. `code` is `undefined` when the body is not the contract's. */
-export interface RefusalFacts {
+/** A failed HTTP call. `code` is undefined if the body is not an error object of the cloud API. */
+export interface FailedCall {
   readonly verb: CallVerb;
   readonly status: number;
   readonly code: string | undefined;
 }
 
 /**
- * The class of a refusal.
+ * Classifies an error response.
  *
- * - 401 and 403 `Forbidden` (or without a code) are about the credentials: `unauthorized`. A 403 with another code,
- *   such as a quota or a policy, is about the request: `rejected`.
- * - 404 is `absent` only when the call named an id *and* the body says `NotFound`: a proxy's 404 page, or an account
- *   that is unknown, is never "does not exist" (S6, A3); those are `retryable`.
- * - 410 is `absent` in the same way, by any code: that the body has one tells it from a proxy's page.
- * - A 409 of an unknown code is `unknown` for a create (look up through the settle window, S1; an `exists` would be
- *   looked for without end, were it "one operation at a time"), else `busy`.
- * - A redirect is refused: `retryable`, nothing took effect. 408 and 5xx may have taken effect.
+ * A 404 or 410 means `absent` only if the call named an id and the body has an API error code. A proxy's
+ * error page must never be mistaken for a deleted database.
+ *
+ * A 403 with a specific code, such as a quota error, concerns the request and not the credentials.
+ *
+ * An unrecognized 409 on a create is `unknown`, because `exists` would make the operator search forever for a
+ * database that may not exist.
  */
-export function refusalClass({ verb, status, code }: RefusalFacts): ProviderErrorClass {
+export function classifyHttpError({ verb, status, code }: FailedCall): ProviderErrorClass {
   if (status === 429) return "throttled";
   if (status === 401) return "unauthorized";
   if (status === 403) {
@@ -57,9 +59,9 @@ export function refusalClass({ verb, status, code }: RefusalFacts): ProviderErro
     return byId && gone ? "absent" : "retryable";
   }
   if (status === 409) return conflictClass(verb, code);
-  if (status === 408 || status >= 500) return lostClass(verb);
+  if (status === 408 || status >= 500) return lostResponseClass(verb);
   if (status >= 400) return "rejected";
-  return status >= 300 ? "retryable" : lostClass(verb);
+  return status >= 300 ? "retryable" : lostResponseClass(verb);
 }
 
 function conflictClass(verb: CallVerb, code: string | undefined): ProviderErrorClass {
@@ -79,7 +81,10 @@ function conflictClass(verb: CallVerb, code: string | undefined): ProviderErrorC
   }
 }
 
-/** Milliseconds to wait after a refusal, from `Retry-After` (seconds or an HTTP date), between 1 s and 5 min. `now` is wall milliseconds. */
+/**
+ * Converts `Retry-After` (seconds or an HTTP date) to milliseconds, clamped to between 1 second and 5
+ * minutes.
+ */
 export function retryAfterMs(header: string | null | undefined, now: number): number {
   const text = (header ?? "").trim();
   let ms: number;
@@ -91,41 +96,41 @@ export function retryAfterMs(header: string | null | undefined, now: number): nu
   return Math.min(MAX_RETRY_AFTER_MS, Math.max(MIN_RETRY_AFTER_MS, ms));
 }
 
-/** What the action of a verb is called in messages. */
+/** The prefix of error messages for each call. */
 export const ACTIONS: Readonly<Record<CallVerb, string>> = {
   info: "Reading the provider's account",
   get: "Reading the database",
   list: "Listing databases",
   create: "Creating the database",
-  modify: "Changing the database",
+  modify: "Updating the database",
   delete: "Deleting the database",
 };
 
 // deno-lint-ignore no-control-regex -- control characters are what is looked for
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 
-/** Text of a stranger made fit for a status and a log: control and direction characters escaped, at most `max` characters. */
+/** Makes untrusted text safe for status and logs by escaping control characters and truncating it. */
 export function printable(text: string, max = 300): string {
-  const cut = text.length > max ? `${beginningOf(text, max - 1)}…` : text;
+  const cut = text.length > max ? `${truncateText(text, max - 1)}…` : text;
   const safe = cut.replace(UNPRINTABLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
-  return safe.length > max ? `${beginningOf(safe, max - 1)}…` : safe;
+  return safe.length > max ? `${truncateText(safe, max - 1)}…` : safe;
 }
 
-/** The error of a refusal. `retryAfter` is the header's value, `now` wall milliseconds. */
-export function refusalError(
-  facts: RefusalFacts & {
+/** Converts an error response to a {@linkcode ProviderError}. `now` is in epoch milliseconds. */
+export function httpError(
+  failure: FailedCall & {
     readonly message: string | undefined;
     readonly retryAfter: string | null | undefined;
     readonly now: number;
   },
 ): ProviderError {
-  const { verb, status, code, message, retryAfter, now } = facts;
-  const errorClass = refusalClass(facts);
+  const { verb, status, code, message, retryAfter, now } = failure;
+  const errorClass = classifyHttpError(failure);
   const what = code === undefined ? `HTTP status ${status}` : printable(code, 64);
   const text = `${ACTIONS[verb]}: ${what}${message ? `: ${printable(message)}` : ""}`;
   return new ProviderError(errorClass, text, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
-    // Where no time is named, the scheduler's own pause grows. A server that is down may name one too.
+    // Without the header, the rate limiter uses its own backoff.
     ...((errorClass === "throttled" || status === 503) && retryAfter?.trim()
       ? { retryAfterMs: retryAfterMs(retryAfter, now) }
       : {}),

@@ -1,6 +1,5 @@
 /**
- * From what a class says to a provider: the parameters are checked by the provider's own schema, and the credentials come
- * from a Secret that may change at any time.
+ * Creates the provider for an ExternalDatabaseClass and validates its parameters.
  *
  * @module
  */
@@ -18,34 +17,34 @@ import { SimulatedCloud } from "./simulated/cloud.ts";
 import { createSimulatedProvider } from "./simulated/provider.ts";
 import type { Fetch } from "./transport.ts";
 
-/** The data of a class's Secret, as they are now. Rejects when there are none. */
+/** Returns the current data of a class's credentials Secret. Rejects if the Secret is missing. */
 export type Credentials = () => Promise<Readonly<Record<string, string>>>;
 
-/** What a class asks for. */
+/** The provider configuration of a class. */
 export interface ClassRequest {
   readonly provider: ClassProvider;
   readonly parameters: Readonly<Record<string, string>>;
-  /** Absent where the class names no Secret. */
+  /** Undefined if the class references no Secret. */
   readonly credentials: Credentials | undefined;
 }
 
-/** What providers of classes are made of beside that. */
+/** Options that the operator passes to every provider. */
 export interface ClassProviderOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Longest wait for an answer, in milliseconds. @default 30_000 */
+  /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /** For `http` and `aws-rds`. @default `createTransport()` */
   readonly fetch?: Fetch | undefined;
-  /** Who calls, for the cloud's log. */
+  /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /** For `local`: looks at the folder beside the process that works with it; every change is refused. @default false */
-  readonly look?: boolean | undefined;
+  /** For `local`: reads the folder without locking it and rejects all changes. @default false */
+  readonly readOnly?: boolean | undefined;
   /** For `local`. @default none */
   readonly log?: Logger | undefined;
 }
 
-/** The class asks for what cannot be: its message names the field, such as `parameters.url`, and quotes no credential. */
+/** An invalid class. The message names the field and never includes credentials. */
 export class ClassError extends Error {
   override readonly name = "ClassError";
 }
@@ -54,23 +53,27 @@ const httpUrl = z.string().refine((text) => {
   if (!URL.canParse(text)) return false;
   const { protocol, username, password, search, hash } = new URL(text);
   return /^https?:$/.test(protocol) && `${username}${password}${search}${hash}` === "";
-}, "is not an http or https URL without credentials");
+}, "must be an http or https URL without credentials");
 
 const none = z.strictObject({});
 
-/** The parameters of the providers that have no schema of their own. */
+/** Parameter schemas. The schema for RDS is in `aws-rds/parameters.ts`. */
 const PARAMETERS = {
   simulated: none,
   http: z.strictObject({ url: httpUrl.describe("Base URL of the cloud.") }),
   postgres: none,
   local: z.strictObject({
     folder: z.string().min(1).max(4_096).describe(
-      "Folder of the databases on the operator's machine; one class has it.",
+      "Folder on the operator's machine that stores the databases. Classes cannot share a folder.",
     ),
   }),
 } as const;
 
-/** Makes the provider of a class. Throws a {@linkcode ClassError} when the class asks for what cannot be. */
+/**
+ * Creates the provider for a class.
+ *
+ * @throws {ClassError} If the class is invalid.
+ */
 export function createClassProvider(request: ClassRequest, options: ClassProviderOptions): DatabaseProvider {
   const { credentials } = request;
   const { clock, random, timeoutMs, caller, fetch } = options;
@@ -80,57 +83,56 @@ export function createClassProvider(request: ClassRequest, options: ClassProvide
       return createSimulatedProvider(new SimulatedCloud({ clock, random }), { clock, timeoutMs, caller });
     case "http": {
       const { url } = check(PARAMETERS.http, request);
-      const token = credentials && (() => take(credentials, "token"));
+      const token = credentials && (() => secretValue(credentials, "token"));
       return createHttpProvider({ url, clock, currentToken: token, fetch, timeoutMs, caller });
     }
     case "postgres": {
       check(PARAMETERS.postgres, request);
       if (credentials === undefined) {
         throw new ClassError(
-          "credentialsSecretRef is missing: it names the Secret whose key servers holds one URL a line",
+          'credentialsSecretRef is missing. Reference a Secret whose "servers" key has one URL per line',
         );
       }
       return createLazyProvider("postgres", async () => {
         const { createPostgresProvider } = await import("./postgres/provider.ts");
         return createPostgresProvider({
           clock,
-          urlFile: "servers of the class's Secret",
-          readFile: () => take(credentials, "servers"),
-          freshMs: 0,
+          urlFile: "key servers in the class's Secret",
+          readFile: () => secretValue(credentials, "servers"),
+          cacheMs: 0,
           timeoutMs,
         });
       });
     }
     case "aws-rds": {
-      const parameters = refused(() => parseRdsParameters(request.parameters));
+      const parameters = asClassError(() => parseRdsParameters(request.parameters));
       return createLazyProvider("aws-rds", async () => {
         const { createRdsProvider } = await import("./aws-rds/provider.ts");
         return createRdsProvider({ clock, parameters, credentials, timeoutMs, fetch, caller });
       });
     }
-    case "local": {
-      const { folder } = check(PARAMETERS.local, request);
-      return createLazyProvider("local", async () => {
-        if (options.look === true) {
-          const { createLocalLook } = await import("./local/look.ts");
-          return createLocalLook({ clock, folder, timeoutMs });
-        }
-        const { openLocalProvider } = await import("./local/provider.ts");
-        return await openLocalProvider({ clock, random, folder, log: options.log, timeoutMs }).catch(
-          (cause: unknown) => {
-            const why = messageOf(cause);
-            throw new ProviderError("retryable", `Opening the local provider: ${why}`, { cause });
-          },
-        );
-      });
-    }
+    case "local":
+      return createLazyLocalProvider(check(PARAMETERS.local, request).folder, options);
     default:
-      throw new ClassError(`provider "${request.provider}" is not in this build`);
+      throw new ClassError(`provider "${request.provider}" is not supported`);
   }
 }
 
-/** One key of the Secret. Rejects when it is missing. */
-async function take(credentials: Credentials, key: string): Promise<string> {
+/** Creates a local provider that opens `folder` on first use. */
+export function createLazyLocalProvider(folder: string, options: ClassProviderOptions): DatabaseProvider {
+  return createLazyProvider("local", async () => {
+    if (options.readOnly === true) {
+      const { createReadOnlyLocalProvider } = await import("./local/read_only.ts");
+      return createReadOnlyLocalProvider({ ...options, folder });
+    }
+    const { openLocalProvider } = await import("./local/provider.ts");
+    return await openLocalProvider({ ...options, folder }).catch((cause: unknown) => {
+      throw new ProviderError("retryable", `Opening the local provider: ${messageOf(cause)}`, { cause });
+    });
+  });
+}
+
+async function secretValue(credentials: Credentials, key: string): Promise<string> {
   const value = (await credentials())[key];
   if (value === undefined) throw new Error(`the Secret has no key "${key}"`);
   return value;
@@ -139,18 +141,18 @@ async function take(credentials: Credentials, key: string): Promise<string> {
 function check<T extends z.ZodType>(schema: T, { parameters }: ClassRequest): z.output<T> {
   const result = schema.safeParse(parameters);
   if (result.success) return result.data;
-  const faults = result.error.issues.slice(0, 5).map((issue) => {
+  const problems = result.error.issues.slice(0, 5).map((issue) => {
     if (issue.code === "unrecognized_keys") {
-      return issue.keys.map((key) => `there is no parameters.${key}`).join(", ");
+      return issue.keys.map((key) => `parameters.${key} is not a known parameter`).join(", ");
     }
     const path = ["parameters", ...issue.path.map(String)].join(".");
     const missing = issue.path.length === 1 && parameters[String(issue.path[0])] === undefined;
     return missing ? `${path} is missing` : `${path} ${issue.message}`;
   });
-  throw new ClassError(faults.join("; "));
+  throw new ClassError(problems.join("; "));
 }
 
-function refused<T>(parse: () => T): T {
+function asClassError<T>(parse: () => T): T {
   try {
     return parse();
   } catch (cause) {

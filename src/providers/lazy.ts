@@ -1,11 +1,11 @@
 /**
- * A provider whose code is loaded by its first call, so that whoever uses another pays nothing for its libraries.
+ * Loads a provider on first use, so that unused SDKs cost no memory or startup time.
  *
  * @module
  */
 import type { DatabaseProvider } from "./provider.ts";
 
-/** Makes a provider of that name; `load` runs once, or again after it failed. */
+/** Creates a provider that calls `load` on first use, and again after a failed load or `close`. */
 export function createLazyProvider(name: string, load: () => Promise<DatabaseProvider>): DatabaseProvider {
   let loading: Promise<DatabaseProvider> | undefined;
   const loaded = () => {
@@ -18,9 +18,9 @@ export function createLazyProvider(name: string, load: () => Promise<DatabasePro
   return {
     name,
     async close() {
-      const held = loading;
-      loading = undefined; // a later call loads another
-      await (await held?.catch(() => undefined))?.close?.(); // one that never was loaded holds nothing
+      const previous = loading;
+      loading = undefined;
+      await (await previous?.catch(() => undefined))?.close?.();
     },
     info: async (options) => await (await loaded()).info(options),
     get: async (id, options) => await (await loaded()).get(id, options),

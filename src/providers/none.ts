@@ -1,14 +1,14 @@
 /**
- * No account: what stands where the operator has none of its own (`--provider none`), or a class is not there.
+ * The placeholder provider for `--provider none` and for missing classes.
  *
  * @module
  */
 import { type DatabaseProvider, ProviderError } from "./provider.ts";
 
-/** Its name, by which it is known. */
+/** The name of the placeholder provider. */
 export const NO_PROVIDER = "none";
 
-/** A provider that answers every call with `message`, and does nothing. */
+/** Creates a provider that fails every call with `message`. */
 export function createNoProvider(message: string): DatabaseProvider {
   const refuse = () => Promise.reject(new ProviderError("retryable", message));
   return {

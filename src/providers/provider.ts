@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { beginningOf } from "../util/text.ts";
+import { truncateText } from "../util/text.ts";
 
 /** The state of a database. Each provider maps its own status values to the closest of these. */
 export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Deleting" | "Failed";
@@ -213,13 +213,13 @@ export class ProviderError extends Error {
     message: string,
     options: {
       /** The cloud's own code, such as `InvalidParameter`. */
-      readonly code?: string;
+      readonly code?: string | undefined;
       /** How long to pause all calls to the account, in milliseconds. Any error class can set it. */
-      readonly retryAfterMs?: number;
+      readonly retryAfterMs?: number | undefined;
       readonly cause?: unknown;
     } = {},
   ) {
-    super(beginningOf(message, 512), options.cause === undefined ? {} : { cause: options.cause });
+    super(truncateText(message, 512), options.cause === undefined ? {} : { cause: options.cause });
     this.code = options.code;
     this.retryAfterMs = options.retryAfterMs;
   }

@@ -1,31 +1,25 @@
 /**
- * From the name in `--provider` to a provider.
+ * Creates the provider selected by `--provider`.
  *
  * @module
  */
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import type { Random } from "../util/random.ts";
-import { messageOf } from "../util/text.ts";
+import { readRdsParameters } from "./aws-rds/parameters.ts";
+import { type ClassProviderOptions, createLazyLocalProvider } from "./from_class.ts";
 import { createHttpProvider } from "./http/provider.ts";
 import { createLazyProvider } from "./lazy.ts";
 import { createNoProvider } from "./none.ts";
 import type { DatabaseProvider } from "./provider.ts";
-import { ProviderError } from "./provider.ts";
 import { SimulatedCloud } from "./simulated/cloud.ts";
 import { createSimulatedProvider } from "./simulated/provider.ts";
-import type { Fetch } from "./transport.ts";
 
-/** The names that `--provider` takes. */
+/** The valid values of `--provider`. */
 export const PROVIDER_NAMES = ["simulated", "http", "postgres", "aws-rds", "local", "none"] as const;
 
 /** One of {@linkcode PROVIDER_NAMES}. */
 export type ProviderName = typeof PROVIDER_NAMES[number];
 
-/** What providers are made of. A provider takes what it needs and ignores the rest. */
-export interface ProviderOptions {
-  readonly clock: Clock;
-  readonly random: Random;
+/** Options for {@linkcode createProvider}. Each provider ignores the options of the others. */
+export interface ProviderOptions extends ClassProviderOptions {
   /** `--cloud-url`, for `http`. */
   readonly cloudUrl?: string | undefined;
   /** `--cloud-token-file`, for `http`. */
@@ -42,21 +36,12 @@ export interface ProviderOptions {
   readonly awsCredentialsFile?: string | undefined;
   /** `--local-folder`, for `local`. */
   readonly localFolder?: string | undefined;
-  /** For `local`: looks at the folder beside the process that works with it; every change is refused. @default false */
-  readonly look?: boolean | undefined;
-  /** For `local`. @default none */
-  readonly log?: Logger | undefined;
-  /** Longest wait for an answer, in milliseconds. @default 30_000 */
-  readonly timeoutMs?: number | undefined;
-  /** For `http` and `aws-rds`. @default `createTransport()` */
-  readonly fetch?: Fetch | undefined;
+
   /** For `simulated`. @default a new cloud with its default settings */
   readonly cloud?: SimulatedCloud | undefined;
-  /** Who calls, for the cloud's log. */
-  readonly caller?: string | undefined;
 }
 
-/** Makes the provider `name`. Throws when it is unknown or lacks what it needs. */
+/** Creates a provider. Throws if the name is unknown or a required option is missing. */
 export function createProvider(name: string, options: ProviderOptions): DatabaseProvider {
   const { clock, random, timeoutMs, caller } = options;
   switch (name) {
@@ -67,7 +52,7 @@ export function createProvider(name: string, options: ProviderOptions): Database
         caller,
       });
     case "http":
-      if (options.cloudUrl === undefined) throw new Error("Choosing the provider: http needs --cloud-url");
+      if (options.cloudUrl === undefined) throw new Error("--provider http requires --cloud-url");
       return createHttpProvider({
         url: options.cloudUrl,
         clock,
@@ -78,7 +63,7 @@ export function createProvider(name: string, options: ProviderOptions): Database
       });
     case "postgres": {
       const urlFile = options.postgresUrlFile;
-      if (urlFile === undefined) throw new Error("Choosing the provider: postgres needs --postgres-url-file");
+      if (urlFile === undefined) throw new Error("--provider postgres requires --postgres-url-file");
       return createLazyProvider("postgres", async () => {
         const { createPostgresProvider } = await import("./postgres/provider.ts");
         return createPostgresProvider({ clock, urlFile, timeoutMs });
@@ -86,10 +71,7 @@ export function createProvider(name: string, options: ProviderOptions): Database
     }
     case "aws-rds":
       return createLazyProvider("aws-rds", async () => {
-        const [{ createRdsProvider }, { readRdsParameters }] = await Promise.all([
-          import("./aws-rds/provider.ts"),
-          import("./aws-rds/parameters_file.ts"),
-        ]);
+        const { createRdsProvider } = await import("./aws-rds/provider.ts");
         return createRdsProvider({
           clock,
           parameters: await readRdsParameters(options),
@@ -100,25 +82,17 @@ export function createProvider(name: string, options: ProviderOptions): Database
         });
       });
     case "local": {
-      const { localFolder: folder, log } = options;
-      if (folder === undefined) throw new Error("Choosing the provider: local needs --local-folder");
-      return createLazyProvider("local", async () => {
-        if (options.look === true) {
-          const { createLocalLook } = await import("./local/look.ts");
-          return createLocalLook({ clock, folder, timeoutMs });
-        }
-        const { openLocalProvider } = await import("./local/provider.ts");
-        return await openLocalProvider({ clock, random, folder, log, timeoutMs }).catch((cause: unknown) => {
-          const why = messageOf(cause);
-          throw new ProviderError("retryable", `Opening the local provider: ${why}`, { cause });
-        });
-      });
+      const { localFolder: folder } = options;
+      if (folder === undefined) throw new Error("--provider local requires --local-folder");
+      return createLazyLocalProvider(folder, options);
     }
     case "none":
-      return createNoProvider("The operator has no account of its own (--provider none)");
+      return createNoProvider(
+        "No default provider is configured. Use an ExternalDatabaseClass or set --provider",
+      );
     default:
       throw new Error(
-        `Choosing the provider: there is no "${name}"; there are ${PROVIDER_NAMES.join(", ")}`,
+        `Unknown provider "${name}". Use one of: ${PROVIDER_NAMES.join(", ")}`,
       );
   }
 }

@@ -1,43 +1,47 @@
 /**
- * One call of the port on its way to AWS: its signal, its fence, and what is known of what it sent.
+ * Tracks what a provider call has sent to AWS, which determines how its errors are classified.
  *
  * @module
  */
 import type { CallVerb } from "../classify.ts";
-import type { AwsKeys } from "./keys.ts";
 
-/** Stands for what `beforeSend` threw, which no library shall touch on its way up. */
+/** AWS credentials. Temporary ones have a session token and an expiration. */
+export interface AwsKeys {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+  readonly expiration?: Date;
+}
+
+/** Thrown through the SDK in place of the error from `beforeSend`, because the SDK modifies errors. */
 class FenceSignal extends Error {
   override readonly name = "FenceSignal";
 }
 
-/** State of one call. */
+/** The state of one provider call, which may send several requests. */
 export class Call {
   #mayHaveEffect = false;
   #before = false;
   #fence: { readonly error: unknown } | undefined;
-  /** `Retry-After` of the newest answer. */
+  /** The `Retry-After` header of the latest response. */
   retryAfter: string | undefined;
-  /** Signed with these. */
+  /** The credentials that signed the requests. */
   keys: AwsKeys | undefined;
 
   constructor(
     readonly verb: CallVerb,
     readonly signal: AbortSignal,
     private readonly beforeSend?: (() => void) | undefined,
-    /** Not to be seen in any message. */
+    /** Values to redact from error messages. */
     readonly secrets: readonly string[] = [],
   ) {}
 
-  /** Whether a request that changes something was handed over and not refused: a lost answer is an unknown outcome. */
+  /** Whether a mutation was sent and not explicitly rejected. */
   get mayHaveEffect(): boolean {
     return this.#mayHaveEffect;
   }
 
-  /**
-   * To be called in the tick that hands a request over. Asks the fence before each that changes something (rule 21), a
-   * second of the same call too.
-   */
+  /** Must be called in the tick that sends a request. Runs `beforeSend` before every mutation. */
   send(mutates: boolean): void {
     this.signal.throwIfAborted();
     this.retryAfter = undefined;
@@ -52,12 +56,12 @@ export class Call {
     this.#mayHaveEffect = true;
   }
 
-  /** The newest request was refused by a definite answer: it changed nothing. */
-  refused(): void {
+  /** Records that the latest request certainly changed nothing. */
+  markNotApplied(): void {
     this.#mayHaveEffect = this.#before;
   }
 
-  /** What `beforeSend` threw. */
+  /** The error thrown by `beforeSend`, if any. */
   get fence(): { readonly error: unknown } | undefined {
     return this.#fence;
   }

@@ -1,9 +1,8 @@
 /**
- * Creating an instance.
+ * Creates RDS instances.
  *
- * `CreateDBInstance` has no client token, but an identifier, and that is derived from the token: a repeated create is
- * refused as `DBInstanceAlreadyExists`, and what has the identifier is answered if it is ours. RDS forgets an identifier
- * with its instance; nothing sends the token again then, for each new database has an incarnation of its own (rule 7).
+ * `CreateDBInstance` has no client token, so the instance identifier is derived from the token. A repeated
+ * create fails with `DBInstanceAlreadyExists`, and the existing instance is returned if its tags match.
  *
  * @module
  */
@@ -11,19 +10,19 @@ import { CreateDBInstanceCommand, type CreateDBInstanceCommandInput } from "@aws
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byIdentifier, type Described } from "./describe.ts";
-import { engineOf, whyNoEngine } from "./engines.ts";
+import { byIdentifier, type DescribedInstance } from "./describe.ts";
+import { engineOf, unsupportedEngineMessage } from "./engines.ts";
 import { codeOf } from "./errors.ts";
-import { instanceIdentifier, tagFault } from "./names.ts";
+import { instanceIdentifier, validateTag } from "./names.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
 import { databaseOf, tagsOf } from "./record.ts";
 
-/** Sends the create, or answers with the instance that an earlier one of the same token made. */
+/** Creates an instance, or returns the instance already created with the same token. */
 export async function create(
   clients: AwsClients,
   call: Call,
@@ -31,34 +30,38 @@ export async function create(
   parameters: RdsParameters,
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
-  // RDS wants a password where nobody asked for one, and nobody is to know it. Oracle takes 30 characters.
+  // RDS requires a password even if the request has none. Oracle allows at most 30 characters.
   const input = inputOf(request, parameters, newPassword(entropy).slice(0, 30));
   const identifier = input.DBInstanceIdentifier!;
   try {
     const command = new CreateDBInstanceCommand(input);
     const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
-    if (DBInstance === undefined) throw new AnswerError("the answer has no instance");
+    if (DBInstance === undefined) throw new InvalidResponseError("the response has no instance");
     return databaseOf(DBInstance, now());
   } catch (error) {
     if (codeOf(error) !== "DBInstanceAlreadyExists") throw error;
     const found = await byIdentifier(clients, call, identifier);
     if (found === undefined) {
-      throw taken(identifier, "is being made or removed by another request", "AlreadyExists");
+      throw existsError(identifier, "is being created or deleted by another request", "AlreadyExists");
     }
     return sameRequest(found, request, now());
   }
 }
 
-function taken(identifier: string, why: string, code: string): ProviderError {
+function existsError(identifier: string, why: string, code: string): ProviderError {
   return new ProviderError("exists", `${ACTIONS.create}: the instance "${identifier}" ${why}`, { code });
 }
 
-/** The instance that has the identifier, if it is of this token and was asked for as it is now. */
-function sameRequest({ instance, identifier }: Described, request: CreateRequest, now: number): Database {
+/** Returns the existing instance if its owner and parameters match the request. Otherwise throws `exists`. */
+function sameRequest(
+  { instance, identifier }: DescribedInstance,
+  request: CreateRequest,
+  now: number,
+): Database {
   const tags = tagsOf(instance);
   for (const key of [TAG.uid, TAG.cluster, TAG.incarnation]) {
     if (tags[key] !== request.tags[key]) {
-      throw taken(identifier, "is there, with tags of another owner", "AlreadyExists");
+      throw existsError(identifier, "already exists and is tagged with a different owner", "AlreadyExists");
     }
   }
   const database = databaseOf(instance, now);
@@ -66,28 +69,32 @@ function sameRequest({ instance, identifier }: Described, request: CreateRequest
   const same = engine === request.engine.toLowerCase() && sizeGb === request.sizeGb &&
     (version === request.version || version.startsWith(`${request.version}.`));
   if (!same) {
-    throw taken(
+    throw existsError(
       identifier,
-      "was made by an earlier create that asked for something else",
+      "was already created with different parameters",
       "IdempotencyMismatch",
     );
   }
   return database;
 }
 
-/** What `CreateDBInstance` is sent. Throws class `rejected` for what RDS has no way to hold. */
-function inputOf(request: CreateRequest, p: RdsParameters, throwAway: string): CreateDBInstanceCommandInput {
+/** Builds the `CreateDBInstance` input. Throws `rejected` for an unsupported engine or an invalid tag. */
+function inputOf(
+  request: CreateRequest,
+  p: RdsParameters,
+  fallbackPassword: string,
+): CreateDBInstanceCommandInput {
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);
-  if (known === undefined) throw rejected(whyNoEngine(request.engine), "InvalidEngine");
+  if (known === undefined) throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
   const tags = Object.entries(request.tags);
   for (const [key, value] of tags) {
-    const fault = tagFault(key, value);
-    if (fault !== undefined) throw rejected(fault, "InvalidTag");
+    const problem = validateTag(key, value);
+    if (problem !== undefined) throw rejected(problem, "InvalidTag");
   }
   const { sizeGb, version, deletionProtection } = request;
   const group = { engine, version };
-  // RDS wants the limit of its own growing at least a tenth above the size.
+  // RDS requires the storage autoscaling limit to be at least 10% above the size.
   const max = p.maxAllocatedStorage;
   return {
     DBInstanceIdentifier: instanceIdentifier(request.clientToken, request.tags),
@@ -99,8 +106,8 @@ function inputOf(request: CreateRequest, p: RdsParameters, throwAway: string): C
     MasterUsername: p.masterUsername,
     ...(p.managedMasterPassword
       ? { ManageMasterUserPassword: true, MasterUserSecretKmsKeyId: p.masterPasswordKmsKeyId }
-      : { MasterUserPassword: request.password ?? throwAway }),
-    DBName: known.named ? p.databaseName : undefined,
+      : { MasterUserPassword: request.password ?? fallbackPassword }),
+    DBName: known.supportsDbName ? p.databaseName : undefined,
     DeletionProtection: deletionProtection,
     DBInstanceClass: p.instanceClass,
     DBSubnetGroupName: p.subnetGroup,

@@ -1,167 +1,168 @@
 /**
- * Where the keys that requests are signed with come from.
+ * Selects and caches AWS credentials.
  *
- * In this order: a Secret of a class, a file, the environment, the pod's web identity (IRSA), the agent of EKS Pod
- * Identity. The instance metadata of a node is not asked: its role is the node's, not the operator's.
+ * Only the first configured source is used: the class's Secret, the credentials file, environment variables,
+ * web identity (IRSA) or EKS Pod Identity. The SDK's default chain is avoided because it falls through on
+ * errors, so a class with broken keys would act as the pod or the node.
  *
  * @module
  */
+import type { STSClientConfig } from "@aws-sdk/client-sts";
+import { fromHttp, fromIni, fromTemporaryCredentials, fromWebToken } from "@aws-sdk/credential-providers";
 import type { Clock } from "../../util/clock.ts";
-import { DeadlineError, withDeadline } from "../../util/wait.ts";
-import { readText } from "../http/response.ts";
-import type { Fetch } from "../transport.ts";
-import { type AwsKeys, keysFrom, keysInFile } from "./keys.ts";
+import { messageOf } from "../../util/text.ts";
+import { ACTIONS, printable } from "../classify.ts";
+import { readConfigFile } from "../files.ts";
+import { ProviderError } from "../provider.ts";
+import { type AwsKeys, Call } from "./call.ts";
+import { asProviderError } from "./errors.ts";
+import type { RdsParameters } from "./parameters.ts";
 
-/** A token that STS changes into keys of a role. */
-export interface WebIdentity {
-  readonly roleArn: string;
-  readonly sessionName: string;
-  readonly token: string;
-}
+/** How long credentials without an expiration are cached. */
+const CACHE_MS = 60_000;
+/** How long before their expiration temporary credentials are renewed. */
+const RENEW_MS = 300_000;
+const SESSION_NAME = "externaldatabase-operator";
 
-/** What {@linkcode createKeySource} takes. */
-export interface KeySourceOptions {
+/** Options for {@linkcode CredentialCache}. */
+export interface CredentialOptions {
   readonly clock: Clock;
-  /** Data of a class's Secret, as it is now: `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`. */
+  readonly parameters: RdsParameters;
+  /** Returns the current data of the class's Secret. If set, no other source is used. */
   readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
   /** Path of an AWS credentials file. */
-  readonly file?: string | undefined;
-  /** Section of the file. */
-  readonly profile: string;
+  readonly credentialsFile?: string | undefined;
+  /** Reads an environment variable. */
   readonly env: (name: string) => string | undefined;
-  readonly readFile: (path: string) => Promise<string>;
-  readonly fetch: Fetch;
-  /** Changes a web identity, or keys and a role, into keys. */
-  readonly exchange: (identity: WebIdentity, signal: AbortSignal) => Promise<AwsKeys>;
 }
 
-/** Gives the keys in force. */
-export interface KeySource {
-  /** Rejects with an Error that says what is missing and quotes nothing secret. The same object until they change. */
-  current(signal: AbortSignal): Promise<AwsKeys>;
-  /** They were refused: the next call gets them anew. */
-  refused(keys: AwsKeys): void;
-}
+/** Supplies the credentials for each call. */
+export class CredentialCache {
+  #cached: { keys: AwsKeys; secret: AwsKeys | undefined; at: number } | undefined;
 
-/** How long keys from a file or without an end are used before they are looked for again, in milliseconds. */
-const FRESH_MS = 60_000;
-/** Keys that end are renewed this long before, in milliseconds. */
-const EARLY_MS = 300_000;
-/** Longest wait for a file or the agent, in milliseconds. */
-const READ_MS = 5_000;
+  constructor(
+    private readonly options: CredentialOptions,
+    private readonly stsConfig: (call: Call) => STSClientConfig,
+  ) {}
 
-/** Makes the source. Nothing is read before it is asked. */
-export function createKeySource(options: KeySourceOptions): KeySource {
-  const { clock, credentials } = options;
-  let held: { readonly keys: AwsKeys; readonly at: number } | undefined;
-  const isFresh = (keys: AwsKeys, at: number) =>
-    keys.expiresAt === undefined
-      ? clock.monotonic() - at < FRESH_MS
-      : clock.now() < keys.expiresAt - EARLY_MS || clock.monotonic() - at < FRESH_MS;
-  return {
-    async current(signal) {
-      // A Secret is watched by whoever gives it: the newest is free.
-      if (held !== undefined && credentials === undefined && isFresh(held.keys, held.at)) return held.keys;
-      const found = await find(options, signal);
-      const keys = held !== undefined && isSame(held.keys, found) ? held.keys : found;
-      held = { keys, at: clock.monotonic() };
-      return keys;
-    },
-    refused(keys) {
-      if (held?.keys === keys) held = undefined;
-    },
-  };
-}
-
-function isSame(a: AwsKeys, b: AwsKeys): boolean {
-  return a.accessKeyId === b.accessKeyId && a.secretAccessKey === b.secretAccessKey &&
-    a.sessionToken === b.sessionToken && a.expiresAt === b.expiresAt;
-}
-
-async function find(options: KeySourceOptions, signal: AbortSignal): Promise<AwsKeys> {
-  const { credentials, file, env } = options;
-  if (credentials !== undefined) return keysFrom(await credentials(), "the Secret");
-  if (file !== undefined) {
-    const action = `Reading the credentials file "${file}"`;
-    const text = await readFile(options, file, action, signal);
+  /** Returns the current credentials. The same object is returned until they change. */
+  async get(signal: AbortSignal): Promise<AwsKeys> {
     try {
-      return keysInFile(text, options.profile);
+      const data = await this.options.credentials?.();
+      const secret = data && staticKeys("the Secret", (name) => data[name] ?? data[name.toLowerCase()]);
+      const cached = this.#cached;
+      if (cached && sameKeys(cached.secret, secret) && this.#isFresh(cached)) return cached.keys;
+
+      const loaded = await this.#assumeRole(secret ?? await this.#operatorKeys(signal), signal);
+      const keys = cached && sameKeys(cached.keys, loaded) ? cached.keys : loaded;
+      this.#cached = { keys, secret, at: this.options.clock.monotonic() };
+      return keys;
     } catch (cause) {
-      throw new Error(`${action}: ${cause instanceof Error ? cause.message : "it cannot be used"}`, {
-        cause,
-      });
+      if (cause instanceof ProviderError || signal.aborted) throw cause;
+      const message = `Cannot load AWS credentials: ${printable(messageOf(cause), 400)}`;
+      throw new ProviderError("unauthorized", message, { code: "NoCredentials", cause });
     }
   }
-  if (env("AWS_ACCESS_KEY_ID")) {
-    const names = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
-    return keysFrom(
-      Object.fromEntries(names.map((name) => [name, env(name) ?? ""])),
-      "the environment",
+
+  /** Discards credentials that AWS rejected, so that the next call reloads them. */
+  invalidate(keys: AwsKeys | undefined): void {
+    if (this.#cached?.keys === keys) this.#cached = undefined;
+  }
+
+  #isFresh({ keys, at }: { keys: AwsKeys; at: number }): boolean {
+    const { clock } = this.options;
+    return clock.monotonic() - at < CACHE_MS || clock.now() < (keys.expiration?.getTime() ?? 0) - RENEW_MS;
+  }
+
+  async #operatorKeys(signal: AbortSignal): Promise<AwsKeys> {
+    const { credentialsFile: filepath, env, parameters: { profile } } = this.options;
+    if (filepath !== undefined) {
+      const clientConfig = this.stsConfig(new Call("info", signal));
+      const load = fromIni({ filepath, configFilepath: filepath, profile, ignoreCache: true, clientConfig });
+      return await load().catch((cause: unknown) => {
+        throw new Error(`"${filepath}" is unreadable or has no usable profile "${profile}"`, { cause });
+      });
+    }
+    if (env("AWS_ACCESS_KEY_ID")) return staticKeys("the environment", env);
+
+    const [tokenFile, roleArn] = [env("AWS_WEB_IDENTITY_TOKEN_FILE"), env("AWS_ROLE_ARN")];
+    if (tokenFile && roleArn) {
+      // Read the token here instead of using `fromTokenFile`, so that it can be redacted from errors.
+      const webIdentityToken = await this.#readToken(tokenFile, signal);
+      const call = new Call("info", signal, undefined, [webIdentityToken]);
+      const roleSessionName = env("AWS_ROLE_SESSION_NAME") || SESSION_NAME;
+      const load = fromWebToken({
+        roleArn,
+        roleSessionName,
+        webIdentityToken,
+        clientConfig: this.stsConfig(call),
+      });
+      return await load().catch((error: unknown) => this.#stsFailed(call, roleArn, error));
+    }
+
+    const agent = env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+    if (!agent) {
+      throw new Error("none are configured. Give the pod an IAM role or set --aws-credentials-file");
+    }
+    return await fromHttp({
+      awsContainerCredentialsFullUri: agent,
+      awsContainerAuthorizationTokenFile: env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") ?? "",
+      maxRetries: 0,
+      timeout: 5_000,
+    })().catch((error: unknown) => {
+      // A JSON parser error quotes the response, which may contain a key.
+      throw new Error(
+        `EKS Pod Identity: ${error instanceof SyntaxError ? "invalid JSON" : messageOf(error)}`,
+      );
+    });
+  }
+
+  async #readToken(path: string, signal: AbortSignal): Promise<string> {
+    return (await readConfigFile(path, `Reading the token "${path}"`, this.options, signal)).trim();
+  }
+
+  async #assumeRole(keys: AwsKeys, signal: AbortSignal): Promise<AwsKeys> {
+    const { assumeRoleArn: RoleArn, assumeRoleExternalId: ExternalId } = this.options.parameters;
+    if (RoleArn === undefined) return keys;
+    const call = new Call("info", signal);
+    call.keys = keys;
+    return await fromTemporaryCredentials({
+      masterCredentials: keys,
+      params: { RoleArn, ExternalId, RoleSessionName: SESSION_NAME },
+      clientConfig: this.stsConfig(call),
+    })().catch((error: unknown) => this.#stsFailed(call, RoleArn, error));
+  }
+
+  /** Any request that STS rejects is a credentials problem. Throttling and network errors keep their class. */
+  #stsFailed(call: Call, role: string, error: unknown): never {
+    const cause = asProviderError(call, error, this.options.clock.now());
+    if (!(cause instanceof ProviderError)) throw cause;
+    const { errorClass, message, code, retryAfterMs } = cause;
+    throw new ProviderError(
+      errorClass === "rejected" ? "unauthorized" : errorClass,
+      `Assuming the role ${printable(role, 200)}${message.slice(ACTIONS.info.length)}`,
+      { code, retryAfterMs, cause },
     );
   }
-  const [tokenFile, roleArn] = [env("AWS_WEB_IDENTITY_TOKEN_FILE"), env("AWS_ROLE_ARN")];
-  if (tokenFile && roleArn) {
-    const token = await readFile(options, tokenFile, `Reading the web identity token "${tokenFile}"`, signal);
-    const sessionName = env("AWS_ROLE_SESSION_NAME") || "externaldatabase-operator";
-    return await options.exchange({ roleArn, sessionName, token: token.trim() }, signal);
-  }
-  const agent = env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
-  if (agent) return await fromAgent(options, agent, signal);
-  throw new Error(
-    "Looking for AWS credentials: there are none; give the pod a web identity, or set --aws-credentials-file",
-  );
 }
 
-async function readFile(
-  { clock, readFile }: KeySourceOptions,
-  path: string,
-  action: string,
-  signal: AbortSignal,
-): Promise<string> {
-  return await withDeadline({ clock, ms: READ_MS, action, signal }, () => readFile(path))
-    .catch((cause: unknown) => {
-      if (cause instanceof DeadlineError || signal.aborted) throw cause;
-      // Deno's own words end in the path once more.
-      const why = cause instanceof Error ? cause.message.replace(/: readfile '.*'$/s, "") : String(cause);
-      throw new Error(`${action}: ${why}`, { cause });
-    });
-}
-
-/** Hosts that the agent of EKS Pod Identity and of ECS is at: the token goes nowhere else. */
-const AGENT_HOSTS = ["127.0.0.1", "localhost", "[::1]", "169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"];
-
-async function fromAgent(options: KeySourceOptions, uri: string, signal: AbortSignal): Promise<AwsKeys> {
-  const action = "Asking the pod identity agent for AWS credentials";
-  const { clock, env, fetch } = options;
-  if (!URL.canParse(uri) || !AGENT_HOSTS.includes(new URL(uri).hostname)) {
-    throw new Error(`${action}: AWS_CONTAINER_CREDENTIALS_FULL_URI is not the address of an agent`);
-  }
-  const tokenFile = env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
-  const token = tokenFile
-    ? (await readFile(options, tokenFile, `Reading the token "${tokenFile}"`, signal)).trim()
-    : env("AWS_CONTAINER_AUTHORIZATION_TOKEN");
-  const text = await withDeadline({ clock, ms: READ_MS, action, signal }, async (inner) => {
-    const headers = token ? { authorization: token } : {};
-    const response = await fetch(uri, { method: "GET", redirect: "manual", headers, signal: inner });
-    const body = await readText(response, 100_000);
-    if (response.status !== 200) throw new Error(`${action}: HTTP status ${response.status}`);
-    return body;
-  });
-  let json: Readonly<Record<string, unknown>>;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    throw new Error(`${action}: the answer is not JSON`); // not quoted: it may be half a key
-  }
-  const of = (key: string) => typeof json?.[key] === "string" ? json[key] : "";
-  const expiresAt = Date.parse(of("Expiration"));
-  const record = {
-    AWS_ACCESS_KEY_ID: of("AccessKeyId"),
-    AWS_SECRET_ACCESS_KEY: of("SecretAccessKey"),
-    AWS_SESSION_TOKEN: of("Token"),
+/** Reads keys from the standard AWS variable names. Errors never include a value. */
+function staticKeys(source: string, get: (name: string) => string | undefined): AwsKeys {
+  const read = (name: string, required = true) => {
+    const value = get(name)?.trim() ?? "";
+    if (required && value === "") throw new Error(`${name} is missing from ${source}`);
+    if (!/^[\x21-\x7e]{0,16384}$/.test(value)) throw new Error(`${name} in ${source} has invalid characters`);
+    return value;
   };
+  const sessionToken = read("AWS_SESSION_TOKEN", false);
   return {
-    ...keysFrom(record, "the pod identity agent"),
-    ...(Number.isNaN(expiresAt) ? {} : { expiresAt }),
+    accessKeyId: read("AWS_ACCESS_KEY_ID"),
+    secretAccessKey: read("AWS_SECRET_ACCESS_KEY"),
+    ...(sessionToken === "" ? {} : { sessionToken }),
   };
+}
+
+function sameKeys(a: AwsKeys | undefined, b: AwsKeys | undefined): boolean {
+  return a?.accessKeyId === b?.accessKeyId && a?.secretAccessKey === b?.secretAccessKey &&
+    a?.sessionToken === b?.sessionToken;
 }

@@ -1,19 +1,19 @@
 /**
- * Reading instances.
+ * Reads single RDS instances.
  *
  * @module
  */
 import { type DBInstance, DescribeDBInstancesCommand } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { codeOf } from "./errors.ts";
 import { isResourceId } from "./names.ts";
 
-/** An instance and what is needed to change it. */
-export interface Described {
+/** An instance with a validated identifier and ARN. */
+export interface DescribedInstance {
   readonly instance: DBInstance;
   readonly identifier: string;
   readonly arn: string;
@@ -25,17 +25,17 @@ export function absent(call: Call, id: string): ProviderError {
   return new ProviderError("absent", text, { code: "NotFound" });
 }
 
-/** The instance of a resource id. Class `absent` when RDS lists none under it. */
-export async function byId(clients: AwsClients, call: Call, id: string): Promise<Described> {
+/** Reads an instance by resource id. Fails as `absent` if it does not exist. */
+export async function byId(clients: AwsClients, call: Call, id: string): Promise<DescribedInstance> {
   if (!isResourceId(id)) throw absent(call, id);
   const command = new DescribeDBInstancesCommand({ Filters: [{ Name: "dbi-resource-id", Values: [id] }] });
   const { DBInstances } = await clients.rds(call, (client, options) => client.send(command, options));
-  if (DBInstances === undefined) throw new AnswerError("the answer has no list of instances");
+  if (DBInstances === undefined) throw new InvalidResponseError("the response has no list of instances");
   const [instance] = DBInstances;
   if (instance === undefined) throw absent(call, id);
   if (instance.DbiResourceId !== id) {
-    throw new AnswerError(
-      `the answer is about another instance, "${printable(String(instance.DbiResourceId), 60)}"`,
+    throw new InvalidResponseError(
+      `the response describes a different instance, "${printable(String(instance.DbiResourceId), 60)}"`,
     );
   }
   return described(instance);
@@ -50,7 +50,7 @@ export async function forMutation(
   call: Call,
   id: string,
   expected: string | undefined,
-): Promise<Described> {
+): Promise<DescribedInstance> {
   const found = await byId(clients, call, id);
   const { identifier, instance } = found;
   if (identifier === (expected ?? identifier) && instance.DBInstanceStatus !== "renaming") return found;
@@ -59,17 +59,19 @@ export async function forMutation(
   });
 }
 
-/** The instance that has an identifier now, if any. */
+/** Returns the instance that currently has this identifier, if any. */
 export async function byIdentifier(
   clients: AwsClients,
   call: Call,
   identifier: string,
-): Promise<Described | undefined> {
+): Promise<DescribedInstance | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: identifier });
   try {
     const { DBInstances } = await clients.rds(call, (client, options) => client.send(command, options));
     const found = DBInstances?.find((instance) => instance.DBInstanceIdentifier === identifier);
-    if (found === undefined) throw new AnswerError("the answer is not about the instance asked for");
+    if (found === undefined) {
+      throw new InvalidResponseError("the response does not include the requested instance");
+    }
     return described(found);
   } catch (error) {
     if (codeOf(error) === "DBInstanceNotFound") return undefined;
@@ -77,8 +79,8 @@ export async function byIdentifier(
   }
 }
 
-function described(instance: DBInstance): Described {
+function described(instance: DBInstance): DescribedInstance {
   const { DBInstanceIdentifier: identifier, DBInstanceArn: arn } = instance;
-  if (!identifier || !arn) throw new AnswerError("the instance has no identifier or ARN");
+  if (!identifier || !arn) throw new InvalidResponseError("the instance has no identifier or ARN");
   return { instance, identifier, arn };
 }

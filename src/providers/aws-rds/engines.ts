@@ -1,38 +1,38 @@
 /**
- * What differs between the engines of RDS.
+ * The supported RDS engines and their differences.
  *
  * @module
  */
 
-/** One engine as `CreateDBInstance` knows it. */
+/** The properties of an RDS engine. */
 export interface RdsEngine {
-  /** URI scheme of its clients. */
+  /** The scheme of connection URIs. */
   readonly type: string;
-  /** The database to connect to where the instance was made without one of its own; absent: there is none. */
+  /** The built-in database to connect to if the instance has no `DBName`. */
   readonly fallback?: string;
-  /** Whether `DBName` makes a database. SQL Server takes none; Oracle's is the SID, Db2's is made by hand. */
-  readonly named: boolean;
-  /** How many parts of a version make a major one: 16 of 16.3, 8.0 of 8.0.39. */
+  /** Whether `DBName` creates a database. SQL Server rejects it, and Oracle uses it as the SID. */
+  readonly supportsDbName: boolean;
+  /** Number of components in a major version: one for PostgreSQL 16, two for MySQL 8.0. */
   readonly majorParts: 1 | 2;
 }
 
 const sqlServer: RdsEngine = {
   type: "sqlserver",
   fallback: "master",
-  named: false,
+  supportsDbName: false,
   majorParts: 1,
 };
-const oracle: RdsEngine = { type: "oracle", fallback: "ORCL", named: false, majorParts: 1 };
+const oracle: RdsEngine = { type: "oracle", fallback: "ORCL", supportsDbName: false, majorParts: 1 };
 
 const ENGINES: Readonly<Record<string, RdsEngine>> = {
   postgres: {
     type: "postgresql",
     fallback: "postgres",
-    named: true,
+    supportsDbName: true,
     majorParts: 1,
   },
-  mysql: { type: "mysql", named: true, majorParts: 2 },
-  mariadb: { type: "mysql", named: true, majorParts: 2 },
+  mysql: { type: "mysql", supportsDbName: true, majorParts: 2 },
+  mariadb: { type: "mysql", supportsDbName: true, majorParts: 2 },
   "sqlserver-ee": sqlServer,
   "sqlserver-se": sqlServer,
   "sqlserver-ex": sqlServer,
@@ -43,10 +43,10 @@ const ENGINES: Readonly<Record<string, RdsEngine>> = {
   "oracle-se2-cdb": oracle,
 };
 
-/** The names of the engines that instances can be made of. */
+/** The names of the supported engines. */
 export const ENGINE_NAMES: readonly string[] = Object.keys(ENGINES);
 
-const SAME: Readonly<Record<string, string>> = {
+const ALIASES: Readonly<Record<string, string>> = {
   postgresql: "postgres",
   pg: "postgres",
   maria: "mariadb",
@@ -55,22 +55,24 @@ const SAME: Readonly<Record<string, string>> = {
   mssql: "sqlserver-ex",
 };
 
-/** The engine of that name, whatever its case. */
+/** Looks up an engine, ignoring case. */
 export function engineOf(name: string): RdsEngine | undefined {
   const key = name.toLowerCase();
   return Object.hasOwn(ENGINES, key) ? ENGINES[key] : undefined;
 }
 
-/** Why no instance can be made of an engine that is not in {@linkcode ENGINE_NAMES}, and what to write instead. */
-export function whyNoEngine(name: string): string {
+/** Returns the error message for an unsupported engine. */
+export function unsupportedEngineMessage(name: string): string {
   const key = name.toLowerCase();
-  const meant = Object.hasOwn(SAME, key) ? SAME[key] : undefined;
-  if (meant !== undefined) return `RDS has no engine "${name}"; write "${meant}"`;
-  if (/^(aurora|neptune|docdb)/.test(key)) return `"${name}" comes in clusters, which are not made here`;
-  return `RDS has no engine "${name}"; there are ${ENGINE_NAMES.join(", ")}`;
+  const suggestion = Object.hasOwn(ALIASES, key) ? ALIASES[key] : undefined;
+  if (suggestion !== undefined) return `RDS has no engine "${name}". Use "${suggestion}"`;
+  if (/^(aurora|neptune|docdb)/.test(key)) {
+    return `engine "${name}" requires DB clusters, which are not supported`;
+  }
+  return `RDS has no engine "${name}". Use one of: ${ENGINE_NAMES.join(", ")}`;
 }
 
-/** The major part of a version: 16 of postgres 16.3, 8.0 of mysql 8.0.39. */
+/** Returns the major version, such as 16 for PostgreSQL 16.3 or 8.0 for MySQL 8.0.39. */
 export function majorOf(engine: string, version: string): string {
   return version.split(".").slice(0, engineOf(engine)?.majorParts ?? 1).join(".");
 }

@@ -1,17 +1,23 @@
 /**
- * From what AWS and the SDK throw to the classes of the port: by AWS's code, then by HTTP status, then by what became of
- * the connection.
+ * Classifies AWS errors by error code, then by HTTP status, then by network failure.
  *
  * @module
  */
 import { DeadlineError } from "../../util/wait.ts";
-import { ACTIONS, type CallVerb, lostClass, printable, refusalClass, retryAfterMs } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import {
+  ACTIONS,
+  type CallVerb,
+  classifyHttpError,
+  lostResponseClass,
+  printable,
+  retryAfterMs,
+} from "../classify.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
 import type { Call } from "./call.ts";
 
-/** Codes without their `Fault` or `Exception`. */
+/** AWS error codes, without the `Fault` or `Exception` suffix. */
 const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^DBInstanceAlreadyExists$/, "exists"],
   [/^InvalidDBInstanceState$/, "busy"],
@@ -28,88 +34,86 @@ const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
     "unauthorized",
   ],
   [/^(InvalidIdentityToken|IDPRejectedClaim|RegionDisabled)$/, "unauthorized"],
-  // Refused by the time in its signature, which the SDK sets right for the next; or for want of what may come back.
+  // The SDK corrects clock skew on the next request, and capacity shortages are temporary.
   [/^(RequestExpired|RequestTimeTooSkewed|RequestInTheFuture|IDPCommunicationError)$/, "retryable"],
   [/^InsufficientDBInstanceCapacity$/, "retryable"],
 ];
 
-/** What AWS answered. */
-interface Refusal {
+interface AwsError {
   readonly code: string | undefined;
   readonly message: string;
   readonly status: number;
 }
 
-/** HTTP status of the answer that an error is about; the SDK notes it. */
 function statusOf(error: unknown): number | undefined {
   const { $metadata } = error as { $metadata?: { httpStatusCode?: unknown } };
   return typeof $metadata?.httpStatusCode === "number" ? $metadata.httpStatusCode : undefined;
 }
 
-/** What AWS refused, or `undefined` when the error is of another kind. */
-function refusalOf(error: unknown): Refusal | undefined {
+/** Extracts the AWS error response from an SDK error, if there was one. */
+function awsErrorOf(error: unknown): AwsError | undefined {
   if (!(error instanceof Error)) return undefined;
   const status = statusOf(error);
   if (status === undefined || status < 300) return undefined;
   const code = (error as { Code?: unknown }).Code;
-  // The SDK's own words for an answer that is no XML help nobody.
+  // Without a code, the SDK's message is only an XML parser error.
   return typeof code === "string" && code !== ""
     ? { code: code.replace(/(Fault|Exception)$/, ""), message: error.message, status }
     : { code: undefined, message: "", status };
 }
 
-/** AWS's code of a refusal, such as `DBInstanceAlreadyExists`. */
+/** Returns the AWS error code, such as `DBInstanceAlreadyExists`. */
 export function codeOf(error: unknown): string | undefined {
-  return refusalOf(error)?.code;
+  return awsErrorOf(error)?.code;
 }
 
-function classOf(verb: CallVerb, { code, message, status }: Refusal): ProviderErrorClass {
-  if (code === undefined) return refusalClass({ verb, status, code });
+function classOf(verb: CallVerb, { code, message, status }: AwsError): ProviderErrorClass {
+  if (code === undefined) return classifyHttpError({ verb, status, code });
   if (/^DBInstanceNotFound$/.test(code)) {
     return verb === "get" || verb === "modify" || verb === "delete" ? "absent" : "retryable";
   }
-  // A change of storage locks the next one out for hours.
+  // After a resize, RDS blocks further resizes for several hours.
   if (/^InvalidParameter/.test(code) && /being optimi[sz]ed|storage[- ]optimi[sz]ation/i.test(message)) {
     return "busy";
   }
   const known = CODES.find(([pattern]) => pattern.test(code))?.[1];
   if (known !== undefined) return known;
-  // An unknown code: its status alone, but a code of AWS's own is no proxy's page.
-  return status === 404 || status === 410 ? "rejected" : refusalClass({ verb, status, code });
+  // Any other "not found" code refers to something in the request, such as a subnet group.
+  return status === 404 || status === 410 ? "rejected" : classifyHttpError({ verb, status, code });
 }
 
-/** Any error of a call as what the port allows; what `beforeSend` threw comes out as it went in. */
+/** Converts any error to a {@linkcode ProviderError}. An error from `beforeSend` is returned unchanged. */
 export function asProviderError(call: Call, error: unknown, now: number): unknown {
   if (call.fence !== undefined) return call.fence.error;
   if (error instanceof ProviderError) return error;
   const action = ACTIONS[call.verb];
-  const lost = call.mayHaveEffect ? lostClass(call.verb) : "retryable";
+  const lost = call.mayHaveEffect ? lostResponseClass(call.verb) : "retryable";
   const failed = (errorClass: ProviderErrorClass, text: string, code: string, cause?: unknown) =>
     new ProviderError(errorClass, `${action}: ${text}`, { code, ...(cause === undefined ? {} : { cause }) });
-  if (error instanceof DeadlineError) return failed(lost, `no answer within ${error.ms} ms`, "Timeout");
+  if (error instanceof DeadlineError) return failed(lost, `no response within ${error.ms} ms`, "Timeout");
   if (call.signal.aborted) {
-    return failed(lost, call.mayHaveEffect ? "given up" : "given up before it was sent", "Aborted");
+    return failed(lost, call.mayHaveEffect ? "canceled" : "canceled before the request was sent", "Aborted");
   }
-  if (error instanceof AnswerError) return failed(lost, error.message, "InvalidAnswer", error);
-  const refusal = refusalOf(error);
-  if (refusal !== undefined) return refusalError(call, refusal, now);
+  if (error instanceof InvalidResponseError) return failed(lost, error.message, "InvalidResponse", error);
+  const awsError = awsErrorOf(error);
+  if (awsError !== undefined) return fromAwsError(call, awsError, now);
   if (error instanceof Error && statusOf(error) !== undefined) {
-    return failed(lost, "the answer cannot be read", "InvalidAnswer");
+    return failed(lost, "cannot parse the response", "InvalidResponse");
   }
   if (neverConnected(error)) {
-    return failed(lost, `no connection (${reason(call, error)})`, "Unreachable");
+    return failed(lost, `cannot connect (${reason(call, error)})`, "Unreachable");
   }
-  return failed(lost, `the connection broke (${reason(call, error)})`, "ConnectionLost", error);
+  return failed(lost, `connection lost (${reason(call, error)})`, "ConnectionLost", error);
 }
 
-function refusalError(call: Call, refusal: Refusal, now: number): ProviderError {
-  const { code, message, status } = refusal;
-  const errorClass = classOf(call.verb, refusal);
-  // Its words hold the request's headers, the session token among them.
-  const told = code !== undefined && /Signature/.test(code)
-    ? "AWS computed another signature"
+function fromAwsError(call: Call, awsError: AwsError, now: number): ProviderError {
+  const { code, message, status } = awsError;
+  const errorClass = classOf(call.verb, awsError);
+  // Signature errors echo the request headers, including the session token.
+  const detail = code !== undefined && /Signature/.test(code)
+    ? "the request signature is invalid. Check the secret access key"
     : mask(call, message);
-  const text = `${code ?? `HTTP status ${status}`}${told === "" ? "" : `: ${told}`}`;
+  const text = `${code ?? `HTTP status ${status}`}${detail === "" ? "" : `: ${detail}`}`;
   return new ProviderError(errorClass, `${ACTIONS[call.verb]}: ${printable(text, 400)}`, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
     ...(errorClass === "throttled" && call.retryAfter !== undefined
@@ -118,13 +122,15 @@ function refusalError(call: Call, refusal: Refusal, now: number): ProviderError 
   });
 }
 
-/** Takes secrets out of AWS's words. */
 function mask({ keys, secrets }: Call, text: string): string {
   const hidden = [...secrets, keys?.secretAccessKey, keys?.sessionToken];
-  return hidden.reduce<string>((said, secret) => secret ? said.replaceAll(secret, "[secret]") : said, text);
+  return hidden.reduce<string>(
+    (result, secret) => secret ? result.replaceAll(secret, "[secret]") : result,
+    text,
+  );
 }
 
-/** The innermost cause's text without addresses. */
+/** Returns the root cause of a network error, with URLs and secrets removed. */
 function reason(call: Call, error: unknown): string {
   return printable(mask(call, innermostReason(error).replace(/https?:\S+/g, "")), 160);
 }

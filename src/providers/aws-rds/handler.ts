@@ -1,16 +1,15 @@
 /**
- * How the SDK's requests go out: by the transport that sends a mutation once (see `transport.ts`), with the fence asked
- * in the tick that hands it over, and with answers read whole, bounded and checked before the SDK sees them.
+ * The HTTP handler for the AWS SDK. It sends each mutation at most once, immediately after `beforeSend`.
  *
- * The SDK takes any XML for an answer: an empty body would read as a list without instances, and all databases as absent.
+ * It also validates responses. The SDK would parse an empty body as an empty list, which would make every
+ * database look deleted.
  *
  * @module
  */
-import { AnswerError, readText } from "../http/response.ts";
+import { InvalidResponseError, readText } from "../http/response.ts";
 import { neverConnected, type Transport } from "../transport.ts";
 import type { Call } from "./call.ts";
 
-/** The part of the SDK's request that is used. */
 interface SdkRequest {
   readonly method: string;
   readonly protocol: string;
@@ -22,31 +21,33 @@ interface SdkRequest {
   readonly body?: unknown;
 }
 
-/** What is given with each request, beside the command. */
+/** Per-request options, which the SDK passes through to the handler. */
 export interface SendOptions {
   readonly abortSignal: AbortSignal;
   readonly call: Call;
 }
 
-/** Told of each request in the tick that sends it: the port's verb and the action of AWS. */
+/** A test hook, called in the tick that sends each request. */
 export type OnRequest = (verb: Call["verb"], action: string, mutates: boolean) => void;
 
-/** Whether an action of RDS or STS changes nothing. */
 function isRead(action: string): boolean {
   return /^(Describe|List|Get|AssumeRole)/.test(action);
 }
 
-/** Makes the `requestHandler` of an SDK client. */
-export function createHandler(transport: Transport, onRequest?: OnRequest) {
+/**
+ * Creates the `requestHandler` for an SDK client. `boundCall` applies to requests that the SDK sends by
+ * itself.
+ */
+export function createHandler(transport: Transport, onRequest?: OnRequest, boundCall?: Call) {
   return {
     metadata: { handlerProtocol: "http/1.1" },
     async handle(request: SdkRequest, options?: Partial<SendOptions>) {
-      const { call, abortSignal } = options ?? {};
-      if (call === undefined || abortSignal === undefined || typeof request.body !== "string") {
-        throw new Error("Sending a request to AWS: it is not one of a call");
+      const call = options?.call ?? boundCall;
+      if (call === undefined || typeof request.body !== "string") {
+        throw new Error("Internal error: an AWS request was sent outside a provider call");
       }
       if (Object.keys(request.query ?? {}).length > 0) {
-        throw new Error("Sending a request to AWS: a query is not expected");
+        throw new Error("Internal error: an AWS request has an unexpected query string");
       }
       const action = new URLSearchParams(request.body).get("Action") ?? "";
       const mutates = !isRead(action);
@@ -57,30 +58,30 @@ export function createHandler(transport: Transport, onRequest?: OnRequest) {
       );
       const init: RequestInit = {
         method: request.method,
-        redirect: "manual", // a redirect would carry the keys' signature and the create elsewhere
+        redirect: "manual", // Following a redirect would leak the signed request.
         headers,
         body: request.body,
-        signal: abortSignal,
+        signal: call.signal,
       };
-      call.send(mutates); // nothing may be awaited between this and the fetch (rule 21)
+      call.send(mutates); // Do not await before the fetch: leadership could be lost meanwhile.
       onRequest?.(call.verb, action, mutates);
       const sent = (mutates ? transport.mutate : transport.read)(url, init);
       const response = await sent.catch((error: unknown) => {
-        if (mutates && neverConnected(error)) call.refused(); // not one byte of it left
+        if (mutates && neverConnected(error)) call.markNotApplied();
         throw error;
       });
       const { status } = response;
-      if (mutates && status >= 300 && status < 500 && status !== 408) call.refused();
+      if (mutates && status >= 300 && status < 500 && status !== 408) call.markNotApplied();
       call.retryAfter = response.headers.get("retry-after") ?? undefined;
       const text = await readText(response);
       if (response.ok && !text.includes(`<${action}Response`)) {
-        throw new AnswerError(`the answer is not one to ${action}`);
+        throw new InvalidResponseError(`the body is not a ${action} response`);
       }
       const date = response.headers.get("date");
       return {
         response: {
           statusCode: status,
-          // By the date the SDK learns how wrong this machine's clock is.
+          // The SDK uses the Date header to correct clock skew.
           headers: { "content-type": "text/xml", ...(date === null ? {} : { date }) },
           body: new TextEncoder().encode(text),
         },

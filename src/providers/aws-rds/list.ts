@@ -1,27 +1,31 @@
 /**
- * Listing: RDS knows no filter by tag, so all instances of the account in the region are read, and ours picked out.
+ * Lists RDS instances. RDS cannot filter by tag, so this reads every instance in the region and filters
+ * locally.
  *
  * @module
  */
 import { type DBInstance, DescribeDBInstancesCommand } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import type { Database, DatabasePage, ListOptions, UnreadableDatabase } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { databaseOf, tagsOf } from "./record.ts";
 
-/** RDS's own bounds of a page. */
+/** The page sizes that RDS accepts. */
 const PAGE = { min: 20, max: 100 } as const;
 
-/** Where a page begins: at RDS's marker, after an instance on its page where a smaller one was asked for. */
-interface Place {
+/**
+ * A list position: an RDS marker and, if that RDS page was only partly returned, the last identifier
+ * returned.
+ */
+interface Cursor {
   readonly marker?: string | undefined;
   readonly after?: string | undefined;
 }
 
-/** One page; it may be empty and yet have a next one. */
+/** Returns one page. An empty page can still have a next page. */
 export async function listPage(
   clients: AwsClients,
   call: Call,
@@ -35,12 +39,14 @@ export async function listPage(
     ...(marker === undefined ? {} : { Marker: marker }),
   });
   const { DBInstances, Marker } = await clients.rds(call, (client, send) => client.send(command, send));
-  if (DBInstances === undefined) throw new AnswerError("the answer has no list of instances");
-  if (Marker && Marker === marker) throw new AnswerError("the next page is the same page again");
+  if (DBInstances === undefined) throw new InvalidResponseError("the response has no list of instances");
+  if (Marker && Marker === marker) {
+    throw new InvalidResponseError("the next page marker repeats the current one");
+  }
   let rest = DBInstances;
   if (after !== undefined) {
     const at = rest.findIndex((instance) => instance.DBInstanceIdentifier === after);
-    if (at < 0) throw changed();
+    if (at < 0) throw listChangedError();
     rest = rest.slice(at + 1);
   }
   const wanted = Object.entries(options.tags);
@@ -54,17 +60,21 @@ export async function listPage(
     const last = index === rest.length - 1;
     if (items.length + unreadable.length === limit && !last) {
       const next = writeToken({ marker, after: instance.DBInstanceIdentifier });
-      return { items, ...told(unreadable), nextPageToken: next };
+      return { items, ...unreadableField(unreadable), nextPageToken: next };
     }
   }
-  return { items, ...told(unreadable), ...(Marker ? { nextPageToken: writeToken({ marker: Marker }) } : {}) };
+  return {
+    items,
+    ...unreadableField(unreadable),
+    ...(Marker ? { nextPageToken: writeToken({ marker: Marker }) } : {}),
+  };
 }
 
-function told(unreadable: readonly UnreadableDatabase[]): Pick<DatabasePage, "unreadable"> {
+function unreadableField(unreadable: readonly UnreadableDatabase[]): Pick<DatabasePage, "unreadable"> {
   return unreadable.length === 0 ? {} : { unreadable };
 }
 
-/** A database with all the tags, or why it cannot be read; nothing for a stranger's. */
+/** Converts an instance, or returns `undefined` if its tags do not match. */
 function readItem(
   instance: DBInstance,
   wanted: readonly (readonly [string, string])[],
@@ -75,31 +85,29 @@ function readItem(
     if (!wanted.every(([key, value]) => tags[key] === value)) return undefined;
     return databaseOf(instance, now);
   } catch (error) {
-    if (!(error instanceof AnswerError)) throw error;
+    if (!(error instanceof InvalidResponseError)) throw error;
     const { DBInstanceIdentifier: identifier = "", DbiResourceId: id } = instance;
-    const message = `what it says of the instance "${
-      printable(identifier, 63)
-    }" is not valid (${error.message})`;
+    const message = `the record of instance "${printable(identifier, 63)}" is not valid (${error.message})`;
     return id === undefined ? { message } : { id, message };
   }
 }
 
-function changed(): ProviderError {
-  return new ProviderError("retryable", "Listing databases: the instances changed while they were read", {
+function listChangedError(): ProviderError {
+  return new ProviderError("retryable", "Listing databases: the list changed between pages", {
     code: "InvalidPageToken",
   });
 }
 
-function writeToken(place: Place): string {
-  return JSON.stringify([place.marker ?? null, place.after ?? null]);
+function writeToken(cursor: Cursor): string {
+  return JSON.stringify([cursor.marker ?? null, cursor.after ?? null]);
 }
 
-function readToken(token: string | undefined): Place {
+function readToken(token: string | undefined): Cursor {
   if (token === undefined) return {};
   try {
     const [marker, after] = JSON.parse(token) as [string | null, string | null];
     return { marker: marker ?? undefined, after: after ?? undefined };
   } catch {
-    throw changed();
+    throw listChangedError();
   }
 }

@@ -1,8 +1,5 @@
 /**
- * Changing an instance: at most one `ModifyDBInstance`, then tags.
- *
- * What has changed by itself and is beyond what was asked (storage that grew, a newer minor version) is not the
- * provider's to judge: nothing of it is ever sent back, for only what is asked for is sent.
+ * Updates an RDS instance with at most one `ModifyDBInstance` request, followed by tag changes.
  *
  * @module
  */
@@ -14,18 +11,18 @@ import {
   RemoveTagsFromResourceCommand,
 } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import type { Database, ModifyRequest } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";
 import { majorOf } from "./engines.ts";
-import { tagFault } from "./names.ts";
+import { validateTag } from "./names.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
 import { databaseOf, tagsOf } from "./record.ts";
 
-/** Sends what the request asks for; size and version at once rather than in the maintenance window. */
+/** Applies a change. Size and version changes start immediately, not in the maintenance window. */
 export async function modify(
   clients: AwsClients,
   call: Call,
@@ -38,20 +35,22 @@ export async function modify(
   const tags = Object.entries(request.tags ?? {});
   const set = tags.filter((entry): entry is [string, string] => entry[1] !== null);
   for (const [key, value] of set) {
-    const fault = tagFault(key, value);
-    if (fault !== undefined) throw rejected(fault, "InvalidTag");
+    const problem = validateTag(key, value);
+    if (problem !== undefined) throw rejected(problem, "InvalidTag");
   }
   const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   if (request.password !== undefined && instance.MasterUserSecret !== undefined) {
     throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
-  let shown = instance;
+  let updated = instance;
   const input = inputOf(identifier, instance, request, parameters);
   if (input !== undefined) {
     const command = new ModifyDBInstanceCommand(input);
     const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
-    if (DBInstance?.DbiResourceId !== id) throw new AnswerError("the answer is about another instance");
-    shown = DBInstance;
+    if (DBInstance?.DbiResourceId !== id) {
+      throw new InvalidResponseError("the response describes a different instance");
+    }
+    updated = DBInstance;
   }
   const after = tagsOf(instance);
   const add = set.filter(([key, value]) => after[key] !== value);
@@ -68,10 +67,10 @@ export async function modify(
   for (const [key, value] of add) after[key] = value;
   for (const key of remove) delete after[key];
   const TagList = Object.entries(after).map(([Key, Value]) => ({ Key, Value }));
-  return databaseOf({ ...shown, TagList }, now());
+  return databaseOf({ ...updated, TagList }, now());
 }
 
-/** What `ModifyDBInstance` is sent; nothing when tags alone change. */
+/** Builds the `ModifyDBInstance` input, or returns `undefined` if only tags change. */
 function inputOf(
   identifier: string,
   instance: DBInstance,
@@ -84,14 +83,14 @@ function inputOf(
   ) return undefined;
   return {
     DBInstanceIdentifier: identifier,
-    // Password and protection come at once in any case; with this, what waits for the maintenance window would too.
+    // Set only when needed, because it also starts changes that are queued for the maintenance window.
     ApplyImmediately: version !== undefined || sizeGb !== undefined ? true : undefined,
     MasterUserPassword: password,
     DeletionProtection: deletionProtection,
     ...(version === undefined ? {} : versionInput(instance, version, parameters)),
     ...(sizeGb === undefined ? {} : {
       AllocatedStorage: sizeGb,
-      // Grown past the limit of its own growing: RDS takes a limit that equals the size as the end of it.
+      // The autoscaling limit must be 10% above the size. Setting it equal to the size disables autoscaling.
       ...((instance.MaxAllocatedStorage ?? Infinity) < Math.ceil(sizeGb * 1.1)
         ? { MaxAllocatedStorage: sizeGb }
         : {}),
@@ -99,7 +98,7 @@ function inputOf(
   };
 }
 
-/** A new major brings groups of its own where their names are told by major. */
+/** A major upgrade also switches parameter and option groups whose names contain `{major}`. */
 function versionInput(
   { Engine = "", EngineVersion = "" }: DBInstance,
   version: string,

@@ -1,16 +1,15 @@
 /**
- * Identifiers of instances and snapshots, and what tags can hold.
+ * Naming rules for RDS instances, snapshots and tags.
  *
- * An instance has two names. Its *identifier* is chosen, can be changed and is free again once the instance is gone: a
- * create is idempotent by it. Its *resource id* (`DbiResourceId`) is RDS's, never changes and is never given again: it is
- * the port's id, so that a namesake made later is `absent` and one that was renamed is not.
+ * An instance has two names. The identifier is chosen by the caller and can be changed or reused. The
+ * resource id (`DbiResourceId`) is permanent and unique, so it serves as the database id.
  *
  * @module
  */
 import { createHash } from "node:crypto";
 import { clientTokenOf, TAG } from "../../api/constants.ts";
 
-/** How an identifier of ours begins; a policy of IAM may lean on it. */
+/** The prefix of every identifier that the operator creates. IAM policies can rely on it. */
 export const IDENTIFIER_PREFIX = "edb-";
 
 /**
@@ -34,23 +33,23 @@ function digest(clientToken: string, tags: Readonly<Record<string, string>>): st
   return createHash("sha256").update(JSON.stringify([clientToken, tags[TAG.cluster] ?? ""])).digest("hex");
 }
 
-/** Whether a text can be a resource id. */
+/** Returns true if `id` has the format of a resource id. */
 export function isResourceId(id: string): boolean {
   return /^db-[0-9A-Za-z]{2,250}$/.test(id);
 }
 
-/** Whether RDS takes it as the name of a snapshot. */
+/** Returns true if RDS accepts `name` as a snapshot name. */
 export function isSnapshotName(name: string): boolean {
   return name.length <= 255 && /^[A-Za-z][A-Za-z0-9]*(-[A-Za-z0-9]+)*$/.test(name);
 }
 
-/** What is wrong with a tag for RDS, or `undefined`: key 1 to 128 and value at most 256 of some characters. */
-export function tagFault(key: string, value: string): string | undefined {
+/** Returns an error message if RDS would reject the tag. */
+export function validateTag(key: string, value: string): string | undefined {
   const allowed = /^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u;
   if (key.length < 1 || key.length > 128 || !allowed.test(key) || /^aws:/i.test(key)) {
-    return `the tag "${key}" has a key that RDS does not take`;
+    return `the key of tag "${key}" is not valid for RDS`;
   }
   return value.length > 256 || !allowed.test(value)
-    ? `the tag "${key}" has a value that RDS does not take`
+    ? `the value of tag "${key}" is not valid for RDS`
     : undefined;
 }

@@ -1,6 +1,5 @@
 /**
- * What an account's administrator chooses for all instances of one class: flat, so that a class's
- * `parameters` can hold it.
+ * The parameters of the RDS provider. They are flat, so that they fit in a class's `spec.parameters`.
  *
  * @module
  */
@@ -11,10 +10,10 @@ import { majorOf } from "./engines.ts";
 
 const text = (pattern: RegExp, what: string) => z.string().regex(pattern, what);
 const flag = z.union([z.boolean(), z.enum(["true", "false"]).transform((v) => v === "true")]);
-const whole = (min: number, max: number) =>
-  z.union([z.string().regex(/^\d{1,9}$/, "is not a whole number").transform(Number), z.number()])
+const integer = (min: number, max: number) =>
+  z.union([z.string().regex(/^\d{1,9}$/, "must be an integer").transform(Number), z.number()])
     .pipe(z.int().min(min).max(max));
-/** Comma-separated, or in a file also a JSON array. */
+/** A comma-separated string or, in a parameters file, a JSON array. */
 const list = z.union([
   z.array(z.string()),
   z.string().transform((v) => v.split(",").map((part) => part.trim())),
@@ -24,49 +23,53 @@ const url = z.string().refine((v) => {
   const parsed = URL.canParse(v) ? new URL(v) : undefined;
   return parsed !== undefined && /^https?:$/.test(parsed.protocol) && parsed.username === "" &&
     parsed.password === "";
-}, "is not an http or https URL without credentials");
-const name = text(/^[A-Za-z][A-Za-z0-9-]{0,254}$/, "must be letters, digits and hyphens, the first a letter");
+}, "must be an http or https URL without credentials");
+const name = text(
+  /^[A-Za-z][A-Za-z0-9-]{0,254}$/,
+  "must start with a letter and contain only letters, digits and hyphens",
+);
 const window = z.string().min(11).max(40);
 
 /**
- * The parameters of {@linkcode createRdsProvider}. Each is what `CreateDBInstance` calls by nearly the same name; what is
- * absent is left to RDS, but for those with a default here. They are for new instances: a later change of them changes
- * no instance that is there.
+ * The schema of the parameters. Most correspond to `CreateDBInstance` parameters and affect only new
+ * instances.
  */
 export const rdsParametersSchema = z.strictObject({
-  region: text(/^[a-z]{2,}(-[a-z0-9]+)+$/, "is not a region, such as eu-west-1").optional()
-    .describe("Region of the account. Default: AWS_REGION, else AWS_DEFAULT_REGION."),
+  region: text(/^[a-z]{2,}(-[a-z0-9]+)+$/, "must be a region, such as eu-west-1").optional()
+    .describe("AWS region. Defaults to AWS_REGION, then AWS_DEFAULT_REGION."),
   endpointUrl: url.optional().describe(
-    "URL of RDS's API, such as an interface endpoint's. Default: the region's.",
+    "URL of the RDS API, such as a VPC endpoint. Defaults to the regional endpoint.",
   ),
   stsEndpointUrl: url.optional().describe(
-    "URL of STS's API. Default: endpointUrl where that is not AWS's own, else the region's.",
+    "URL of the STS API. Defaults to endpointUrl if that is outside AWS, otherwise to the regional endpoint.",
   ),
-  assumeRoleArn: text(/^arn:[^:\s]+:iam::\d{12}:role\/\S+$/, "is not the ARN of a role").optional()
-    .describe("Role to take on with the credentials, such as one of another account."),
+  assumeRoleArn: text(/^arn:[^:\s]+:iam::\d{12}:role\/\S+$/, "must be an IAM role ARN").optional()
+    .describe("IAM role to assume, for example in another account."),
   assumeRoleExternalId: z.string().min(2).max(1224).optional(),
-  profile: z.string().min(1).max(128).default("default").describe("Section of the credentials file."),
-  instanceClass: text(/^db\.[a-z0-9.-]+$/, "is not an instance class, such as db.t4g.micro")
+  profile: z.string().min(1).max(128).default("default").describe("Profile in the credentials file."),
+  instanceClass: text(/^db\.[a-z0-9.-]+$/, "must be an instance class, such as db.t4g.micro")
     .default("db.t4g.micro"),
   subnetGroup: z.string().min(1).max(255).optional(),
-  securityGroups: list.optional().describe("Ids of VPC security groups."),
+  securityGroups: list.optional().describe("VPC security group IDs."),
   parameterGroup: z.string().min(1).max(255).optional()
-    .describe("Name of a parameter group. {engine} and {major} stand for the database's own."),
-  optionGroup: z.string().min(1).max(255).optional().describe("As parameterGroup."),
+    .describe("Parameter group name. {engine} and {major} are replaced with the database's values."),
+  optionGroup: z.string().min(1).max(255).optional().describe(
+    "Option group name. Supports the same placeholders as parameterGroup.",
+  ),
   storageType: z.enum(["gp2", "gp3", "io1", "io2", "standard"]).optional(),
-  iops: whole(1, 256_000).optional(),
-  storageThroughput: whole(1, 4_000).optional(),
-  maxAllocatedStorage: whole(20, 65_536).optional()
-    .describe("Up to how many GiB RDS grows the storage by itself. Left out where sizeGb is too near to it."),
+  iops: integer(1, 256_000).optional(),
+  storageThroughput: integer(1, 4_000).optional(),
+  maxAllocatedStorage: integer(20, 65_536).optional()
+    .describe("Storage autoscaling limit in GiB. Ignored unless it is at least 10% above sizeGb."),
   storageEncrypted: flag.default(true),
   kmsKeyId: z.string().min(1).max(2048).optional(),
   publiclyAccessible: flag.default(false),
   multiAz: flag.default(false),
   availabilityZone: z.string().min(1).max(64).optional(),
   networkType: z.enum(["IPV4", "DUAL"]).optional(),
-  port: whole(1115, 65_535).optional(),
+  port: integer(1115, 65_535).optional(),
   databaseName: text(/^[A-Za-z][A-Za-z0-9_]{0,62}$/, "must be letters, digits and underscores").default("app")
-    .describe("Name of the first database, where the engine makes one."),
+    .describe("Name of the initial database, for engines that create one."),
   masterUsername: text(/^[A-Za-z][A-Za-z0-9_]{0,15}$/, "must be at most 16 letters, digits, underscores")
     .default(MASTER_USERNAME),
   managedMasterPassword: flag.default(false)
@@ -76,7 +79,7 @@ export const rdsParametersSchema = z.strictObject({
   masterPasswordKmsKeyId: z.string().min(1).max(2048).optional(),
   iamAuthentication: flag.optional(),
   licenseModel: z.string().min(1).max(64).optional(),
-  backupRetentionDays: whole(0, 35).optional(),
+  backupRetentionDays: integer(0, 35).optional(),
   backupWindow: window.optional(),
   maintenanceWindow: window.optional(),
   autoMinorVersionUpgrade: flag.default(true),
@@ -84,49 +87,80 @@ export const rdsParametersSchema = z.strictObject({
   deleteAutomatedBackups: flag.default(false).describe("Whether a delete removes the automated backups too."),
   performanceInsights: flag.optional(),
   caCertificate: name.optional(),
-  readLagSeconds: whole(0, 600).default(30)
+  readLagSeconds: integer(0, 600).default(30)
     .describe(
-      "How long a new instance may be missing from lists. To be lowered only where the API is not AWS's.",
+      "How long a new instance may be missing from lists. Lower it only for RDS emulators.",
     ),
-  effectBoundSeconds: whole(1, 900).default(300)
+  effectBoundSeconds: integer(1, 900).default(300)
     .describe(
-      "How old a signature the API takes: 5 minutes at AWS. To be lowered only where the API is not AWS's.",
+      "How long a signed request stays valid, which is 5 minutes on AWS. Lower it only for RDS emulators.",
     ),
 });
 
-/** Parameters, checked and complete. */
+/** Validated parameters with defaults applied. */
 export type RdsParameters = z.output<typeof rdsParametersSchema>;
 
-/**
- * Checks what a class or a file says: an object of strings, or of what their JSON would be. Throws an Error that names
- * every parameter at fault.
- */
+/** Validates parameters, given as strings or JSON values. Throws an error that names the invalid ones. */
 export function parseRdsParameters(value: unknown): RdsParameters {
   const result = rdsParametersSchema.safeParse(value);
-  const faults = result.success ? [] : result.error.issues.slice(0, 5).map((issue) => {
-    if (issue.code === "unrecognized_keys") return `there is no parameter "${issue.keys.join('", "')}"`;
-    const path = issue.path.map(String).join(".") || "they";
-    return `${path}: ${issue.code === "invalid_union" ? "has a value of the wrong kind" : issue.message}`;
+  const problems = result.success ? [] : result.error.issues.slice(0, 5).map((issue) => {
+    if (issue.code === "unrecognized_keys") return `unknown parameter "${issue.keys.join('", "')}"`;
+    const path = issue.path.map(String).join(".") || "parameters";
+    return `${path}: ${issue.code === "invalid_union" ? "has the wrong type" : issue.message}`;
   });
   if (result.success) {
     const { managedMasterPassword, masterPasswordKmsKeyId, assumeRoleExternalId, assumeRoleArn } =
       result.data;
     if (!managedMasterPassword && masterPasswordKmsKeyId !== undefined) {
-      faults.push("masterPasswordKmsKeyId goes with managedMasterPassword");
+      problems.push("masterPasswordKmsKeyId requires managedMasterPassword");
     }
     if (assumeRoleArn === undefined && assumeRoleExternalId !== undefined) {
-      faults.push("assumeRoleExternalId goes with assumeRoleArn");
+      problems.push("assumeRoleExternalId requires assumeRoleArn");
     }
-    if (faults.length === 0) return result.data;
+    if (problems.length === 0) return result.data;
   }
-  throw new Error(`Reading the parameters of aws-rds: ${printable(faults.join("; "), 480)}`);
+  throw new Error(`Invalid aws-rds parameters: ${printable(problems.join("; "), 480)}`);
 }
 
-/** A group's name for one database: `{engine}` and `{major}` filled in, the dots of a major being hyphens. */
+/** Expands `{engine}` and `{major}` in a group name. Dots in the version become hyphens. */
 export function groupName(
   template: string | undefined,
   { engine, version }: { readonly engine: string; readonly version: string },
 ): string | undefined {
   return template?.replaceAll("{engine}", engine)
     .replaceAll("{major}", majorOf(engine, version).replaceAll(".", "-"));
+}
+
+/** The flags that supply RDS parameters. */
+export interface RdsParameterSources {
+  /** `--aws-region`. */
+  readonly awsRegion?: string | undefined;
+  /** `--aws-endpoint-url`. */
+  readonly awsEndpointUrl?: string | undefined;
+  /** `--aws-parameters-file`: path of a JSON object. */
+  readonly awsParametersFile?: string | undefined;
+}
+
+/** Reads and validates the parameters. Flags override the file. */
+export async function readRdsParameters(
+  sources: RdsParameterSources,
+  readFile: (path: string) => Promise<string> = Deno.readTextFile,
+): Promise<RdsParameters> {
+  const { awsRegion, awsEndpointUrl, awsParametersFile: file } = sources;
+  const flags = {
+    ...(awsRegion === undefined ? {} : { region: awsRegion }),
+    ...(awsEndpointUrl === undefined ? {} : { endpointUrl: awsEndpointUrl }),
+  };
+  if (file === undefined) return parseRdsParameters(flags);
+  let json: unknown;
+  try {
+    json = JSON.parse(await readFile(file));
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message.replace(/: readfile '.*'$/s, "") : String(cause);
+    throw new Error(`Reading the parameters file "${file}": ${why}`, { cause });
+  }
+  if (typeof json !== "object" || json === null || Array.isArray(json)) {
+    throw new Error(`The parameters file "${file}" must contain a JSON object`);
+  }
+  return parseRdsParameters({ ...json, ...flags });
 }

@@ -1,78 +1,54 @@
 /**
- * The provider for Amazon RDS: one DB instance for each database.
+ * The Amazon RDS provider. Each database is one DB instance.
  *
- * What it promises, and why:
- *
- * - `clientTokens`: the identifier of an instance is derived from the token, and RDS has it once (see `create.ts`).
- * - `readLagSeconds`: RDS promises no consistency of its lists; half a minute is far beyond what is seen.
- * - `effectBoundSeconds`: a request is signed as it is sent, and AWS refuses a signature that is older than five minutes: what a
- *   frozen process or a stuck network holds back comes to nothing after that.
- *
- * A database's id is the instance's resource id (`DbiResourceId`), which RDS gives once; see `names.ts`. Deleting and
- * changing go by identifier, as RDS has it, which is read by the id just before.
+ * RDS does not guarantee consistent lists, so `readLagSeconds` defaults to a generous 30. AWS rejects
+ * signatures older than five minutes, which limits how late a delayed request can take effect
+ * (`effectBoundSeconds`).
  *
  * @module
  */
 import { GetCallerIdentityCommand } from "@aws-sdk/client-sts";
-import type { Clock } from "../../util/clock.ts";
 import { type Entropy, systemEntropy } from "../../util/passwords.ts";
 import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
-import type { CallOptions, DatabaseProvider } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
+import { InvalidResponseError } from "../http/response.ts";
+import { type CallOptions, type DatabaseProvider, ProviderError } from "../provider.ts";
 import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
-import { AwsClients } from "./clients.ts";
+import { AwsClients, type AwsClientsOptions } from "./clients.ts";
 import { create } from "./create.ts";
 import { byId } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
-import type { OnRequest } from "./handler.ts";
 import { listPage } from "./list.ts";
 import { modify } from "./modify.ts";
-import type { RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
 import { remove } from "./remove.ts";
 
-/** What {@linkcode createRdsProvider} takes. */
-export interface RdsProviderOptions {
-  readonly clock: Clock;
-  /** From `parseRdsParameters`. */
-  readonly parameters: RdsParameters;
-  /** The data of a class's Secret as it is now; asked for every call. Absent: the file, else the pod's own identity. */
-  readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
-  /** Path of an AWS credentials file; read again every minute and when its keys are refused. */
-  readonly credentialsFile?: string | undefined;
-  /** Longest time of a call, in milliseconds. @default 30_000 */
+/** Options for {@linkcode createRdsProvider}. */
+export interface RdsProviderOptions extends Omit<AwsClientsOptions, "env" | "transport"> {
+  /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** Sends requests, none twice by itself. @default `createTransport()` */
+  /** Sends requests. It must never retry. @default `createTransport()` */
   readonly fetch?: Fetch | undefined;
   /** @default Deno.env.get */
   readonly env?: ((name: string) => string | undefined) | undefined;
-  /** @default Deno.readTextFile */
-  readonly readFile?: ((path: string) => Promise<string>) | undefined;
-  /** Of the password of an instance that nobody asked one for. @default systemEntropy */
+
+  /** Generates the password if a create request has none. @default systemEntropy */
   readonly entropy?: Entropy | undefined;
-  /** Told of each request in the tick that sends it. */
-  readonly onRequest?: OnRequest | undefined;
-  /** Who calls, for CloudTrail. */
-  readonly caller?: string | undefined;
 }
 
-/** Makes the provider. Nothing is read or sent before the first call. */
+/** Creates the provider. It performs no I/O until the first call. */
 export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider {
   const { clock, parameters, timeoutMs = 30_000 } = options;
   const { fetch, entropy = systemEntropy } = options;
   const clients = new AwsClients({
     ...options,
-    file: options.credentialsFile,
     env: options.env ?? ((name) => Deno.env.get(name)),
-    readFile: options.readFile ?? Deno.readTextFile,
     transport: fetch === undefined ? createTransport() : { read: fetch, mutate: fetch },
   });
   const now = () => clock.now();
 
-  /** Runs one call under its deadline; every error comes out in a class. */
+  /** Runs a call with a timeout and classifies its errors. */
   async function perform<T>(
     verb: CallVerb,
     { signal, beforeSend }: CallOptions,
@@ -88,7 +64,9 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
       });
     } catch (cause) {
       const error = asProviderError(call, cause, now());
-      if (error instanceof ProviderError && error.errorClass === "unauthorized") clients.refused(call);
+      if (error instanceof ProviderError && error.errorClass === "unauthorized") {
+        clients.credentials.invalidate(call.keys);
+      }
       throw error;
     }
   }
@@ -100,7 +78,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
         const command = new GetCallerIdentityCommand({});
         const { Account } = await clients.sts(call, (client, send) => client.send(command, send));
         if (Account === undefined || !/^\d{12}$/.test(Account)) {
-          throw new AnswerError("the answer names no account");
+          throw new InvalidResponseError("the response has no account id");
         }
         return {
           account: `aws/${Account}/${clients.region}`,

@@ -1,29 +1,29 @@
 /**
- * An instance as RDS describes it, read into the port's terms.
+ * Converts an RDS instance description to a {@linkcode Database}.
  *
  * @module
  */
 import type { DBInstance } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
-import { toState } from "../words.ts";
+import { toState } from "../states.ts";
 import { engineOf } from "./engines.ts";
 import { isDerivedIdentifier, isResourceId } from "./names.ts";
 
-/** Words of RDS for an instance that does not serve and does not get well by itself; it can be deleted. */
+/** Statuses of an unavailable instance that does not recover without intervention. */
 const BROKEN =
   /^(failed|stopped|incompatible-.+|restore-error|insufficient-capacity|inaccessible-encryption-credentials(-recoverable)?)$/;
 
 /**
- * The state for RDS's word. `stopping`, `starting`, `rebooting`, `renaming` and whatever comes are unknown: nothing is sent, and nobody is told
- * that it serves. One that is broken but was available once keeps its endpoint, so that it is never replaced (rule 7).
+ * Maps an RDS status. Transitions such as `starting`, `rebooting` and `renaming` count as unknown, so the
+ * operator waits.
  */
 function stateOf(status: string, instance: DBInstance): Pick<Database, "state" | "unknownState"> {
   if (BROKEN.test(status)) return { state: "Failed" };
   if (status === "delete-precheck") return { state: "Deleting" };
-  // A new password is never left for the maintenance window: it comes into force in a moment (K1).
+  // RDS still reports `available` for a moment before it applies a new password.
   const changing = status === "available" && instance.PendingModifiedValues?.MasterUserPassword !== undefined;
   return changing ? { state: "Modifying" } : toState(status);
 }
@@ -39,26 +39,31 @@ function neverCompleted(status: string, instance: DBInstance): boolean {
     (AFTER_FAILED_CREATE.test(status) && instance.InstanceCreateTime === undefined);
 }
 
-/** Tags by key. Throws {@linkcode AnswerError} when RDS names none at all: an instance without tags has an empty list. */
+/**
+ * Returns the instance's tags. A missing `TagList` is an error, because an untagged instance has an empty
+ * list.
+ */
 export function tagsOf({ TagList }: DBInstance): Record<string, string> {
-  if (TagList === undefined) throw new AnswerError("there is no TagList");
+  if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
   const entries: [string, string][] = [];
   for (const { Key, Value } of TagList) if (Key !== undefined) entries.push([Key, Value ?? ""]);
   return Object.fromEntries(entries);
 }
 
-/** The database. `now` is wall milliseconds. Throws {@linkcode AnswerError} that names the field at fault. */
+/** Converts an instance. Throws {@linkcode InvalidResponseError} if a field is invalid. */
 export function databaseOf(instance: DBInstance, now: number): Database {
   const id = instance.DbiResourceId ?? "";
-  if (!isResourceId(id)) throw new AnswerError(`DbiResourceId is "${printable(id, 60)}"`);
+  if (!isResourceId(id)) throw new InvalidResponseError(`DbiResourceId is "${printable(id, 60)}"`);
   const need = (field: "DBInstanceIdentifier" | "Engine" | "EngineVersion" | "DBInstanceStatus") => {
     const value = instance[field];
-    if (!value || value.length > 253) throw new AnswerError(`${id}: ${field} is missing or too long`);
+    if (!value || value.length > 253) {
+      throw new InvalidResponseError(`${id}: ${field} is missing or too long`);
+    }
     return printable(value, 253);
   };
   const sizeGb = instance.AllocatedStorage;
   if (sizeGb === undefined || !Number.isInteger(sizeGb) || sizeGb < 0) {
-    throw new AnswerError(`${id}: AllocatedStorage is not a size`);
+    throw new InvalidResponseError(`${id}: AllocatedStorage is not a size`);
   }
   const tags = tagsOf(instance);
   const identifier = need("DBInstanceIdentifier");
@@ -78,7 +83,7 @@ export function databaseOf(instance: DBInstance, now: number): Database {
     providerState: status,
     ...(Address && Port !== undefined && Port > 0 ? { endpoint: printable(`${Address}:${Port}`, 1024) } : {}),
     tags,
-    // RDS tells it once the instance is made.
+    // RDS omits the creation time until provisioning finishes.
     createdAt: (instance.InstanceCreateTime ?? new Date(now)).toISOString(),
     ...accessOf(instance, engine),
     managedPassword: instance.MasterUserSecret !== undefined,
@@ -95,7 +100,7 @@ function accessOf(instance: DBInstance, engine: string): Pick<Database, "access"
   return { access: { type: known.type, ...(database ? { database } : {}), username } };
 }
 
-/** Accepted and not begun, or waiting for the maintenance window. */
+/** Returns changes that RDS has accepted but not yet applied. */
 function pendingOf({ PendingModifiedValues: pending }: DBInstance): Pick<Database, "pending"> {
   const { EngineVersion, AllocatedStorage } = pending ?? {};
   if (!EngineVersion && AllocatedStorage === undefined) return {};

@@ -1,21 +1,21 @@
 /**
- * Deleting an instance, with a final snapshot or without.
+ * Deletes RDS instances, optionally with a final snapshot.
  *
  * @module
  */
 import { DeleteDBInstanceCommand } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
-import { AnswerError } from "../http/response.ts";
+import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byId, type Described, forMutation } from "./describe.ts";
+import { byId, type DescribedInstance, forMutation } from "./describe.ts";
 import { codeOf } from "./errors.ts";
 import { isSnapshotName } from "./names.ts";
 import type { RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
 
-/** Sends the delete; one that goes on already is as good. Class `rejected`, code `DeletionProtected`: it is protected. */
+/** Starts deleting an instance. Succeeds if the instance is already being deleted. */
 export async function remove(
   clients: AwsClients,
   call: Call,
@@ -27,9 +27,9 @@ export async function remove(
 ): Promise<void> {
   if (snapshot !== undefined && !isSnapshotName(snapshot)) {
     throw rejected(
-      `"${
+      `invalid snapshot name "${
         printable(snapshot, 255)
-      }" is no name for a snapshot: letters, digits and single hyphens, the first a letter`,
+      }". Start with a letter and use only letters, digits and single hyphens`,
       "InvalidSnapshotName",
     );
   }
@@ -44,7 +44,7 @@ export async function remove(
       case "InvalidDBInstanceState": {
         const again = await byId(clients, call, id);
         const { state, providerState } = databaseOf(again.instance, now());
-        if (state === "Deleting") return; // another was quicker
+        if (state === "Deleting") return; // A concurrent request already started the deletion.
         if (codeOf(error) === "DBSnapshotAlreadyExists") {
           // The instance is still running, so even its own snapshot can lack the latest writes.
           throw rejected(
@@ -54,7 +54,7 @@ export async function remove(
         }
         if (state === "Failed" && snapshot !== undefined) {
           throw rejected(
-            `RDS takes no final snapshot of an instance that is ${providerState}; mend it, or choose another deletionPolicy`,
+            `RDS cannot take a final snapshot while the instance is ${providerState}. Fix the instance or change deletionPolicy`,
             "SnapshotFailed",
           );
         }
@@ -75,7 +75,7 @@ export async function remove(
 async function send(
   clients: AwsClients,
   call: Call,
-  { identifier, instance }: Described,
+  { identifier, instance }: DescribedInstance,
   snapshot: string | undefined,
   { deleteAutomatedBackups }: RdsParameters,
 ): Promise<void> {
@@ -89,7 +89,7 @@ async function send(
   const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
   const deleted = DBInstance?.DbiResourceId;
   if (deleted !== undefined && deleted !== instance.DbiResourceId) {
-    throw new AnswerError(
+    throw new InvalidResponseError(
       `the identifier ${identifier} moved, and RDS is deleting "${printable(deleted, 60)}"`,
     );
   }

@@ -1,10 +1,8 @@
 /**
- * The provider for any cloud that keeps to cloud-api.md.
+ * The provider for any cloud that implements docs/cloud-api.md.
  *
- * It translates and checks; it retries nothing. Assumed of the cloud: nothing. Whatever it answers, or does not, ends
- * within the time-out in a valid value or a {@linkcode ProviderError} whose class never claims more than is known:
- * `absent` only from a contract's 404 or 410 to an id, `retryable` for a mutation only when no byte of it left or the cloud
- * refused it, else `unknown`.
+ * Responses are untrusted. A failed mutation is reported as `unknown` unless it was never sent or the cloud
+ * explicitly rejected it.
  *
  * @module
  */
@@ -12,9 +10,9 @@ import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
-import { ACTIONS, type CallVerb, lostClass, mutates, printable, refusalError } from "../classify.ts";
+import { ACTIONS, type CallVerb, httpError, lostResponseClass, mutates, printable } from "../classify.ts";
 import {
-  AnswerError,
+  InvalidResponseError,
   parseDatabase,
   parseError,
   parseInfo,
@@ -25,50 +23,53 @@ import {
 import { UNKNOWN_ACCOUNT } from "../info.ts";
 import type { CallOptions, DatabaseProvider } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import { createTokenSource, type TokenOptions } from "../token.ts";
+import { createTokenSource, type TokenOptions } from "./token.ts";
 import { createTransport, type Fetch, innermostReason, neverConnected } from "../transport.ts";
 
-/** What {@linkcode createHttpProvider} takes. */
+/** Options for {@linkcode createHttpProvider}. */
 export interface HttpProviderOptions extends TokenOptions {
-  /** Base URL; `/v1` and what follows is appended to its path. Without credentials in it. */
+  /** Base URL, without `/v1` and without credentials. */
   readonly url: string;
   readonly clock: Clock;
-  /** Sends requests. It must not send a mutation twice by itself. @default `createTransport()`, which does not */
+  /** Sends requests. It must never retry a mutation. @default `createTransport()` */
   readonly fetch?: Fetch | undefined;
-  /** Longest wait for a whole answer, in milliseconds. @default 30_000 */
+  /** Timeout of each call, including reading the body. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** Who calls, for the cloud's log. */
+  /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
 }
 
-/** 404s in a row without the contract's body that are taken for the cloud's own word: it does not describe itself. */
+/**
+ * After this many consecutive 404s without an API error body, assume that the cloud does not implement `GET
+ * /v1`.
+ */
 const BARE_404S = 3;
-/** How long they are doubted all the same, in milliseconds: a proxy may be misled for minutes. */
-const DOUBTED_MS = 600_000;
+/** How long that assumption is marked unverified, because a misconfigured proxy also returns such 404s. */
+const UNVERIFIED_MS = 600_000;
 
-interface Answer {
+interface RawResponse {
   readonly status: number;
   readonly text: string;
 }
 
-interface Sending {
+interface ApiRequest {
   readonly verb: CallVerb;
   readonly method: "GET" | "POST" | "PATCH" | "DELETE";
   /** Path and query after `/v1`. */
   readonly path: string;
   readonly body?: unknown;
-  /** Part of the body that no message may hold, should the cloud say it again. */
+  /** A password in the body, to be redacted if the response echoes it. */
   readonly secret?: string | undefined;
 }
 
-/** Makes the provider. Throws when the URL or the token cannot be used. */
+/** Creates the provider. Throws if the URL or the token is invalid. */
 export function createHttpProvider(options: HttpProviderOptions): DatabaseProvider {
   const { clock, timeoutMs = 30_000, caller } = options;
   const base = baseUrl(options.url);
   const tokens = createTokenSource(options);
-  /** 404s without the contract's body to `GET /v1`, in a row, and the monotonic time of the first. */
-  let pages = 0;
-  let pagesSince = 0;
+  /** Consecutive `GET /v1` responses that were 404 without an API error body. */
+  let bare404s = 0;
+  let firstBare404At = 0;
   const transport = options.fetch === undefined
     ? createTransport()
     : { read: options.fetch, mutate: options.fetch };
@@ -78,20 +79,25 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       return await tokens.current(signal);
     } catch (cause) {
       if (signal.aborted) {
-        throw new ProviderError("retryable", `${ACTIONS[verb]}: given up before it was sent`);
+        throw new ProviderError("retryable", `${ACTIONS[verb]}: canceled before the request was sent`);
       }
       const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorized", `${ACTIONS[verb]}: no token to send. ${why}`, { cause });
+      throw new ProviderError("unauthorized", `${ACTIONS[verb]}: cannot load the bearer token. ${why}`, {
+        cause,
+      });
     }
   }
 
-  /** Sends one request; resolves with a 2xx answer, or with the 404 of an account that does not describe itself. */
-  async function send(sending: Sending, { signal, beforeSend }: CallOptions): Promise<Answer> {
-    const { verb, method, path, body } = sending;
+  /**
+   * Sends a request. Throws unless the response is 2xx, or a 404 from a cloud that does not implement `GET
+   * /v1`.
+   */
+  async function send(apiRequest: ApiRequest, { signal, beforeSend }: CallOptions): Promise<RawResponse> {
+    const { verb, method, path, body } = apiRequest;
     const token = await currentToken(verb, signal);
     const init: RequestInit = {
       method,
-      redirect: "manual", // a redirect would carry the token and the create elsewhere
+      redirect: "manual", // Following a redirect would leak the token.
       headers: {
         accept: "application/json",
         ...(body === undefined ? {} : { "content-type": "application/json" }),
@@ -101,74 +107,89 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     };
     const exchange = mutates(verb) ? transport.mutate : transport.read;
-    if (mutates(verb)) beforeSend?.(); // nothing may be awaited between this and the fetch (rule 21)
-    let answer: Answer & { readonly retryAfter: string | null; readonly date: string | null };
+    if (mutates(verb)) beforeSend?.(); // Do not await before the fetch: leadership could be lost meanwhile.
+    let received: RawResponse & { readonly retryAfter: string | null; readonly date: string | null };
     try {
-      answer = await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, async (inner) => {
-        const response = await exchange(`${base}${path}`, { ...init, signal: inner });
-        const { status, headers } = response;
-        const [retryAfter, date] = [headers.get("retry-after"), headers.get("date")];
-        return { status, text: await readText(response), retryAfter, date };
-      });
+      received = await withDeadline(
+        { clock, ms: timeoutMs, action: ACTIONS[verb], signal },
+        async (inner) => {
+          const response = await exchange(`${base}${path}`, { ...init, signal: inner });
+          const { status, headers } = response;
+          const [retryAfter, date] = [headers.get("retry-after"), headers.get("date")];
+          return { status, text: await readText(response), retryAfter, date };
+        },
+      );
     } catch (cause) {
       throw transportError(verb, signal, cause);
     }
-    const { status, retryAfter, date } = answer;
-    const { secret } = sending;
-    // Before anything of it is cut: half a password would not be found. What is short may be a word of the answer.
-    const text = secret !== undefined && secret.length >= 12 ? concealed(answer.text, secret) : answer.text;
+    const { status, retryAfter, date } = received;
+    const { secret } = apiRequest;
+    // Redact before truncating, which could split the password. A short password could match ordinary text.
+    const text = secret !== undefined && secret.length >= 12 ? redact(received.text, secret) : received.text;
     if (status >= 200 && status < 300) {
-      if (verb === "info") pages = 0;
+      if (verb === "info") bare404s = 0;
       return { status, text };
     }
-    if (status === 401) tokens.refused(token);
+    if (status === 401) tokens.invalidate(token);
     const { code: rawCode, message } = parseError(text);
     if (verb === "info") {
-      pages = status === 404 && rawCode === undefined ? pages + 1 : 0;
-      if (pages === 1) pagesSince = clock.monotonic();
-      // A page may be a proxy's, which says nothing, or all that a cloud has to say which does not describe itself.
-      if (status === 404 && (rawCode !== undefined || pages >= BARE_404S)) return { status, text };
+      bare404s = status === 404 && rawCode === undefined ? bare404s + 1 : 0;
+      if (bare404s === 1) firstBare404At = clock.monotonic();
+      // A single 404 without an error code may come from a proxy, so wait until it repeats.
+      if (status === 404 && (rawCode !== undefined || bare404s >= BARE_404S)) return { status, text };
     }
-    const code = rawCode === undefined ? undefined : concealed(rawCode, secret);
-    const told = message === undefined || token === undefined
+    const code = rawCode === undefined ? undefined : redact(rawCode, secret);
+    const withoutToken = message === undefined || token === undefined
       ? message
       : message.replaceAll(token, "[token]");
-    const shown = told === undefined ? undefined : concealed(told, secret);
-    // A date to wait for is by the cloud's own clock, which `Date` tells.
+    const redacted = withoutToken === undefined ? undefined : redact(withoutToken, secret);
+    // A Retry-After date is relative to the server's clock.
     const now = Date.parse(date ?? "");
-    throw refusalError({
-      ...{ verb, status, code, message: shown, retryAfter },
+    throw httpError({
+      verb,
+      status,
+      code,
+      message: redacted,
+      retryAfter,
       now: Number.isNaN(now) ? clock.now() : now,
     });
   }
 
-  /** Sends, and reads the answer with `read`; a 2xx answer that cannot be read says nothing of what took effect. */
-  async function ask<T>(sending: Sending, call: CallOptions, read: (json: unknown) => T): Promise<T> {
-    const { status, text } = await send(sending, call);
+  /** Sends a request and parses the response. An invalid 2xx response is treated like a lost one. */
+  async function sendAndParse<T>(
+    apiRequest: ApiRequest,
+    call: CallOptions,
+    read: (json: unknown) => T,
+  ): Promise<T> {
+    const { status, text } = await send(apiRequest, call);
     try {
       return read(status === 404 ? undefined : parseJson(text));
     } catch (cause) {
-      if (!(cause instanceof AnswerError)) throw cause;
-      const { verb, secret } = sending;
-      const why = concealed(cause.message, secret);
-      throw new ProviderError(lostClass(verb), `${ACTIONS[verb]}: HTTP status ${status}, but ${why}`, {
-        code: "InvalidAnswer",
-        cause: secret === undefined ? cause : new AnswerError(why),
-      });
+      if (!(cause instanceof InvalidResponseError)) throw cause;
+      const { verb, secret } = apiRequest;
+      const why = redact(cause.message, secret);
+      throw new ProviderError(
+        lostResponseClass(verb),
+        `${ACTIONS[verb]}: HTTP status ${status}, but ${why}`,
+        {
+          code: "InvalidResponse",
+          cause: secret === undefined ? cause : new InvalidResponseError(why),
+        },
+      );
     }
   }
 
   return {
     name: "http",
     async info(call) {
-      return await ask({ verb: "info", method: "GET", path: "" }, call, (json) => {
+      return await sendAndParse({ verb: "info", method: "GET", path: "" }, call, (json) => {
         if (json !== undefined) return parseInfo(json);
-        const unverified = pages > 0 && clock.monotonic() - pagesSince < DOUBTED_MS;
+        const unverified = bare404s > 0 && clock.monotonic() - firstBare404At < UNVERIFIED_MS;
         return { ...UNKNOWN_ACCOUNT, ...(unverified ? { unverified } : {}) };
       });
     },
     async get(id, call) {
-      return await ask(
+      return await sendAndParse(
         { verb: "get", method: "GET", path: idPath("get", id) },
         call,
         (json) => parseDatabase(json, id),
@@ -182,84 +203,87 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       query.push(`limit=${limit ?? 100}`);
       if (pageToken !== undefined) query.push(`pageToken=${encodeURIComponent(pageToken)}`);
       const path = `/databases?${query.join("&")}`;
-      return await ask(
+      return await sendAndParse(
         { verb: "list", method: "GET", path },
         call,
         (json) => parsePage(json, { tags, pageToken }),
       );
     },
     async create(request, call) {
-      const { password, deletionProtection: _unknownToTheContract, ...rest } = request;
+      const { password, deletionProtection: _unsupported, ...rest } = request;
       const login = password === undefined
         ? {}
         : { masterUsername: MASTER_USERNAME, masterPassword: password };
-      const sending: Sending = {
+      const apiRequest: ApiRequest = {
         verb: "create",
         method: "POST",
         path: "/databases",
         body: { ...rest, ...login },
         secret: password,
       };
-      return await ask(sending, call, (json) => parseDatabase(json));
+      return await sendAndParse(apiRequest, call, (json) => parseDatabase(json));
     },
     async modify(id, request, call) {
-      const { password, deletionProtection: _unknownToTheContract, ...rest } = request;
-      const sending: Sending = {
+      const { password, deletionProtection: _unsupported, ...rest } = request;
+      const apiRequest: ApiRequest = {
         verb: "modify",
         method: "PATCH",
         path: idPath("modify", id),
         body: { ...rest, ...(password === undefined ? {} : { masterPassword: password }) },
         secret: password,
       };
-      return await ask(sending, call, (json) => parseDatabase(json, id));
+      return await sendAndParse(apiRequest, call, (json) => parseDatabase(json, id));
     },
     async delete(id, call) {
       const snapshot = call.finalSnapshot;
       const query = snapshot === undefined ? "" : `?finalSnapshot=${encodeURIComponent(snapshot)}`;
-      const sending: Sending = { verb: "delete", method: "DELETE", path: `${idPath("delete", id)}${query}` };
-      const { status, text } = await send(sending, call);
-      if (text.trim() === "" || isObject(text)) return; // some clouds answer nothing here
-      // A page of a captive portal is no acceptance.
-      const what = `HTTP status ${status}, but the answer is not a JSON object`;
-      throw new ProviderError("unknown", `${ACTIONS.delete}: ${what}`, { code: "InvalidAnswer" });
+      const apiRequest: ApiRequest = {
+        verb: "delete",
+        method: "DELETE",
+        path: `${idPath("delete", id)}${query}`,
+      };
+      const { status, text } = await send(apiRequest, call);
+      if (text.trim() === "" || isObject(text)) return; // Some clouds return an empty body.
+      // An HTML page, for example from a login proxy, does not confirm the delete.
+      const what = `HTTP status ${status}, but the response is not a JSON object`;
+      throw new ProviderError("unknown", `${ACTIONS.delete}: ${what}`, { code: "InvalidResponse" });
     },
   };
 }
 
-/** `text` without the secret, were it in it. */
-function concealed(text: string, secret: string | undefined): string {
+function redact(text: string, secret: string | undefined): string {
   if (secret === undefined || secret === "") return text;
   return text.replaceAll(secret, "[password]").replaceAll(JSON.stringify(secret).slice(1, -1), "[password]");
 }
 
-/** The base without a slash at its end. Throws without quoting it: it may hold a secret. */
+/** Validates the URL and appends `/v1`. Errors omit the URL, which may contain a secret. */
 function baseUrl(text: string): string {
   let url: URL;
   try {
     url = new URL(text);
   } catch {
-    throw new Error(`Configuring the http provider: the cloud's URL is not a URL`);
+    throw new Error("The cloud URL is not a valid URL");
   }
   if (url.protocol !== "http:" && url.protocol !== "https:") {
     throw new Error(
-      `Configuring the http provider: the cloud's URL must be http or https, not "${url.protocol}"`,
+      `The cloud URL must use http or https, not "${url.protocol}"`,
     );
   }
   if (url.username !== "" || url.password !== "") {
     throw new Error(
-      "Configuring the http provider: the cloud's URL must not hold credentials; use a token file",
+      "The cloud URL must not contain credentials. Use a token file",
     );
   }
   if (url.search !== "" || url.hash !== "") {
-    throw new Error("Configuring the http provider: the cloud's URL must have neither query nor fragment");
+    throw new Error("The cloud URL must not have a query or fragment");
   }
   return `${url.origin}${url.pathname.replace(/\/+$/, "")}/v1`;
 }
 
 function idPath(verb: CallVerb, id: string): string {
-  // URL parsers eat dot segments, encoded or not: DELETE of ".." would go to another resource.
+  // URL parsers resolve dot segments, even encoded ones, so the id ".." would address a different path.
   if (id === "" || /^\.{1,2}$/.test(id)) {
-    throw new ProviderError("rejected", `${ACTIONS[verb]}: "${id}" cannot be a database's id`);
+    throw new ProviderError("rejected", `${ACTIONS[verb]}: "${id}" is not a valid database id`);
   }
   return `/databases/${encodeURIComponent(id)}`;
 }
@@ -276,26 +300,30 @@ function isObject(text: string): boolean {
 function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): ProviderError {
   const action = ACTIONS[verb];
   if (cause instanceof DeadlineError) {
-    return new ProviderError(lostClass(verb), cause.message, { code: "Timeout", cause });
+    return new ProviderError(lostResponseClass(verb), cause.message, { code: "Timeout", cause });
   }
   if (signal.aborted) {
-    return new ProviderError(lostClass(verb), `${action}: given up`, { code: "Aborted", cause });
+    return new ProviderError(lostResponseClass(verb), `${action}: canceled`, { code: "Aborted", cause });
   }
-  if (cause instanceof AnswerError) {
-    return new ProviderError(lostClass(verb), `${action}: ${cause.message}`, {
-      code: "InvalidAnswer",
+  if (cause instanceof InvalidResponseError) {
+    return new ProviderError(lostResponseClass(verb), `${action}: ${cause.message}`, {
+      code: "InvalidResponse",
       cause,
     });
   }
   const unsent = neverConnected(cause);
-  const what = unsent ? "no connection" : "the connection broke";
-  return new ProviderError(unsent ? "retryable" : lostClass(verb), `${action}: ${what} (${reason(cause)})`, {
-    code: unsent ? "Unreachable" : "ConnectionLost",
-    cause,
-  });
+  const what = unsent ? "cannot connect" : "connection lost";
+  return new ProviderError(
+    unsent ? "retryable" : lostResponseClass(verb),
+    `${action}: ${what} (${reason(cause)})`,
+    {
+      code: unsent ? "Unreachable" : "ConnectionLost",
+      cause,
+    },
+  );
 }
 
-/** The innermost cause's text without addresses. */
+/** Returns the root cause of a network error, with URLs removed. */
 function reason(error: unknown): string {
   return printable(
     innermostReason(error).replace(/^error sending request.*?: client error/, "client error").replace(

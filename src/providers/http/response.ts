@@ -1,5 +1,5 @@
 /**
- * Answers of a stranger's cloud, checked: nothing of them reaches the operator unread, unbounded or of the wrong type.
+ * Reads and validates responses from an untrusted cloud API.
  *
  * @module
  */
@@ -9,21 +9,21 @@ import { accessOf } from "../access.ts";
 import { printable } from "../classify.ts";
 import { INFO_FIELDS, UNKNOWN_ACCOUNT } from "../info.ts";
 import type { Database, DatabasePage, ProviderInfo, UnreadableDatabase } from "../provider.ts";
-import { toState } from "../words.ts";
+import { toState } from "../states.ts";
 
-/** Largest answer that is read, in bytes after decompression. A page of 100 databases has about 100 kB. */
-export const MAX_ANSWER_BYTES = 10_000_000;
+/** Maximum size of a decompressed response. A page of 100 databases is about 100 kB. */
+export const MAX_RESPONSE_BYTES = 10_000_000;
 
-/** An answer is not what cloud-api.md says. The message says what is wrong with it. */
-export class AnswerError extends Error {
+/** A response that does not have the expected format. */
+export class InvalidResponseError extends Error {
   override readonly name = "AnswerError";
 }
 
-/** Reads a body as text; throws {@linkcode AnswerError} when it is too large, and what the connection throws. */
-export async function readText(response: Response, limit = MAX_ANSWER_BYTES): Promise<string> {
+/** Reads a response body. Throws {@linkcode InvalidResponseError} if it exceeds `limit` bytes. */
+export async function readText(response: Response, limit = MAX_RESPONSE_BYTES): Promise<string> {
   const { body } = response;
   if (body === null) return "";
-  const tooLarge = () => new AnswerError(`the answer is larger than ${limit} bytes`);
+  const tooLarge = () => new InvalidResponseError(`the response is larger than ${limit} bytes`);
   if (Number(response.headers.get("content-length") ?? 0) > limit) {
     await body.cancel();
     throw tooLarge();
@@ -31,7 +31,7 @@ export async function readText(response: Response, limit = MAX_ANSWER_BYTES): Pr
   const decoder = new TextDecoder();
   let text = "";
   let size = 0;
-  for await (const chunk of body) { // leaving the loop by a throw cancels the stream
+  for await (const chunk of body) { // Throwing inside the loop cancels the stream.
     size += chunk.byteLength;
     if (size > limit) throw tooLarge();
     text += decoder.decode(chunk, { stream: true });
@@ -39,12 +39,12 @@ export async function readText(response: Response, limit = MAX_ANSWER_BYTES): Pr
   return text + decoder.decode();
 }
 
-/** `text` as JSON, whatever its content type says; throws {@linkcode AnswerError}. */
+/** Parses JSON, or throws {@linkcode InvalidResponseError} with a short excerpt. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new AnswerError(`the answer is not JSON: "${printable(text, 80)}"`); // the parser's words quote at length
+    throw new InvalidResponseError(`the response is not JSON: "${printable(text, 80)}"`);
   }
 }
 
@@ -55,13 +55,13 @@ const errorBody = z.object({
   }),
 });
 
-/** Code and message of an error body; nothing when it is not the contract's. */
+/** Extracts the code and message from an API error body. Returns an empty object for any other body. */
 export function parseError(text: string): { code?: string; message?: string } {
   let json: unknown;
   try {
     json = JSON.parse(text);
   } catch {
-    return {}; // an HTML page or plain text: the status alone has to do
+    return {};
   }
   const result = errorBody.safeParse(json);
   if (!result.success) return {};
@@ -69,20 +69,22 @@ export function parseError(text: string): { code?: string; message?: string } {
   return { ...(code === undefined ? {} : { code }), ...(message === undefined ? {} : { message }) };
 }
 
-/** Absent, `null` and empty mean the same. */
+/** Treats `null` and the empty string as absent. */
 const optionalText = (max: number) =>
   z.string().max(max).nullish().transform((v) => v === "" || v === null ? undefined : v);
 
-/** Stands for a time that the cloud does not say. It only orders several databases of one CR (S1): none is unreadable for it. */
+/**
+ * Replaces a missing or invalid creation time. The time only orders duplicates, so it is not worth an error.
+ */
 const UNKNOWN_TIME = "1970-01-01T00:00:00Z";
 
-/** A leap second is a time in RFC 3339 and none to a `Date`: the one before is taken. */
+/** Normalizes a timestamp. RFC 3339 allows leap seconds, but `Date` does not. */
 function toTime(text: string): string {
   const time = text.replace(/(:\d\d):60(\.\d+)?(?=Z|[+-])/i, "$1:59");
   return Number.isNaN(Date.parse(time)) ? UNKNOWN_TIME : time;
 }
 
-// Bounds are those of `status` in the schema of the resource: a longer value could not be recorded.
+// The length limits match the CRD's status schema, where these values are stored.
 const databaseBody = z.object({
   id: z.string().min(1).max(253).refine(
     (id) => printable(id, 253) === id && id.isWellFormed(),
@@ -98,7 +100,6 @@ const databaseBody = z.object({
   tags: z.record(z.string(), z.string()).nullish().transform((v) => v ?? {}),
   clientToken: z.string().nullish().catch(undefined),
   createdAt: z.string().transform(toTime).catch(UNKNOWN_TIME),
-  // Field by field: what is not pending may be null (R4).
   pending: z.object({
     version: optionalText(253).catch(undefined),
     sizeGb: z.int32().nullish().transform((v) => v ?? undefined).catch(undefined),
@@ -110,12 +111,17 @@ const databaseBody = z.object({
   }).nullish().catch(undefined),
 });
 
-/** One database. Throws {@linkcode AnswerError} that names the field; `expectedId` must be its id where it is given. */
+/**
+ * Parses a database. Throws {@linkcode InvalidResponseError} if a field is invalid or the id is not
+ * `expectedId`.
+ */
 export function parseDatabase(value: unknown, expectedId?: string): Database {
   const result = databaseBody.safeParse(value);
-  if (!result.success) throw new AnswerError(`the answer is not a database: ${firstIssue(result.error)}`);
+  if (!result.success) {
+    throw new InvalidResponseError(`the response is not a valid database: ${firstIssue(result.error)}`);
+  }
   if (expectedId !== undefined && result.data.id !== expectedId) {
-    throw new AnswerError(`the answer is about another database, "${result.data.id}"`);
+    throw new InvalidResponseError(`the response describes a different database, "${result.data.id}"`);
   }
   return toDatabase(result.data);
 }
@@ -138,36 +144,39 @@ function toDatabase(
   };
 }
 
-// A server written in Go says `null` for a slice that holds nothing. Items that are missing are no empty page (S6).
+// Go servers encode an empty list as `null`. A missing `items` field is an error, not an empty page.
 const pageItems = z.array(z.unknown()).nullable().transform((v) => v ?? []);
-// Some clouds count their pages: a number is as good a token.
+// Some clouds use page numbers as tokens.
 const pageToken = z.preprocess((v) => typeof v === "number" ? String(v) : v, optionalText(4096));
 const pageBody = z.object({ items: pageItems, nextPageToken: pageToken });
 const tagsOf = z.object({ tags: z.record(z.string(), z.string()).nullish() });
 
 /**
- * One page, of which only the databases with all of `tags` are kept (a cloud may not know the filter, S3). A
- * database without them need not be valid: it is a stranger's. One that has them and is not valid hides no other: it is
- * told as unreadable, for whoever leaves it out says "nothing there" (S6). What is not even an object fails the page.
+ * Parses a page and filters it by `tags`, in case the cloud ignored the filter.
+ *
+ * An invalid record that may have the tags is reported as unreadable. Dropping it would make the database
+ * look deleted.
  */
 export function parsePage(
   value: unknown,
   options: { readonly tags: Readonly<Record<string, string>>; readonly pageToken: string | undefined },
 ): DatabasePage {
   const result = pageBody.safeParse(value);
-  if (!result.success) throw new AnswerError(`the answer is not a page: ${firstIssue(result.error)}`);
+  if (!result.success) {
+    throw new InvalidResponseError(`the response is not a valid page: ${firstIssue(result.error)}`);
+  }
   const { items, nextPageToken } = result.data;
   if (nextPageToken !== undefined && nextPageToken === options.pageToken) {
-    throw new AnswerError("the next page is the same page again");
+    throw new InvalidResponseError("the next page token repeats the current one");
   }
   const wanted = Object.entries(options.tags);
-  const mine = items.filter((item) => {
+  const matching = items.filter((item) => {
     const tags = tagsOf.safeParse(item);
     return !tags.success || wanted.every(([key, value]) => tags.data.tags?.[key] === value);
   });
   const read: Database[] = [];
   const unreadable: UnreadableDatabase[] = [];
-  for (const item of mine) {
+  for (const item of matching) {
     const database = databaseBody.safeParse(item);
     if (database.success) read.push(toDatabase(database.data));
     else unreadable.push(unreadableItem(item, database.error));
@@ -182,32 +191,32 @@ export function parsePage(
 function unreadableItem(item: unknown, error: z.ZodError): UnreadableDatabase {
   const issue = firstIssue(error);
   if (typeof item !== "object" || item === null || Array.isArray(item)) {
-    throw new AnswerError(`the page holds what is not a database: ${issue}`);
+    throw new InvalidResponseError(`the page has an item that is not a database: ${issue}`);
   }
   const id = databaseBody.shape.id.safeParse((item as Readonly<Record<string, unknown>>).id);
   return id.success
-    ? { id: id.data, message: `what it says of the database "${id.data}" is not valid (${issue})` }
-    : { message: `it lists a database without a usable id (${issue})` };
+    ? { id: id.data, message: `the record of database "${id.data}" is not valid (${issue})` }
+    : { message: `a listed database has no valid id (${issue})` };
 }
 
-const said = <T extends z.ZodType>(type: T) => type.optional().catch(undefined);
+const lenient = <T extends z.ZodType>(type: T) => type.optional().catch(undefined);
 const infoBody = z.object({
-  // Some clouds count their accounts: a number is as good a name.
-  account: said(z.union([z.string().min(1).max(1024), z.number().transform(String)])),
-  clientTokens: said(z.boolean()),
-  readLagSeconds: said(z.number().min(0)),
-  effectBoundSeconds: said(z.number().min(0)),
-  passwords: said(z.enum(["always", "asked", "never"])),
-  snapshots: said(z.boolean()),
+  // Some clouds use numeric account ids.
+  account: lenient(z.union([z.string().min(1).max(1024), z.number().transform(String)])),
+  clientTokens: lenient(z.boolean()),
+  readLagSeconds: lenient(z.number().min(0)),
+  effectBoundSeconds: lenient(z.number().min(0)),
+  passwords: lenient(z.enum(["always", "asked", "never"])),
+  snapshots: lenient(z.boolean()),
 });
 
 /**
- * The account. A field that is missing or makes no sense is told as unreported, and taken as of {@linkcode UNKNOWN_ACCOUNT}.
- * Throws {@linkcode AnswerError} when it is no object.
+ * Parses the `GET /v1` response. Missing or invalid fields default to {@linkcode UNKNOWN_ACCOUNT} and are
+ * listed as unreported.
  */
 export function parseInfo(value: unknown): ProviderInfo {
   const result = infoBody.safeParse(value);
-  if (!result.success) throw new AnswerError("the answer is not an object");
+  if (!result.success) throw new InvalidResponseError("the response is not a JSON object");
   const { data } = result;
   const { passwords = UNKNOWN_ACCOUNT.passwords } = data;
   const unreported = INFO_FIELDS.filter((field) => data[field] === undefined);
@@ -224,5 +233,7 @@ export function parseInfo(value: unknown): ProviderInfo {
 
 function firstIssue(error: z.ZodError): string {
   const issue = error.issues[0];
-  return `${issue?.path.map(String).join(".") || "it"}: ${printable(issue?.message ?? "is not valid", 120)}`;
+  return `${issue?.path.map(String).join(".") || "body"}: ${
+    printable(issue?.message ?? "is not valid", 120)
+  }`;
 }

@@ -1,8 +1,8 @@
 /**
- * One database: its record, its server, and the loop that brings the second to what the first says.
+ * Reconciles one local PostgreSQL server with its record.
  *
- * The record is the truth. A call changes it and is answered; the loop does the rest, begins anew from the record after
- * every failure and every death of the process, and no step of it does harm when it is done twice.
+ * Provider calls only update the record. A background loop does the work in idempotent steps, so it can
+ * resume after any failure or crash.
  *
  * @module
  */
@@ -19,28 +19,28 @@ import { LocalServer, type RunningServer } from "./server.ts";
 import { changePassword, setUp } from "./sql.ts";
 import { databaseOf } from "./view.ts";
 
-/** Waits between tries of a step, and between restarts of a server that goes on ending, in milliseconds. */
+/** Backoff for failed steps and server restarts. */
 const RETRY = { baseMs: 500, capMs: 30_000 };
-/** A server that has run for as long has recovered, in milliseconds. */
+/** The failure count is reset if a server ran for this long. */
 const HEALTHY_MS = 60_000;
-/** After as many failures in a row the database is `Failed`; it is tried again all the same. */
-const HOPELESS = 5;
+/** After this many consecutive failures the database is reported as `Failed`. Retries continue. */
+const MAX_FAILURES = 5;
 
-/** What an {@linkcode Instance} works with. */
+/** Options for {@linkcode Instance}. */
 export interface InstanceOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly folder: LocalFolder;
-  /** The folder that holds `bin` of a version. */
+  /** Returns the `bin` folder of a version. */
   readonly binaries: (version: string) => Promise<string>;
-  /** Runs what is heavy, such as initdb: a few at a time. */
-  readonly heavy: <T>(work: () => Promise<T>) => Promise<T>;
-  /** Ports of all the databases of the folder. */
+  /** Limits the concurrency of expensive work such as initdb. */
+  readonly limited: <T>(work: () => Promise<T>) => Promise<T>;
+  /** Returns the ports assigned to all databases. */
   readonly ports: () => ReadonlySet<number>;
 }
 
-/** One database. */
+/** A local database and its background loop. */
 export class Instance {
   #record: LocalRecord;
   #running: RunningServer | undefined;
@@ -53,7 +53,7 @@ export class Instance {
   readonly #server: LocalServer;
   readonly #loop: Promise<void>;
 
-  /** `record` is on disk. `onGone` is told when the database is deleted. */
+  /** Starts the loop for a saved record. Calls `onGone` once the database is deleted. */
   constructor(record: LocalRecord, private readonly options: InstanceOptions, onGone: () => void) {
     this.#record = record;
     const { clock, random, folder, binaries } = options;
@@ -68,7 +68,7 @@ export class Instance {
     });
   }
 
-  /** As it is on disk. */
+  /** The record as last saved. */
   get record(): LocalRecord {
     return this.#record;
   }
@@ -78,22 +78,22 @@ export class Instance {
     return this.#running?.pid;
   }
 
-  /** The database as the port shows it. */
+  /** The current state of the database. */
   get database(): Database {
     return databaseOf(this.#record, this.#state());
   }
 
   #state(): Pick<Database, "state" | "providerState" | "unknownState"> {
     const { phase, stale } = this.#record;
-    const hopeless = this.#failures >= HOPELESS;
+    const failed = this.#failures >= MAX_FAILURES;
     if (phase === "deleting") return { state: "Deleting", providerState: "Deleting" };
     if (phase !== "ready") {
-      return hopeless
+      return failed
         ? { state: "Failed", providerState: "CreateFailed" }
         : { state: "Provisioning", providerState: "Provisioning" };
     }
     if (this.#running === undefined) {
-      return hopeless
+      return failed
         ? { state: "Failed", providerState: "CrashLoop" }
         : { state: "Modifying", providerState: "Restarting", unknownState: true };
     }
@@ -102,36 +102,36 @@ export class Instance {
   }
 
   /**
-   * Changes the record: `decide` gives the next one, or nothing where all stays, and is called in the tick in which the
-   * write is handed over. Resolves once that is on disk.
+   * Saves the record that `change` returns, if any, and wakes the loop. `change` runs in the tick that starts
+   * the write.
    */
-  async update(decide: (record: LocalRecord) => LocalRecord | undefined): Promise<void> {
-    await this.#save(decide);
+  async update(change: (record: LocalRecord) => LocalRecord | undefined): Promise<void> {
+    await this.#save(change);
     this.#awake = true;
     this.#wake();
   }
 
-  #save(decide: (record: LocalRecord) => LocalRecord | undefined): Promise<void> {
-    const turn = this.#writing.then(async () => {
-      const next = decide(this.#record);
+  #save(change: (record: LocalRecord) => LocalRecord | undefined): Promise<void> {
+    const write = this.#writing.then(async () => {
+      const next = change(this.#record);
       if (next === undefined) return;
       await this.options.folder.save(next);
       this.#record = next;
     });
-    this.#writing = turn.catch(() => {}); // told to who asked for it
-    return turn;
+    this.#writing = write.catch(() => {}); // The caller handles the error.
+    return write;
   }
 
-  /** Ends the loop and the server. */
+  /** Stops the loop and the server. */
   async close(): Promise<void> {
-    this.#closing.abort(new Error("The provider ends"));
+    this.#closing.abort(new Error("The provider is closing"));
     this.#wake();
     await this.#loop;
     await this.#server.stop();
     this.#running = undefined;
   }
 
-  /** Resolves with true once the database is gone, with false when the provider ends. */
+  /** Returns true once the database is deleted, or false if the provider closes first. */
   async #run(): Promise<boolean> {
     const { signal } = this.#closing;
     const { random, log } = this.options;
@@ -142,7 +142,7 @@ export class Instance {
       } catch (error) {
         if (signal.aborted) return false;
         const why = messageOf(error);
-        log.log("warn", "Working on a local database failed; it is tried again", {
+        log.log("warn", "A local database operation failed and will be retried", {
           code: "LocalDatabaseFailed",
           id: this.#record.id,
           error: why,
@@ -153,52 +153,52 @@ export class Instance {
     return false;
   }
 
-  /** Does what the record says next; resolves with true once the database is gone. */
+  /** Runs the step for the current phase. Returns true once the database is deleted. */
   async #step(): Promise<boolean> {
-    const { folder, heavy, log } = this.options;
+    const { folder, limited, log } = this.options;
     const { id, phase, superuserPassword, username, verifier, database } = this.#record;
     switch (phase) {
       case "deleting":
         await this.#server.remove();
         this.#running = undefined;
         await folder.forget(id);
-        log.log("info", "A local database is deleted", { code: "LocalDatabaseDeleted", id });
+        log.log("info", "Deleted a local database", { code: "LocalDatabaseDeleted", id });
         return true;
       case "new":
-        await heavy(() => this.#server.initialise(superuserPassword));
-        await this.#advance("new", { phase: "initialised" });
+        await limited(() => this.#server.initialize(superuserPassword));
+        await this.#advance("new", { phase: "initialized" });
         return false;
-      case "initialised": {
+      case "initialized": {
         const { port } = await this.#start();
         await setUp({ port, password: superuserPassword }, { database, username, verifier });
         this.#failures = 0;
-        await this.#advance("initialised", { phase: "ready" });
+        await this.#advance("initialized", { phase: "ready" });
         return false;
       }
       case "ready": {
         const running = await this.#start();
         await this.#renewPassword(running.port);
-        await this.#untilNews(running);
+        await this.#waitForChange(running);
         return false;
       }
     }
   }
 
-  /** Writes the end of a phase, unless a delete came in between. */
+  /** Moves to the next phase, unless a delete changed the phase meanwhile. */
   async #advance(from: LocalRecord["phase"], change: Partial<LocalRecord>): Promise<void> {
     await this.#save((record) => record.phase === from ? { ...record, ...change } : undefined);
   }
 
-  /** The server's process: the one that runs, one of an operator before, or a new one. */
+  /** Returns the running server. Reattaches to a server left by an earlier process, or starts a new one. */
   async #start(): Promise<RunningServer> {
     if (this.#running !== undefined) return this.#running;
-    const { heavy, log, ports } = this.options;
+    const { limited, log, ports } = this.options;
     const { id, version } = this.#record;
     const { signal } = this.#closing;
     const adopted = await this.#server.adopt(signal);
-    const running = adopted ?? await heavy(() => {
+    const running = adopted ?? await limited(() => {
       const { port } = this.#record;
-      // Somebody else may have taken the port: a second try takes another.
+      // On a retry, choose a new port if another process has taken the recorded one.
       const wanted = port === undefined || this.#failures > 0 && isTaken(port)
         ? this.#server.freePort(ports())
         : port;
@@ -214,10 +214,13 @@ export class Instance {
     if (this.#record.port !== running.port) await this.#save((record) => ({ ...record, port: running.port }));
     log.log(
       "info",
-      adopted === undefined ? "A local database's server runs" : "A local database's server was found",
+      adopted === undefined ? "Started a local database server" : "Reattached to a local database server",
       {
         code: "LocalDatabaseRunning",
-        ...{ id, version, port: running.port, pid: running.pid },
+        id,
+        version,
+        port: running.port,
+        pid: running.pid,
       },
     );
     return running;
@@ -230,15 +233,15 @@ export class Instance {
     await this.#save(({ stale: _done, ...record }) => record);
   }
 
-  /** Waits until the record changes or the provider ends. Rejects when the server ended by itself. */
-  async #untilNews(running: RunningServer): Promise<void> {
+  /** Waits until the record changes or the provider closes. Rejects if the server exits. */
+  async #waitForChange(running: RunningServer): Promise<void> {
     const ended = running.ended.then(() => true);
     const awake = this.#waiting().then(() => false);
     if (!await Promise.race([ended, awake])) return;
-    throw new Error(`its server (pid ${running.pid}) ended by itself`);
+    throw new Error(`the server (pid ${running.pid}) exited unexpectedly`);
   }
 
-  /** Resolves when the loop is woken, at once where it was since it began its step, or when the provider ends. */
+  /** Resolves when the record has changed since the current step began, or the provider closes. */
   #waiting(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#awake || this.#closing.signal.aborted) return resolve();
@@ -250,7 +253,7 @@ export class Instance {
     const over = new AbortController();
     const signal = AbortSignal.any([this.#closing.signal, over.signal]);
     try {
-      // A call that changed the record is not kept waiting.
+      // A change to the record ends the backoff early.
       await Promise.race([sleep(this.options.clock, ms, signal).catch(() => {}), this.#waiting()]);
     } finally {
       over.abort();

@@ -1,5 +1,5 @@
 /**
- * A file that one process holds at a time, and that its end lets go however it comes.
+ * An exclusive file lock, which the operating system releases when the process exits.
  *
  * @module
  */
@@ -7,23 +7,25 @@ import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
 
 /**
- * How long a lock that is held is waited for, in milliseconds. It outlives a holder that was killed as it started a
- * command: the child shares it from its fork until its exec (flock(2)).
+ * How long to wait for a held lock. A forked child shares the lock until it calls exec, so the lock can
+ * briefly outlive a killed holder.
  */
 const GRACE_MS = 3_000;
-/** Time between two tries, in milliseconds. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
-/** Takes the lock at `path`, until the file is closed; resolves with nothing when another process keeps or removes it. */
+/**
+ * Locks `path` until the returned file is closed. Returns `undefined` if another process keeps or removes the
+ * file.
+ */
 export async function takeLock(path: string, clock: Clock): Promise<Deno.FsFile | undefined> {
   const end = clock.monotonic() + GRACE_MS;
   const file = await Deno.open(path, { create: true, write: true, mode: 0o600 });
   let taken = await file.tryLock(true);
   while (!taken && clock.monotonic() < end) {
-    await sleep(clock, LOOK_MS);
+    await sleep(clock, POLL_MS);
     taken = await file.tryLock(true);
   }
-  // A file that its holder removed as it ended keeps nobody out.
+  // A lock on a deleted file would not exclude other processes.
   if (taken && (await file.stat()).nlink !== 0) return file;
   file.close();
   return undefined;

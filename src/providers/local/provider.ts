@@ -1,71 +1,70 @@
 /**
- * The provider for databases on this very machine: each one is a PostgreSQL server of its own, from npm's binaries.
+ * The local provider, for demos, development and tests. Each database is a real PostgreSQL server on
+ * loopback.
  *
- * For demonstrations, development and tests: real logins and real data, on loopback, without anything installed. What it
- * promises, and why:
- *
- * - `clientTokens`: the id is derived from the token; ids that were deleted are remembered.
- * - `readLagSeconds` 0: what a list shows is what is on disk.
- * - `effectBoundSeconds`: a call writes one file within its time, or nothing.
- *
- * One process has the folder at a time.
+ * Ids are derived from client tokens and never reused. A call writes at most one record, which lists show
+ * immediately. Only one process can use a data folder at a time.
  *
  * @module
  */
-import type { Clock } from "../../util/clock.ts";
 import { type Logger, silentLogger } from "../../telemetry/log.ts";
+import type { Clock } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
-import { ACTIONS, type CallVerb, lostClass, mutates, printable } from "../classify.ts";
-import type { CallOptions, CreateRequest, DatabaseProvider, ModifyRequest } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
+import { ACTIONS, type CallVerb, lostResponseClass, mutates, printable } from "../classify.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../postgres/scram.ts";
 import { formatVersion } from "../postgres/versions.ts";
+import {
+  type CallOptions,
+  type CreateRequest,
+  type DatabaseProvider,
+  type ModifyRequest,
+  ProviderError,
+} from "../provider.ts";
 import { type Build, buildOf, buildsFor } from "./binaries.ts";
-import { Installations } from "./installations.ts";
 import { LocalFolder } from "./folder.ts";
+import { Installations } from "./installations.ts";
 import { Instance } from "./instance.ts";
 import { databaseNameFor, type LocalRecord, requestDigest } from "./record.ts";
-import { changed, checked, deleted, fail, idOf } from "./requests.ts";
-import { localInfo } from "./info.ts";
+import { applyChange, applyDelete, fail, idOf, validateCreate } from "./requests.ts";
+import { Semaphore } from "./semaphore.ts";
 import { LocalServer } from "./server.ts";
-import { Turns } from "./turns.ts";
-import { pageOf } from "./view.ts";
+import { localInfo, pageOf } from "./view.ts";
 
-/** What {@linkcode openLocalProvider} takes. */
+/** Options for {@linkcode openLocalProvider}. */
 export interface LocalProviderOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Its folder; made where there is none. */
+  /** The data folder. It is created if it does not exist. */
   readonly folder: string;
-  /** Whether the data outlive {@linkcode LocalProvider.close}. @default true */
+  /** Whether to keep the data after {@linkcode LocalProvider.close}. @default true */
   readonly keep?: boolean | undefined;
   readonly log?: Logger | undefined;
-  /** Longest time of a call, in milliseconds. @default 30_000 */
+  /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /** Builds that may be used. @default those for this platform */
   readonly builds?: readonly Build[] | undefined;
-  /** Awaited by each call before it is answered; for tests. */
-  readonly beforeAnswer?: ((verb: CallVerb, signal: AbortSignal) => Promise<void>) | undefined;
-  /** Told of each write of a mutating call in the tick that hands it over; for tests. */
+  /** A test hook, awaited before each call returns. */
+  readonly beforeReturn?: ((verb: CallVerb, signal: AbortSignal) => Promise<void>) | undefined;
+  /** A test hook, called in the tick that starts each write. */
   readonly onWrite?: (() => void) | undefined;
 }
 
 /** The provider, whose servers run until it is closed. */
 export interface LocalProvider extends DatabaseProvider {
-  /** Fetches the binaries for a version before anyone asks for it. Rejects when they cannot be had. */
+  /** Downloads the binaries for a version ahead of time. */
   prepare(version: string): Promise<void>;
-  /** Stops every server, and removes all of it unless it is to be kept. */
+  /** Stops all servers, and removes the data if `keep` is false. */
   close(): Promise<void>;
 }
 
-/** initdb and starts at the same time. */
-const HEAVY = 2;
+/** Maximum number of concurrent initdb runs and server starts. */
+const MAX_CONCURRENT_STARTS = 2;
 
 /**
- * Opens the folder, finds the databases of earlier processes in it again, and starts their servers. Rejects when the
- * folder cannot be used, or there are no binaries for this platform.
+ * Opens the data folder and starts the servers of existing databases. Rejects if the folder is unusable or
+ * the platform is unsupported.
  */
 export async function openLocalProvider(options: LocalProviderOptions): Promise<LocalProvider> {
   const { clock, random, keep = true, log = silentLogger, timeoutMs = 30_000, builds = buildsFor() } =
@@ -77,14 +76,17 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
   }
   const folder = await LocalFolder.open(options.folder, crypto.randomUUID(), clock);
   const closing = new AbortController();
-  const heavy = new Turns(HEAVY);
+  const limited = new Semaphore(MAX_CONCURRENT_STARTS);
   const installations = new Installations({ folder, builds, log, signal: closing.signal });
   const instances = new Map<string, Instance>();
   const gone = await folder.gone();
   const work = {
-    ...{ clock, random, log, folder },
+    clock,
+    random,
+    log,
+    folder,
     binaries: (version: string) => installations.path(version),
-    heavy: <T>(job: () => Promise<T>) => heavy.run(job, closing.signal),
+    limited: <T>(job: () => Promise<T>) => limited.run(job, closing.signal),
     ports: () => new Set([...instances.values()].flatMap(({ record: { port } }) => port ?? [])),
   };
   const add = (record: LocalRecord) => {
@@ -96,17 +98,17 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     return instance;
   };
   try {
-    await installations.tidy();
+    await installations.removePartial();
     const records = await folder.records();
     const known = new Set(records.map(({ id }) => id));
     for (const id of await folder.servers()) {
       if (known.has(id)) continue;
-      // A delete takes the server's folder away before the record: this record was lost, and the data may be wanted.
-      log.log("warn", "A local database has lost its record; its data are left as they are", {
+      // A delete removes the data before the record, so this data was not meant to be deleted.
+      log.log("warn", "Found local database files without a record. Leaving them in place", {
         code: "LocalRecordMissing",
         id,
       });
-      gone.add(id); // not to be given again: a server is made in an empty folder
+      gone.add(id); // Reusing the id would overwrite the data.
     }
     for (const record of records) add(record);
   } catch (error) {
@@ -114,18 +116,18 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     throw error;
   }
 
-  /** Runs one call under its deadline; `sent` tells whether anything was handed over. */
+  /** Runs a call with a timeout and classifies its errors. */
   async function perform<T>(
     verb: CallVerb,
     { signal }: CallOptions,
-    job: (call: Handing) => T | Promise<T>,
+    job: (call: WriteGuard) => T | Promise<T>,
     beforeSend?: () => void,
   ): Promise<T> {
     if (closing.signal.aborted) fail(verb, "retryable", "the provider was closed", "Closed");
     let sent = false;
     let fence: { readonly error: unknown } | undefined;
-    const give = (inner: AbortSignal): Handing => ({
-      hand: () => {
+    const guardFor = (inner: AbortSignal): WriteGuard => ({
+      beforeWrite: () => {
         inner.throwIfAborted();
         try {
           beforeSend?.();
@@ -139,17 +141,17 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     });
     try {
       return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, async (inner) => {
-        const result = await job(give(inner));
-        await options.beforeAnswer?.(verb, inner);
+        const result = await job(guardFor(inner));
+        await options.beforeReturn?.(verb, inner);
         return result;
       });
     } catch (cause) {
       if (cause instanceof ProviderError || (fence !== undefined && fence.error === cause)) throw cause;
-      const errorClass = sent && mutates(verb) ? lostClass(verb) : "retryable";
+      const errorClass = sent && mutates(verb) ? lostResponseClass(verb) : "retryable";
       const why = cause instanceof DeadlineError || !(cause instanceof Error)
-        ? "no answer in time"
+        ? "timed out"
         : signal.aborted
-        ? "given up"
+        ? "canceled"
         : printable(cause.message, 200);
       throw new ProviderError(errorClass, `${ACTIONS[verb]}: ${why}`, { cause });
     }
@@ -158,13 +160,13 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
   function instanceOf(verb: CallVerb, id: string): Instance {
     const instance = instances.get(id);
     if (instance === undefined) {
-      fail(verb, "absent", `there is no database "${printable(id, 253)}"`, "NotFound");
+      fail(verb, "absent", `database "${printable(id, 253)}" does not exist`, "NotFound");
     }
     return instance;
   }
 
-  async function create(request: CreateRequest, { hand }: Handing): Promise<Instance> {
-    const build = checked(request, builds);
+  async function create(request: CreateRequest, { beforeWrite }: WriteGuard): Promise<Instance> {
+    const build = validateCreate(request, builds);
     const id = idOf(request.clientToken);
     const { name, engine, sizeGb, tags, password } = request;
     const superuserPassword = crypto.randomUUID();
@@ -176,14 +178,21 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
       fail(
         "create",
         "exists",
-        `${id} was made with other parameters under the same token`,
+        `${id} was already created with the same token and different parameters`,
         "IdempotencyMismatch",
       );
     }
-    if (gone.has(id)) fail("create", "exists", `the token was used for ${id}, which is gone`, "TokenUsed");
+    if (gone.has(id)) {
+      fail("create", "exists", `the token was used for ${id}, which has been deleted`, "TokenUsed");
+    }
     const record: LocalRecord = {
       format: 1,
-      ...{ id, name, engine, sizeGb, tags, superuserPassword },
+      id,
+      name,
+      engine,
+      sizeGb,
+      tags,
+      superuserPassword,
       version: formatVersion(build.version),
       createdAt: new Date(clock.now()).toISOString(),
       request: requestDigest(request, superuserPassword),
@@ -193,19 +202,19 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
       username: MASTER_USERNAME,
       ...(verifier === undefined ? {} : { verifier }),
     };
-    // Two creates of one token meet here: the second waits for the first and finds it.
+    // Serialize creates, so that concurrent requests with the same token get the same database.
     return await creating.run(async () => {
       const made = instances.get(id);
       if (made !== undefined) return made;
-      hand();
+      beforeWrite();
       await folder.save(record);
       return add(record);
     });
   }
-  const creating = new Turns(1);
+  const creating = new Semaphore(1);
   let ended: Promise<void> | undefined;
 
-  async function modify(id: string, request: ModifyRequest, { hand }: Handing): Promise<Instance> {
+  async function modify(id: string, request: ModifyRequest, { beforeWrite }: WriteGuard): Promise<Instance> {
     const instance = instanceOf("modify", id);
     const { password } = request;
     if (password !== undefined && !isUsablePassword(password)) {
@@ -213,8 +222,8 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     }
     const verifier = password === undefined ? undefined : await scramVerifier(password);
     await instance.update((record) => {
-      const next = changed(instance.database, record, request, verifier);
-      if (next !== undefined) hand();
+      const next = applyChange(instance.database, record, request, verifier);
+      if (next !== undefined) beforeWrite();
       return next;
     });
     return instance;
@@ -237,28 +246,28 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
       return await perform(
         "create",
         call,
-        async (handing) => (await create(request, handing)).database,
+        async (guard) => (await create(request, guard)).database,
         call.beforeSend,
       );
     },
     async modify(id, request, call) {
-      return await perform("modify", call, async (handing) => {
-        return (await modify(id, request, handing)).database;
+      return await perform("modify", call, async (guard) => {
+        return (await modify(id, request, guard)).database;
       }, call.beforeSend);
     },
     async delete(id, call) {
-      await perform("delete", call, async ({ hand }) => {
+      await perform("delete", call, async ({ beforeWrite }) => {
         const instance = instanceOf("delete", id);
         await instance.update((record) => {
-          const next = deleted(instance.database, record, call.finalSnapshot);
-          if (next !== undefined) hand();
+          const next = applyDelete(instance.database, record, call.finalSnapshot);
+          if (next !== undefined) beforeWrite();
           return next;
         });
       }, call.beforeSend);
     },
     async prepare(version) {
       const build = buildOf(version, builds);
-      if (build === undefined) throw new Error(`There is no PostgreSQL ${version} for this machine`);
+      if (build === undefined) throw new Error(`PostgreSQL ${version} is not available for this platform`);
       await installations.path(formatVersion(build.version));
     },
     async close() {
@@ -268,7 +277,7 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
   };
 
   async function end(): Promise<void> {
-    closing.abort(new Error("The provider ends"));
+    closing.abort(new Error("The provider is closing"));
     const ends = await Promise.allSettled([...instances.values()].map((instance) => instance.close()));
     await installations.end();
     if (keep) folder.release();
@@ -278,14 +287,14 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
   }
 }
 
-/** What a call hands its write over by: in the same tick, or not at all. */
-interface Handing {
-  readonly hand: () => void;
+/** A mutation must call `beforeWrite` in the tick that starts its write. */
+interface WriteGuard {
+  readonly beforeWrite: () => void;
 }
 
-export { closedOnTheWay } from "./folder.ts";
+export { findInaccessibleFolder } from "./folder.ts";
 
-/** Ends the servers of a folder that a process left which was killed, and removes it. Nothing there: nothing is done. */
+/** Stops any servers that a crashed process left in a data folder, and removes the folder if it exists. */
 export async function removeLocalFolder(
   path: string,
   { clock, random }: Pick<LocalProviderOptions, "clock" | "random">,
@@ -295,13 +304,13 @@ export async function removeLocalFolder(
   await removeAll(await LocalFolder.open(path, "gone", clock), { clock, random });
 }
 
-/** Ends whatever runs in a folder, also what no record names, and removes it. */
+/** Stops all servers, including those without a record, and removes the folder. */
 async function removeAll(
   folder: LocalFolder,
   { clock, random }: Pick<LocalProviderOptions, "clock" | "random">,
 ): Promise<void> {
   for (const id of await folder.servers()) {
-    const binaries = () => Promise.reject(new Error("Nothing is started any more"));
+    const binaries = () => Promise.reject(new Error("Cannot start a server during cleanup"));
     await new LocalServer({ clock, random, folder: folder.serverFolder(id), binaries }).remove();
   }
   await folder.remove();

@@ -1,5 +1,5 @@
 /**
- * What a call asks for, held against the database as it is: the next record, or what stands against it.
+ * Validates requests to the local provider and computes the resulting records.
  *
  * @module
  */
@@ -12,54 +12,54 @@ import { formatVersion, satisfies } from "../postgres/versions.ts";
 import { type Build, buildOf } from "./binaries.ts";
 import type { LocalRecord } from "./record.ts";
 
-/** Throws what stands against a call. */
+/** Throws a {@linkcode ProviderError} for a call. */
 export function fail(verb: CallVerb, errorClass: ProviderErrorClass, what: string, code: string): never {
   throw new ProviderError(errorClass, `${ACTIONS[verb]}: ${what}`, { code });
 }
 
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
 
-/** 100 bits of SHA-256 of the token: never the same for two. */
+/** Derives a database id from 100 bits of the token's SHA-256 hash. */
 export function idOf(clientToken: string): string {
   const bytes = createHash("sha256").update(clientToken).digest();
   return `local-${[...bytes.subarray(0, 20)].map((byte) => ALPHABET[byte & 31]).join("")}`;
 }
 
-/** The build for a create; throws `rejected` for what can never be. */
-export function checked(request: CreateRequest, builds: readonly Build[]): Build {
+/** Validates a create request and returns the build to use. */
+export function validateCreate(request: CreateRequest, builds: readonly Build[]): Build {
   const { engine, version, sizeGb, name, clientToken, password } = request;
   const refuse = (what: string) => fail("create", "rejected", what, "InvalidParameter");
   if (!/^postgres(ql)?$/i.test(engine)) {
-    refuse(`engine "${printable(engine, 63)}" cannot be had on this machine; use postgres`);
+    refuse(`engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
   }
   if (!Number.isInteger(sizeGb) || sizeGb < 1 || sizeGb > 65_536) {
-    refuse(`sizeGb ${sizeGb} is not a whole number from 1 to 65536`);
+    refuse(`sizeGb must be an integer from 1 to 65536, not ${sizeGb}`);
   }
-  if (clientToken === "" || name === "") refuse("a name and a client token are needed");
+  if (clientToken === "" || name === "") refuse("a name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
   const build = buildOf(version, builds);
   const have = builds.map((known) => formatVersion(known.version)).join(", ");
-  return build ?? refuse(`version "${printable(version, 63)}" cannot be had; there are ${have}`);
+  return build ?? refuse(`version "${printable(version, 63)}" is not available. Use one of: ${have}`);
 }
 
-/** The record after a change; nothing when nothing changes. Throws what stands against it. */
-export function changed(
+/** Validates a change and returns the new record, or `undefined` if the record is unchanged. */
+export function applyChange(
   database: Database,
   record: LocalRecord,
   { version, sizeGb, tags = {}, password, deletionProtection }: ModifyRequest,
   verifier: string | undefined,
 ): LocalRecord | undefined {
-  if (record.phase === "deleting") fail("modify", "busy", "it is being deleted", "InvalidState");
+  if (record.phase === "deleting") fail("modify", "busy", "the database is being deleted", "InvalidState");
   const work = version !== undefined || sizeGb !== undefined || password !== undefined;
   if (work && database.state !== "Available") {
-    fail("modify", "busy", `it is ${database.providerState}`, "InvalidState");
+    fail("modify", "busy", `the database is in state ${database.providerState}`, "InvalidState");
   }
   const [major = 0, minor = 0] = record.version.split(".").map(Number);
   if (version !== undefined && !satisfies({ major, minor }, version)) {
     fail(
       "modify",
       "rejected",
-      `it has version ${record.version}, and its binaries stay as they are; create another resource with version "${
+      `cannot change version ${record.version}. Create a resource with version "${
         printable(version, 63)
       }" and move the data`,
       "InvalidParameter",
@@ -69,7 +69,7 @@ export function changed(
     fail(
       "modify",
       "rejected",
-      `sizeGb ${sizeGb} is less than ${record.sizeGb}; a size never shrinks`,
+      `cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
       "InvalidParameter",
     );
   }
@@ -80,7 +80,7 @@ export function changed(
   }
   const after: LocalRecord = {
     ...record,
-    sizeGb: sizeGb ?? record.sizeGb, // a quota that nothing enforces
+    sizeGb: sizeGb ?? record.sizeGb, // The size is recorded but not enforced.
     tags: Object.fromEntries(next),
     protected: deletionProtection ?? record.protected,
     ...(verifier === undefined ? {} : { verifier, stale: true }),
@@ -88,8 +88,8 @@ export function changed(
   return JSON.stringify(after) === JSON.stringify(record) ? undefined : after;
 }
 
-/** The record of a database whose delete is accepted; nothing when that was so before. */
-export function deleted(
+/** Validates a delete and returns the new record, or `undefined` if deletion has already started. */
+export function applyDelete(
   database: Database,
   record: LocalRecord,
   finalSnapshot: string | undefined,
@@ -99,13 +99,13 @@ export function deleted(
     fail(
       "delete",
       "rejected",
-      "this provider takes no snapshots; use pg_dump and another deletionPolicy",
+      "this provider does not support snapshots. Back up with pg_dump, then change deletionPolicy",
       "SnapshotUnsupported",
     );
   }
   if (database.state !== "Available" && database.state !== "Failed") {
-    fail("delete", "busy", `it is ${database.providerState}`, "InvalidState");
+    fail("delete", "busy", `the database is in state ${database.providerState}`, "InvalidState");
   }
-  if (record.protected) fail("delete", "rejected", "it has deletion protection", "DeletionProtected");
+  if (record.protected) fail("delete", "rejected", "deletion protection is enabled", "DeletionProtected");
   return { ...record, phase: "deleting" };
 }

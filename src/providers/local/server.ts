@@ -1,27 +1,34 @@
 /**
- * One PostgreSQL server on this machine: its folder is made, and its process started, found again, watched and ended.
+ * Initializes, starts and stops a PostgreSQL server.
  *
- * The process is detached: neither a Ctrl-C that is meant for the operator nor a kill -9 of it ends a database that is
- * at work. The next operator finds it by postmaster.pid and takes it over.
+ * The server runs detached, so it survives an operator crash. The next operator finds it through
+ * postmaster.pid.
  *
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
 import { DeadlineError, sleep, withDeadline } from "../../util/wait.ts";
-import { asServer, giveToServer, isOurs, processesOf, signalOurs, untilEnded } from "./processes.ts";
+import { pathExists } from "../files.ts";
+import {
+  asServer,
+  chownToServer,
+  processesOf,
+  signalServer,
+  usesDataFolder,
+  waitForExit,
+} from "./processes.ts";
 import { SUPERUSER } from "./sql.ts";
 
-/** Longest time of a start, of a fast shutdown, and of an immediate one, in milliseconds. */
+/** Timeouts for startup, fast shutdown and immediate shutdown. */
 const START_MS = 60_000;
 const FAST_MS = 10_000;
 const IMMEDIATE_MS = 5_000;
-/** Time between looks at a server that starts, in milliseconds. */
-const LOOK_MS = 20;
-/** Ports are taken from here, below those that systems give to outgoing connections. */
+const POLL_MS = 20;
+/** This range is below the ephemeral ports used for outgoing connections. */
 const PORTS = { from: 20_000, count: 12_000 };
 
-/** What each server is started with: small, for many of them on one machine, and reached over loopback alone. */
+/** Settings for a small, loopback-only server, so that many fit on one machine. */
 const SETTINGS: Readonly<Record<string, string | number>> = {
   listen_addresses: "127.0.0.1",
   unix_socket_directories: "",
@@ -33,20 +40,20 @@ const SETTINGS: Readonly<Record<string, string | number>> = {
   min_wal_size: "32MB",
   max_wal_size: "256MB",
   jit: "off",
-  dynamic_shared_memory_type: "mmap", // in the data folder, and so removed with it
+  dynamic_shared_memory_type: "mmap", // Stored in the data folder and removed with it.
   logging_collector: "on",
-  log_filename: "postgres-%a.log", // at most a week of them
+  log_filename: "postgres-%a.log", // Keeps one week of logs.
   log_truncate_on_rotation: "on",
   log_rotation_size: 0,
 };
 
-/** What a {@linkcode LocalServer} is made of. */
+/** Options for {@linkcode LocalServer}. */
 export interface LocalServerOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Its folder, known to it alone; made by {@linkcode LocalServer.initialise}. */
+  /** The server's own folder, which {@linkcode LocalServer.initialize} creates. */
   readonly folder: string;
-  /** Folder of its major's `bin`. */
+  /** Returns the `bin` folder. */
   readonly binaries: () => Promise<string>;
 }
 
@@ -58,26 +65,25 @@ export interface RunningServer {
   readonly ended: Promise<void>;
 }
 
-/** One server. Its methods are called one at a time. */
+/** A PostgreSQL server. Its methods must not be called concurrently. */
 export class LocalServer {
   readonly #data: string;
-  /** The process that runs, as far as is known. */
   #running: Omit<RunningServer, "port"> | undefined;
 
   constructor(private readonly options: LocalServerOptions) {
     this.#data = `${options.folder}/data`;
   }
 
-  /** Makes an empty cluster; what an earlier try left is ended and removed. */
-  async initialise(superuserPassword: string): Promise<void> {
+  /** Runs initdb, after removing anything left by an earlier attempt. */
+  async initialize(superuserPassword: string): Promise<void> {
     await this.remove();
     const { folder, binaries } = this.options;
     const bin = await binaries();
     await Deno.mkdir(folder, { recursive: true, mode: 0o700 });
     const passwordFile = `${folder}/password`;
     await Deno.writeTextFile(passwordFile, superuserPassword, { mode: 0o600 });
-    await giveToServer(passwordFile);
-    await giveToServer(folder);
+    await chownToServer(passwordFile);
+    await chownToServer(folder);
     const output = await new Deno.Command(`${bin}/initdb`, {
       args: [
         ...["-D", this.#data, "-U", SUPERUSER, "-A", "scram-sha-256", `--pwfile=${passwordFile}`],
@@ -87,21 +93,21 @@ export class LocalServer {
     }).output();
     if (!output.success) {
       const why = new TextDecoder().decode(output.stderr).trim().slice(-400);
-      throw new Error(`Making a PostgreSQL cluster ended with ${output.code}: ${why}`);
+      throw new Error(`initdb exited with code ${output.code}: ${why}`);
     }
     await Deno.remove(passwordFile);
   }
 
-  /** The process that an operator before this one started, if it lives and takes connections or is about to. */
+  /** Reattaches to a server that an earlier operator process started, if it is still running. */
   async adopt(signal: AbortSignal): Promise<RunningServer | undefined> {
     const { pid } = await this.#pidFile();
-    if (pid === undefined || !await isOurs(pid, this.#data)) return undefined;
-    const running = this.#note({ pid, ended: untilEnded(this.options.clock, pid, this.#data) });
+    if (pid === undefined || !await usesDataFolder(pid, this.#data)) return undefined;
+    const running = this.#track({ pid, ended: waitForExit(this.options.clock, pid, this.#data) });
     const port = await this.#ready(running, signal);
     return port === undefined ? undefined : { ...running, port };
   }
 
-  /** Starts the process and waits until it takes connections. Rejects, with what it said, when it does not. */
+  /** Starts the server and waits until it accepts connections. On failure, the error includes its stderr. */
   async start(port: number, signal: AbortSignal): Promise<RunningServer> {
     const bin = await this.options.binaries();
     const settings = Object.entries({ ...SETTINGS, port });
@@ -109,40 +115,40 @@ export class LocalServer {
       args: ["-D", this.#data, ...settings.flatMap(([key, value]) => ["-c", `${key}=${value}`])],
       ...asServer(),
       stdout: "null",
-      stderr: "piped", // until its own collector takes over
+      stderr: "piped", // Only startup errors appear here. Later output goes to the log files.
       detached: true,
     }).spawn();
-    const words = new FirstWords(child.stderr);
-    const running = this.#note({ pid: child.pid, ended: child.status.then(() => {}) });
+    const stderr = new OutputCapture(child.stderr);
+    const running = this.#track({ pid: child.pid, ended: child.status.then(() => {}) });
     const ready = await this.#ready(running, signal) !== undefined;
     if (!ready) await this.#end(running);
-    await words.stop();
+    await stderr.stop();
     if (!ready) {
       signal.throwIfAborted();
       throw new Error(
-        `Starting PostgreSQL on port ${port} failed: ${words.text.trim().slice(-400) || "no word"}`,
+        `Starting PostgreSQL on port ${port} failed: ${stderr.text.trim().slice(-400) || "no output"}`,
       );
     }
     return { ...running, port };
   }
 
-  /** Ends the process, if there is one: sessions are broken off, data are safe. */
+  /** Stops the server, disconnecting clients and keeping the data. */
   async stop(): Promise<void> {
     if (this.#running !== undefined) return await this.#end(this.#running);
     const { pid } = await this.#pidFile();
-    if (pid !== undefined) await this.#endStranger(pid);
+    if (pid !== undefined) await this.#stopOrphan(pid);
   }
 
-  /** Ends whatever works on its folder, and removes that. */
+  /** Stops all processes that use the server's folder, and removes the folder. */
   async remove(): Promise<void> {
     await this.stop();
-    if (!await isThere(this.options.folder)) return;
-    // An initdb of an operator that was killed, or a server that has not written its pid yet.
-    for (const pid of await processesOf(this.#data)) await this.#endStranger(pid, "SIGKILL");
+    if (!await pathExists(this.options.folder)) return;
+    // The pid file misses an orphaned initdb and a server that is still starting.
+    for (const pid of await processesOf(this.#data)) await this.#stopOrphan(pid, "SIGKILL");
     await Deno.remove(this.options.folder, { recursive: true });
   }
 
-  /** A port of loopback that nobody listens on and that is not in `taken`. */
+  /** Returns a free loopback port that is not in `taken`. */
   freePort(taken: ReadonlySet<number>): number {
     for (let tries = 0; tries < 1_000; tries++) {
       const port = PORTS.from + Math.floor(this.options.random.next() * PORTS.count);
@@ -157,7 +163,7 @@ export class LocalServer {
     throw new Error("Finding a free port failed after 1000 tries");
   }
 
-  #note(running: Omit<RunningServer, "port">): Omit<RunningServer, "port"> {
+  #track(running: Omit<RunningServer, "port">): Omit<RunningServer, "port"> {
     this.#running = running;
     running.ended.then(() => {
       if (this.#running === running) this.#running = undefined;
@@ -165,11 +171,11 @@ export class LocalServer {
     return running;
   }
 
-  /** Ends a process that this one did not start. */
-  async #endStranger(pid: number, first?: Deno.Signal): Promise<void> {
+  /** Stops a process that is not a child of this one. */
+  async #stopOrphan(pid: number, first?: Deno.Signal): Promise<void> {
     const over = new AbortController();
-    const ended = untilEnded(this.options.clock, pid, this.#data, over.signal);
-    ended.catch(() => {}); // given up below
+    const ended = waitForExit(this.options.clock, pid, this.#data, over.signal);
+    ended.catch(() => {}); // The abort below rejects this promise.
     try {
       await this.#end({ pid, ended }, first);
     } finally {
@@ -180,19 +186,19 @@ export class LocalServer {
   async #end({ pid, ended }: Omit<RunningServer, "port">, first: Deno.Signal = "SIGINT"): Promise<void> {
     const { clock } = this.options;
     const steps = [[first, FAST_MS], ["SIGQUIT", IMMEDIATE_MS], ["SIGKILL", IMMEDIATE_MS]] as const;
-    const action = `Ending PostgreSQL (pid ${pid})`;
+    const action = `Stopping PostgreSQL (pid ${pid})`;
     for (const [signal, ms] of steps) {
-      await signalOurs(pid, this.#data, signal);
+      await signalServer(pid, this.#data, signal);
       const over = withDeadline({ clock, ms, action }, () => ended).then(() => true, (error: unknown) => {
         if (error instanceof DeadlineError) return false;
         throw error;
       });
       if (await over) return;
     }
-    throw new Error(`${action} failed: it outlived SIGKILL`);
+    throw new Error(`${action} failed: still running after SIGKILL`);
   }
 
-  /** Waits until the process takes connections; resolves with its port, or nothing when it ends or takes too long. */
+  /** Returns the port once the server accepts connections, or `undefined` if it exits or times out. */
   async #ready(
     { pid, ended }: Omit<RunningServer, "port">,
     signal: AbortSignal,
@@ -206,12 +212,11 @@ export class LocalServer {
     while (clock.monotonic() < end && !over && !signal.aborted) {
       const file = await this.#pidFile();
       if (file.pid === pid && file.status === "ready") return file.port;
-      await sleep(clock, LOOK_MS);
+      await sleep(clock, POLL_MS);
     }
     return undefined;
   }
 
-  /** postmaster.pid: pid, data folder, start, port, sockets, address, memory, status. */
   async #pidFile(): Promise<{ pid?: number; port?: number; status?: string }> {
     let text: string;
     try {
@@ -226,15 +231,15 @@ export class LocalServer {
   }
 }
 
-/** What a process says at first; it is bounded, and ends with {@linkcode FirstWords.stop}. */
-class FirstWords {
+/** Captures the beginning of a process's output. */
+class OutputCapture {
   text = "";
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #reading: Promise<void>;
 
   constructor(stream: ReadableStream<Uint8Array>) {
     this.#reader = stream.getReader();
-    this.#reading = this.#read().catch(() => {}); // nothing more is said
+    this.#reading = this.#read().catch(() => {});
   }
 
   async #read(): Promise<void> {
@@ -246,16 +251,8 @@ class FirstWords {
     }
   }
 
-  /** Reads no more: whoever goes on writes into nothing. */
   async stop(): Promise<void> {
     await this.#reader.cancel().catch(() => {});
     await this.#reading;
   }
-}
-
-async function isThere(path: string): Promise<boolean> {
-  return await Deno.stat(path).then(() => true, (error: unknown) => {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
-  });
 }

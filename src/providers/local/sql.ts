@@ -1,5 +1,5 @@
 /**
- * What is done on a server of ours as its superuser. Every step may be done again.
+ * Idempotent SQL operations that the local provider runs as the superuser.
  *
  * @module
  */
@@ -7,11 +7,10 @@
 import type { Client } from "pg";
 import { identifier, literal, setPassword } from "../postgres/statements.ts";
 
-/** Longest wait for a connection and for an answer, in milliseconds. */
 const CONNECT_MS = 10_000;
 const QUERY_MS = 60_000;
 
-/** A server, as its superuser reaches it. */
+/** Connection details for a server's superuser. */
 export interface Superuser {
   readonly port: number;
   readonly password: string;
@@ -33,7 +32,7 @@ async function connected(superuser: Superuser, work: (client: Client) => Promise
     query_timeout: QUERY_MS,
     application_name: "externaldatabase-operator",
   });
-  client.on("error", () => {}); // a server that ends meanwhile fails the statement; unheard it would end this process
+  client.on("error", () => {}); // An unhandled error event would crash the process.
   try {
     await client.connect();
     await work(client);
@@ -42,7 +41,7 @@ async function connected(superuser: Superuser, work: (client: Client) => Promise
   }
 }
 
-/** Makes the owner and its database, or what of them is missing. */
+/** Creates the owner role and its database if they do not exist. */
 export async function setUp(
   superuser: Superuser,
   { database, username, verifier }: {
@@ -68,7 +67,7 @@ export async function setUp(
   });
 }
 
-/** Gives the owner another password; its open sessions go on. */
+/** Changes the owner's password. Open sessions stay connected. */
 export async function changePassword(
   superuser: Superuser,
   username: string,

@@ -1,31 +1,37 @@
 /**
- * Databases of a folder as the port shows them.
+ * Converts local records to the types of the provider interface.
  *
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
-import type { Database, DatabasePage, ListOptions } from "../provider.ts";
+import type { Database, DatabasePage, ListOptions, ProviderInfo } from "../provider.ts";
 import type { LocalRecord } from "./record.ts";
 import { idOf } from "./requests.ts";
 
-/** A record, and what is known of its server, as a database. */
+/** Combines a record and its server's state into a {@linkcode Database}. */
 export function databaseOf(
   record: LocalRecord,
   state: Pick<Database, "state" | "providerState" | "unknownState">,
 ): Database {
   const { id, name, engine, version, sizeGb, tags, createdAt, port, phase, database, username } = record;
-  const served = phase === "ready" || phase === "deleting";
+  const provisioned = phase === "ready" || phase === "deleting";
   return {
-    ...{ id, name, engine, version, sizeGb, tags, createdAt },
+    id,
+    name,
+    engine,
+    version,
+    sizeGb,
+    tags,
+    createdAt,
     original: id === idOf(clientTokenOf(tags)),
     ...state,
-    ...(served && port !== undefined ? { endpoint: `127.0.0.1:${port}` } : {}),
+    ...(provisioned && port !== undefined ? { endpoint: `127.0.0.1:${port}` } : {}),
     access: { type: "postgresql", database, username },
     deletionProtection: record.protected,
   };
 }
 
-/** One page of them, by id. */
+/** Returns one page of the matching databases, sorted by id. */
 export function pageOf(
   databases: Iterable<Database>,
   { tags, pageToken = "", limit = 100 }: ListOptions,
@@ -37,4 +43,16 @@ export function pageOf(
   const items = found.slice(0, Math.min(100, Math.max(1, Math.trunc(limit))));
   const last = items.at(-1);
   return { items, ...(items.length < found.length && last ? { nextPageToken: last.id } : {}) };
+}
+
+/** Returns the local provider's capabilities. */
+export function localInfo(account: string, timeoutMs: number): ProviderInfo {
+  return {
+    account: `local/${account}`,
+    clientTokens: true,
+    readLagSeconds: 0,
+    effectBoundSeconds: Math.ceil(timeoutMs / 1_000),
+    passwords: "always",
+    deletionProtection: true,
+  };
 }

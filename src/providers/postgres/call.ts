@@ -1,12 +1,12 @@
 /**
- * One call of the port on its way: its signal, its fence, and whether anything that changes something was sent.
+ * Tracks whether a provider call has sent a mutation, which determines how its errors are classified.
  *
  * @module
  */
 import { ACTIONS, type CallVerb } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 
-/** State of one call. */
+/** The state of one provider call, which may send several statements. */
 export class Call {
   #sent = false;
   #fence: { readonly error: unknown } | undefined;
@@ -18,20 +18,22 @@ export class Call {
     private readonly isLate: () => boolean = () => false,
   ) {}
 
-  /** Whether a mutating statement was handed to the driver: from then on a lost answer is an unknown outcome. */
+  /** Whether a mutating statement was sent. If so, a lost connection leaves the outcome unknown. */
   get sent(): boolean {
     return this.#sent;
   }
 
   /**
-   * To be called in the tick that hands over a mutating statement. Asks the fence (rule 21) before the first: the
-   * others follow on the same session, which the server ends when it hears nothing of it for some seconds. Throws when it
-   * is too late for a statement to end within the call: how long a call may take effect would not be bounded (rule 5).
+   * Must be called in the tick that sends a mutating statement. Throws if the statement could outlast the
+   * call's timeout.
+   *
+   * Only the first statement runs `beforeSend`. The others use the same session, which the server closes if
+   * this process stalls.
    */
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = this.#sent ? "no time left for the next step" : "no time left to send it";
+      const what = this.#sent ? "timed out between statements" : "timed out before sending a statement";
       throw new ProviderError(this.#sent ? "unknown" : "retryable", `${ACTIONS[this.verb]}: ${what}`, {
         code: "Timeout",
       });
@@ -46,12 +48,12 @@ export class Call {
     this.#sent = true;
   }
 
-  /** Nothing of it is there any more: what had been made was taken back. */
-  takenBack(): void {
+  /** Records that all changes made by this call were rolled back. */
+  markRolledBack(): void {
     this.#sent = false;
   }
 
-  /** Whether `error` is what `beforeSend` threw. */
+  /** Returns true if `beforeSend` threw this error. */
   isFence(error: unknown): boolean {
     return this.#fence !== undefined && this.#fence.error === error;
   }

@@ -1,8 +1,9 @@
 /**
- * Creating: role and record in one transaction, then the database, then its opening.
+ * Creates a database in three steps: create the owner role with its record, create the database, allow
+ * connections.
  *
- * The record is the token's memory: role names are unique on a server, and this one is derived from the token. A create
- * that meets its own earlier one goes on where that stopped.
+ * The role name is derived from the client token, so a repeated create finds the earlier attempt and resumes
+ * it.
  *
  * @module
  */
@@ -12,10 +13,10 @@ import { ACTIONS, printable } from "../classify.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
-import { absent, isRefusal, refusalClassOf, sqlState } from "./errors.ts";
+import { absent, classifySqlState, isStatementError, sqlState } from "./errors.ts";
 import { databaseName } from "./names.ts";
 import type { DatabaseRecord } from "./record.ts";
-import { CREATE_INTERRUPTED, type Found } from "./rows.ts";
+import { type CatalogEntry, CREATE_INTERRUPTED } from "./rows.ts";
 import type { Server, ServerSet } from "./servers.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Session } from "./session.ts";
@@ -31,60 +32,66 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.create;
 
-/** Makes the database of a token, or gives the one that is there. */
+/** Creates a database, or returns the database already created with the same token. */
 export async function create(servers: ServerSet, request: CreateRequest, call: Call): Promise<Database> {
   check(request);
   const { name, tags, clientToken, password } = request;
   const verifier = password === undefined ? undefined : await scramVerifier(password);
   const server = await servers.choose(call, request.version, clientToken);
-  const identity = server.facts!.identity;
-  const own = databaseName({ namespace: tags[TAG.namespace], name, clientToken });
+  const identity = server.info!.identity;
+  const derivedName = databaseName({ namespace: tags[TAG.namespace], name, clientToken });
   return await server.run(call, async (session) => {
-    const read = () => server.read(call, session, own, identity);
-    if (!await session.lock(own)) {
+    const read = () => server.read(call, session, derivedName, identity);
+    if (!await session.lock(derivedName)) {
       const found = await read();
       if (found !== undefined) return sameRequest(found, request).database;
-      throw new ProviderError("busy", `${ACTION}: another session works on ${own}`, { code: "Locked" });
+      throw new ProviderError("busy", `${ACTION}: ${derivedName} is locked by another session`, {
+        code: "Locked",
+      });
     }
     const found = await read();
     if (found !== undefined) sameRequest(found, request);
     const record = found?.record ??
       { ...await firstRecord(session, request), server: identity, address: server.label };
     if (found !== undefined && (record.ready || record.deleting === true)) return found.database;
-    await make(call, session, { server, name: own, found, record, verifier });
-    const made = await read();
-    if (made === undefined) {
-      throw new ProviderError("unknown", `${ACTION}: ${own} was made and is gone again`, {
-        code: "Vanished",
-      });
+    await runSteps(call, session, { server, name: derivedName, found, record, verifier });
+    const created = await read();
+    if (created === undefined) {
+      throw new ProviderError(
+        "unknown",
+        `${ACTION}: ${derivedName} was deleted immediately after it was created`,
+        {
+          code: "Vanished",
+        },
+      );
     }
-    return made.database;
+    return created.database;
   });
 }
 
-interface Making {
+interface CreateContext {
   readonly server: Server;
   readonly name: string;
-  /** What an earlier create has left. */
-  readonly found: Found | undefined;
+  /** The result of an earlier, interrupted create. */
+  readonly found: CatalogEntry | undefined;
   readonly record: DatabaseRecord;
-  /** Of the password, where one is asked for. */
+  /** The SCRAM verifier, if the request has a password. */
   readonly verifier: string | undefined;
 }
 
-/** The three steps, or those that an earlier create did not come to. */
-async function make(call: Call, session: Session, making: Making): Promise<void> {
-  const { server, name, found, record, verifier } = making;
+/** Runs the steps that have not completed yet. */
+async function runSteps(call: Call, session: Session, context: CreateContext): Promise<void> {
+  const { server, name, found, record, verifier } = context;
   if (found === undefined) {
-    await session.mutate(createRole(name, record, server.facts!.version.major, verifier));
+    await session.mutate(createRole(name, record, server.info!.version.major, verifier));
   }
   try {
-    // The create that was interrupted may have had another password: of an open database only a change sets it.
+    // The interrupted create may have used a different password.
     if (found !== undefined && verifier !== undefined) await session.mutate(setPassword(name, verifier));
     await completeSteps(session, name, found?.row.database === true, record);
   } catch (error) {
-    if (!isRefusal(error)) throw error;
-    await undo(call, session, name, error);
+    if (!isStatementError(error)) throw error;
+    await rollBack(call, session, name, error);
     throw error;
   }
 }
@@ -100,15 +107,21 @@ async function completeSteps(
 }
 
 /**
- * Finishes a create that was interrupted, as a cloud finishes what it has accepted: the intent is on the server, and nobody
- * sends the create again once its database was found. No fence is asked, and none is needed: under the lock, and only while
- * the owner role is there and no delete has begun, whoever does it does the same. Where the server refuses, the database
- * is `Failed`, which lets it be deleted.
+ * Completes an interrupted create. Reads call this, because the operator does not repeat a create once it has
+ * found the database.
+ *
+ * It needs no leadership check: the steps are idempotent and run under the advisory lock. If the server
+ * rejects a step, the database is reported as `Failed` so that it can be deleted.
  */
-export async function finish(server: Server, found: Found, call: Call, session: Session): Promise<Database> {
+export async function finish(
+  server: Server,
+  found: CatalogEntry,
+  call: Call,
+  session: Session,
+): Promise<Database> {
   const { name, database } = found;
-  const identity = server.facts!.identity;
-  if (!await session.lock(name)) return database; // another does it
+  const identity = server.info!.identity;
+  if (!await session.lock(name)) return database; // Another session is completing it.
   const again = await server.read(call, session, name, identity);
   if (again === undefined) throw absent({ server: identity, name }, ACTIONS[call.verb]);
   const { record } = again;
@@ -116,41 +129,41 @@ export async function finish(server: Server, found: Found, call: Call, session: 
   try {
     await completeSteps(session, name, again.row.database === true, record);
   } catch (error) {
-    if (!isRefusal(error)) throw error;
+    if (!isStatementError(error)) throw error;
     return { ...again.database, state: "Failed", providerState: "CreateRefused" };
   }
   return (await server.read(call, session, name, identity))?.database ?? again.database;
 }
 
 /**
- * A refusal after the first step: takes back what was made, so that the answer is a definite one. Nothing of a
- * database is lost by it, for nobody could connect. Where that fails too, the outcome is `unknown`: the role is there.
+ * Rolls back a create that the server rejected partway. No data is lost, because connections were never
+ * allowed. If the rollback fails, the outcome is `unknown`.
  */
-async function undo(call: Call, session: Session, name: string, refusal: unknown): Promise<void> {
+async function rollBack(call: Call, session: Session, name: string, failure: unknown): Promise<void> {
   try {
     // After duplicate_database, the database with this name belongs to someone else.
-    if (sqlState(refusal) !== "42P04") await session.mutate(dropDatabase(name));
+    if (sqlState(failure) !== "42P04") await session.mutate(dropDatabase(name));
     await session.mutate(dropRole(name));
-    call.takenBack();
+    call.markRolledBack();
   } catch (cause) {
-    const state = sqlState(refusal) ?? "";
-    const what = refusal instanceof Error ? refusal.message : "refused";
+    const state = sqlState(failure) ?? "";
+    const what = failure instanceof Error ? failure.message : "refused";
     throw new ProviderError(
       "unknown",
-      `${ACTION}: ${printable(what)} (${refusalClassOf(state)}; its owner role is left for now)`,
+      `${ACTION}: ${printable(what)} (${classifySqlState(state)}; the owner role could not be removed)`,
       { code: state, cause },
     );
   }
 }
 
-/** Throws `exists` unless the database is what this request, or one like it, has made. */
-function sameRequest(found: Found, request: CreateRequest): Found {
+/** Throws `exists` unless the database was created with the same parameters. */
+function sameRequest(found: CatalogEntry, request: CreateRequest): CatalogEntry {
   if (found.record?.request === requestDigest(request)) return found;
   throw new ProviderError(
     "exists",
     found.record === undefined
-      ? `${ACTION}: there is a database ${found.name} already, which is not this operator's`
-      : `${ACTION}: ${found.name} was made with other parameters under the same token`,
+      ? `${ACTION}: database ${found.name} already exists and is not managed by this operator`
+      : `${ACTION}: ${found.name} was already created with the same token and different parameters`,
     { code: found.record === undefined ? "AlreadyExists" : "IdempotencyMismatch" },
   );
 }
@@ -161,9 +174,13 @@ async function firstRecord(session: Session, request: CreateRequest): Promise<Da
   );
   const version = versionOf(row?.version ?? 0);
   if (!satisfies(version, request.version)) {
-    throw new ProviderError("retryable", `${ACTION}: the server has become ${formatVersion(version)}`, {
-      code: "ServerChanged",
-    });
+    throw new ProviderError(
+      "retryable",
+      `${ACTION}: the server version changed to ${formatVersion(version)}`,
+      {
+        code: "ServerChanged",
+      },
+    );
   }
   const { name, sizeGb, tags } = request;
   return {
@@ -176,7 +193,7 @@ async function firstRecord(session: Session, request: CreateRequest): Promise<Da
   };
 }
 
-/** The parameters that a token stands for, as a short text that does not change with the order of keys. */
+/** Hashes the request's parameters, ignoring tag order. */
 function requestDigest({ name, engine, version, sizeGb, tags }: CreateRequest): string {
   const parts = [name, engine.toLowerCase(), version, sizeGb, Object.entries(tags).toSorted()];
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);
@@ -187,9 +204,9 @@ function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): 
     throw new ProviderError("rejected", `${ACTION}: ${what}`, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
-    refuse(`engine "${printable(engine, 63)}" is not on these servers; use postgres`);
+    refuse(`engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
   }
-  if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb ${sizeGb} is not a whole number from 1`);
-  if (clientToken === "" || name === "") refuse("a name and a client token are needed");
+  if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
+  if (clientToken === "" || name === "") refuse("a name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
 }

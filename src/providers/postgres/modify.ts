@@ -1,5 +1,6 @@
 /**
- * Changing: tags and the soft quota in the record, the password of the owner role; a version never.
+ * Updates a database's tags, size quota and password. The version belongs to the server and cannot be
+ * changed.
  *
  * @module
  */
@@ -10,7 +11,7 @@ import type { Call } from "./call.ts";
 import { absent } from "./errors.ts";
 import type { DatabaseId } from "./names.ts";
 import type { DatabaseRecord } from "./record.ts";
-import type { Found } from "./rows.ts";
+import type { CatalogEntry } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
 import { commentOnDatabase, commentOnRole, setPassword } from "./statements.ts";
@@ -18,7 +19,7 @@ import { satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.modify;
 
-/** Applies a change; the first tags on a database that nobody manages adopt it. */
+/** Applies a change. Tagging an unmanaged database adopts it. */
 export async function modify(
   server: Server,
   id: DatabaseId,
@@ -38,10 +39,12 @@ export async function modify(
     };
     if (!await session.lock(id.name)) {
       await read();
-      throw new ProviderError("busy", `${ACTION}: another session works on it`, { code: "InvalidState" });
+      throw new ProviderError("busy", `${ACTION}: the database is locked by another session`, {
+        code: "InvalidState",
+      });
     }
     const found = await read();
-    const record = changed(found, request, server.address.database);
+    const record = applyChange(found, request, server.address.database);
     const owned = found.row.role === true;
     const statements: string[] = [];
     if (record !== undefined) {
@@ -56,9 +59,9 @@ export async function modify(
   });
 }
 
-/** The record after the change; `undefined` when nothing of it changes. */
-function changed(
-  found: Found,
+/** Validates a change and returns the new record, or `undefined` if the record is unchanged. */
+function applyChange(
+  found: CatalogEntry,
   request: ModifyRequest,
   maintenance: string,
 ): DatabaseRecord | undefined {
@@ -66,22 +69,24 @@ function changed(
   const { version, sizeGb, tags = {}, password } = request;
   const onlyTags = version === undefined && sizeGb === undefined && password === undefined;
   if (!onlyTags && database.state !== "Available") {
-    throw new ProviderError("busy", `${ACTION}: it is ${database.providerState}`, { code: "InvalidState" });
+    throw new ProviderError("busy", `${ACTION}: the database is in state ${database.providerState}`, {
+      code: "InvalidState",
+    });
   }
   if (password !== undefined && database.access === undefined) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: it was adopted, and its owner is a role of somebody else, whose password stays as it is`,
+      `${ACTION}: cannot set the password of an adopted database, because the operator does not manage its owner role`,
       { code: "PasswordOfOwner" },
     );
   }
   if (version !== undefined && !satisfies(versionOf(row.version), version)) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: its server has version ${database.version}, and a database does not move to "${
+      `${ACTION}: cannot change to version "${
         printable(version, 63)
-      }" by itself: ` +
-        "upgrade the server (pg_upgrade), or create another resource with that version and move the data",
+      }" on a server that runs ${database.version}. ` +
+        "Upgrade the server with pg_upgrade, or create a new resource and move the data",
       { code: "VersionOfServer" },
     );
   }
@@ -89,7 +94,7 @@ function changed(
   if (sizeGb !== undefined && (!Number.isInteger(sizeGb) || sizeGb < record.sizeGb)) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: sizeGb ${sizeGb} is less than ${record.sizeGb}; a size never shrinks`,
+      `${ACTION}: cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
       { code: "InvalidParameter" },
     );
   }
@@ -102,12 +107,12 @@ function changed(
   return JSON.stringify(after) === JSON.stringify(record) ? undefined : after;
 }
 
-/** The first record of a database that is adopted. */
-function unmanaged({ name, row, database }: Found, maintenance: string): DatabaseRecord {
+/** Returns the initial record for a database that is being adopted. */
+function unmanaged({ name, row, database }: CatalogEntry, maintenance: string): DatabaseRecord {
   if (name === maintenance) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: the operator itself is connected to "${printable(name)}"; it cannot be adopted`,
+      `${ACTION}: cannot adopt "${printable(name)}", because the operator uses it for its own connections`,
       { code: "InvalidParameter" },
     );
   }

@@ -1,18 +1,13 @@
 /**
- * The provider for databases on PostgreSQL servers that are there already (14 and later).
+ * The provider for existing PostgreSQL servers, version 14 and later. Each resource gets a database and an
+ * owner role.
  *
- * A database is an owner role and a database of one name. What the provider promises, and why:
+ * Lists have no lag, because only primaries are used. Statements are sent in the first half of a call's
+ * timeout and may run for at most the other half. A stalled process can send one later, but only until the
+ * server closes its idle session. These limits add up to `effectBoundSeconds`.
  *
- * - `clientTokens`: the role's name is derived from the token, names of roles are unique on a server, and the server is
- *   chosen by the token: a repeated create meets the first. A token whose database was deleted is forgotten with it;
- *   nothing sends it again, for each new database has an incarnation of its own (rule 7).
- * - `readLagSeconds` 0: the catalogues of a primary show what was committed; a standby is refused.
- * - `effectBoundSeconds`: a statement leaves in the first half of the call's time, and the server ends it after as long as
- *   the second half. A process that was frozen with a statement in hand may send it later, but not later than the server's
- *   limit on silent sessions: that is added.
- *
- * Not seen by it: another operator on the same servers that connects to another maintenance database (advisory locks
- * are a database's own).
+ * Operators that share a server must connect to the same maintenance database, because advisory locks are per
+ * database.
  *
  * @module
  */
@@ -33,21 +28,21 @@ import { type CatalogRow, CREATE_INTERRUPTED } from "./rows.ts";
 import { type Server, ServerSet } from "./servers.ts";
 import { IDLE_SECONDS, statementMs } from "./session.ts";
 
-/** Databases that one query shows, where nobody asks for fewer; their sizes are to be measured within its time too. */
+/** The default page size. One query must have time to measure this many databases. */
 const PAGE = 250;
 
-/** What {@linkcode createPostgresProvider} takes. */
+/** Options for {@linkcode createPostgresProvider}. */
 export interface PostgresProviderOptions {
   readonly clock: Clock;
-  /** Path of a file with one connection URL a line; read again every minute and when credentials are refused. */
+  /** Path of a file with one connection URL per line. It is reread periodically and after a failed login. */
   readonly urlFile: string;
-  /** Longest time of a call, and twice that of one statement on the server, in milliseconds. @default 30_000 */
+  /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /** @default Deno.readTextFile */
   readonly readFile?: ((path: string) => Promise<string>) | undefined;
-  /** How long the file's content is used before it is read again, in milliseconds. @default 60_000 */
-  readonly freshMs?: number | undefined;
-  /** Told of each statement in the tick that hands it to the driver. */
+  /** How long the file's content is cached. @default 60_000 */
+  readonly cacheMs?: number | undefined;
+  /** A test hook, called in the tick that sends each statement. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
@@ -57,12 +52,12 @@ export interface PostgresProvider extends DatabaseProvider {
   close(): Promise<void>;
 }
 
-/** Makes the provider. Nothing is read or connected before the first call. */
+/** Creates the provider. It performs no I/O until the first call. */
 export function createPostgresProvider(options: PostgresProviderOptions): PostgresProvider {
   const { clock, timeoutMs = 30_000 } = options;
   const servers = new ServerSet({ ...options, timeoutMs });
 
-  /** Runs one call under its deadline; every error comes out in a class. */
+  /** Runs a call with a timeout and classifies its errors. */
   async function perform<T>(
     verb: CallVerb,
     { signal, beforeSend }: CallOptions,
@@ -78,7 +73,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     } catch (cause) {
       const error = asProviderError(call, cause);
-      if (error instanceof ProviderError && error.errorClass === "unauthorized") servers.refused();
+      if (error instanceof ProviderError && error.errorClass === "unauthorized") servers.invalidate();
       throw error;
     }
   }
@@ -91,7 +86,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
     name: "postgres",
     async info(options) {
       return await perform("info", options, async (call) => {
-        // The first line stands for the account: lines added below it leave it as it is (A2).
+        // The first server identifies the account, so appending servers does not change the account.
         const [first] = await servers.current(call);
         const { identity } = await first!.probe(call);
         return {
@@ -134,7 +129,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       if (options.finalSnapshot !== undefined) {
         throw new ProviderError(
           "rejected",
-          `${ACTIONS.delete}: PostgreSQL servers take no snapshot of one database; use pg_dump and another deletionPolicy`,
+          `${ACTIONS.delete}: this provider does not support snapshots. Back up with pg_dump, then change deletionPolicy`,
           { code: "SnapshotUnsupported" },
         );
       }
@@ -149,20 +144,20 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
   };
 }
 
-/** The parts of an id; what is not spelled as ours cannot be here. */
+/** Parses an id. A malformed id cannot exist, so it fails as `absent`. */
 function idOf(verb: CallVerb, id: string): DatabaseId {
   const parsed = parseId(id);
   if (parsed !== undefined) return parsed;
   throw new ProviderError(
     "absent",
-    `${ACTIONS[verb]}: "${printable(id, 253)}" is not the id of a database on a server (server/database)`,
+    `${ACTIONS[verb]}: id "${printable(id, 253)}" does not have the form server/database`,
     { code: "NotFound" },
   );
 }
 
 /**
- * One page: of one server, in the order of the file. A server that does not answer hides none of the others; of its own
- * databases nothing is known, and none may be taken as absent (S6).
+ * Returns a page from one server. An unreachable server is reported as unreadable, so that its databases do
+ * not look deleted and the other servers are still listed.
  */
 async function listPage(
   servers: readonly Server[],
@@ -181,7 +176,7 @@ async function listPage(
   } catch (cause) {
     if (servers.length === 1 || call.signal.aborted) throw cause;
     const error = asProviderError(call, cause);
-    const why = error instanceof Error ? error.message : "it does not answer";
+    const why = error instanceof Error ? error.message : "no response";
     const message = `the server ${server.label} cannot be read: ${why}`;
     return { items: [], unreadable: [{ message }], ...next(at.index + 1, "") };
   }
@@ -194,8 +189,8 @@ async function listPage(
       if (wanted.every(([key, value]) => database.tags[key] === value)) items.push(database);
     } catch (error) {
       const id = formatId({ server: page.identity, name: row.name ?? "" });
-      const why = error instanceof Error ? error.message : "it cannot be read";
-      unreadable.push({ id, message: `the record of "${id}" cannot be used (${printable(why)})` });
+      const why = error instanceof Error ? error.message : "unknown error";
+      unreadable.push({ id, message: `the record of "${id}" is not valid (${printable(why)})` });
     }
   }
   const last = page.rows.length === limit ? page.rows.at(-1)?.name : undefined;
@@ -206,9 +201,9 @@ async function listPage(
   };
 }
 
-interface PagePlace {
+interface Cursor {
   readonly index: number;
-  /** The last name of the page before. */
+  /** The last name on the previous page. */
   readonly after: string;
 }
 
@@ -216,18 +211,18 @@ function generation(servers: readonly Server[]): string {
   return createHash("sha256").update(servers.map(({ label }) => label).join("\n")).digest("hex").slice(0, 8);
 }
 
-function writeToken({ index, after }: PagePlace, servers: readonly Server[]): string {
+function writeToken({ index, after }: Cursor, servers: readonly Server[]): string {
   return `${generation(servers)}.${index}.${encodeURIComponent(after)}`;
 }
 
-/** Where a page begins. Class `retryable` when the servers are others than when the list began: it would have holes. */
-function readToken(token: string | undefined, servers: readonly Server[]): PagePlace {
+/** Parses a page token. Fails if the server list has changed, because continuing could skip databases. */
+function readToken(token: string | undefined, servers: readonly Server[]): Cursor {
   if (token === undefined) return { index: 0, after: "" };
   const match = /^([0-9a-f]{8})\.(\d{1,4})\.(.*)$/.exec(token);
   if (match?.[1] === generation(servers) && servers[Number(match[2])] !== undefined) {
     return { index: Number(match[2]), after: decodeURIComponent(match[3]!) };
   }
-  throw new ProviderError("retryable", `${ACTIONS.list}: the servers changed while it was read`, {
+  throw new ProviderError("retryable", `${ACTIONS.list}: the server list changed between pages`, {
     code: "InvalidPageToken",
   });
 }

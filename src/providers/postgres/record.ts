@@ -1,20 +1,19 @@
 /**
- * What the provider keeps on the server of each database: one comment, written in one transaction with what it is
- * about.
+ * The metadata record of a database, stored as a SQL comment.
  *
- * For a database that we made it stands on its owner role (roles and their comments are made atomically, databases
- * are not); for an adopted one on the database. A tenant can write the second, as the owner of the database, and never
- * the first.
+ * For a created database, the comment is on the owner role. It is committed together with the role, and
+ * tenants cannot change it. For an adopted database, the comment is on the database, where its owner can
+ * change it.
  *
  * @module
  */
 import { z } from "zod";
 
-/** How a comment of ours begins. The rest is JSON as `JSON.stringify` writes it. */
+/** The prefix that marks a comment as a record. JSON follows it. */
 export const MARKER = "externaldatabase/1 ";
 
 const shape = z.object({
-  /** The name that was asked for. */
+  /** The name in the create request. */
   name: z.string(),
   /** The soft quota, in GiB. */
   sizeGb: z.int32().min(0),
@@ -27,30 +26,30 @@ const shape = z.object({
   server: z.string().optional(),
   /** `host:port` at which this record was written. A physical copy inherits it at another address. */
   address: z.string().optional(),
-  /** The create has ended: from here on the database may hold data. */
+  /** Whether creation finished, so the database may hold data. */
   ready: z.boolean(),
   /** A delete has begun. */
   deleting: z.boolean().optional(),
-  /** The comment that an adopted database had before. */
+  /** The database's comment before it was adopted. */
   previous: z.string().optional(),
 });
 
-/** The content of a comment of ours. */
+/** The metadata stored for a database. */
 export type DatabaseRecord = Readonly<z.output<typeof shape>>;
 
-/** The comment for a record. */
+/** Serializes a record as a comment. */
 export function formatRecord(record: DatabaseRecord): string {
   return MARKER + JSON.stringify(record);
 }
 
-/** The record in a comment; `undefined` where the comment is not ours. Throws an Error that names the field at fault. */
+/** Parses a comment. Returns `undefined` if it lacks the marker, and throws if the record is invalid. */
 export function parseRecord(comment: string | null): DatabaseRecord | undefined {
   if (comment === null || !comment.startsWith(MARKER)) return undefined;
   let json: unknown;
   try {
     json = JSON.parse(comment.slice(MARKER.length));
   } catch {
-    throw new Error("its comment is not JSON");
+    throw new Error("the comment is not JSON");
   }
   const result = shape.safeParse(json);
   if (result.success) return result.data;
@@ -58,7 +57,7 @@ export function parseRecord(comment: string | null): DatabaseRecord | undefined 
   throw new Error(`${issue?.path.join(".") || "its comment"}: ${issue?.message ?? "is not valid"}`);
 }
 
-/** Text that stands in every comment whose record has this tag: JSON escapes the quotes within strings. */
+/** Returns a substring that appears in every record with this tag, for filtering in SQL. */
 export function tagFragment(key: string, value: string): string {
   return `${JSON.stringify(key)}:${JSON.stringify(value)}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Deleting: refuse sessions, drop the database, drop its owner. Each step may be the last of a process; the next delete
- * goes on from there.
+ * Deletes a database in three steps: block connections, drop the database, drop the owner role. A repeated
+ * delete resumes after a crash.
  *
  * @module
  */
@@ -24,7 +24,7 @@ import {
 
 const ACTION = ACTIONS.delete;
 
-/** Deletes a database that carries a record of ours; the owner role only where we made it. */
+/** Deletes a managed database. Drops the owner role only if the operator created it. */
 export async function remove(server: Server, id: DatabaseId, call: Call): Promise<void> {
   await server.run(call, async (session) => {
     const read = async () => {
@@ -33,19 +33,21 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
       return found;
     };
     if (!await session.lock(id.name)) {
-      if ((await read()).database.state === "Deleting") return; // accepted before
-      throw new ProviderError("busy", `${ACTION}: another session works on it`, { code: "InvalidState" });
+      if ((await read()).database.state === "Deleting") return;
+      throw new ProviderError("busy", `${ACTION}: the database is locked by another session`, {
+        code: "InvalidState",
+      });
     }
     const { name, row, record } = await read();
     if (record === undefined) {
-      throw new ProviderError("rejected", `${ACTION}: it carries no tags of this operator`, {
+      throw new ProviderError("rejected", `${ACTION}: the database is not managed by this operator`, {
         code: "NotManaged",
       });
     }
     const owned = row.role === true;
     if (record.deleting !== true) {
       const comment = (owned ? commentOnRole : commentOnDatabase)(name, { ...record, deleting: true });
-      // An interrupted DROP DATABASE left what takes no ALTER.
+      // A limit of -2 marks an interrupted DROP DATABASE, after which ALTER fails.
       const close = row.database === true && row.limit !== -2;
       await session.mutate(close ? `${comment}; ${closeDatabase(name)}` : comment);
     }
@@ -61,25 +63,25 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
   });
 }
 
-/** SQLSTATE of a refusal to drop a role that owns objects in other databases. */
+/** SQLSTATE for dropping a role that owns objects in other databases. */
 const HAS_DEPENDENTS = "2BP01";
-/** SQLSTATE of a refusal for want of a privilege. */
+/** SQLSTATE insufficient_privilege. */
 const FORBIDDEN = "42501";
-/** SQLSTATE of a refusal because sessions are in the database. */
+/** SQLSTATE object_in_use. */
 const IN_USE = "55006";
 
 /**
- * Drops a database that takes no new sessions. FORCE ends all sessions or none: it is refused as a whole where one is not
- * ours to end, and that may be a vacuum of the server's own, which a plain DROP sends away.
+ * Drops a database. `WITH (FORCE)` fails if the operator may not terminate one of the sessions. That session
+ * may be autovacuum, which a plain DROP cancels, so a plain DROP is the fallback.
  */
 async function drop(session: Session, name: string): Promise<void> {
   try {
     await session.mutate(dropDatabase(name));
-  } catch (refusal) {
-    if (sqlState(refusal) !== FORBIDDEN) throw refusal;
+  } catch (failure) {
+    if (sqlState(failure) !== FORBIDDEN) throw failure;
     await session.mutate(endSessions(name));
     await session.mutate(dropUnusedDatabase(name)).catch((error: unknown) => {
-      throw sqlState(error) === IN_USE ? refusal : error; // somebody's, who must end it: that says what helps
+      throw sqlState(error) === IN_USE ? failure : error; // The permission error is the more useful one.
     });
   }
 }

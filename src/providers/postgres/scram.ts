@@ -1,30 +1,28 @@
 /**
- * SCRAM-SHA-256 verifiers: what a PostgreSQL server stores instead of a password.
+ * Computes SCRAM-SHA-256 verifiers (RFC 5802, RFC 7677).
  *
- * Made here, so that the server never sees the password: not in a statement, and so in none of its logs, in
- * `pg_stat_activity` or in an extension that records statements (RFC 5802, RFC 7677; PostgreSQL's `scram-common.c`).
+ * Sending a verifier instead of the password keeps the password out of server logs and `pg_stat_activity`.
  *
  * @module
  */
 import { createHash, createHmac, pbkdf2, randomBytes } from "node:crypto";
 
-/** PostgreSQL's own number of rounds (`SCRAM_SHA_256_DEFAULT_ITERATIONS`). */
+/** PostgreSQL's default (`SCRAM_SHA_256_DEFAULT_ITERATIONS`). */
 const ITERATIONS = 4_096;
-/** PostgreSQL's own length of a salt, in bytes (`SCRAM_DEFAULT_SALT_LEN`). */
+/** PostgreSQL's default (`SCRAM_DEFAULT_SALT_LEN`). */
 const SALT_BYTES = 16;
 
 /**
- * Whether a password can be used: printable ASCII, which every client sends as it is. Of other characters, clients
- * disagree on the normal form (SASLprep).
+ * Returns true for printable ASCII passwords. Clients normalize other characters inconsistently (SASLprep).
  */
 export function isUsablePassword(password: string): boolean {
   return /^[\x20-\x7e]{1,255}$/.test(password);
 }
 
-/** What is said of any other. */
+/** The error message for a password that {@linkcode isUsablePassword} rejects. */
 export const UNUSABLE_PASSWORD = "the password must be 1 to 255 printable ASCII characters";
 
-/** The verifier of a usable password, as `CREATE ROLE … PASSWORD` takes it; with a new salt each time. */
+/** Returns a salted verifier in the format that `CREATE ROLE … PASSWORD` accepts. */
 export async function scramVerifier(password: string, salt = randomBytes(SALT_BYTES)): Promise<string> {
   const salted = await new Promise<Uint8Array>((resolve, reject) => {
     pbkdf2(password, salt, ITERATIONS, 32, "sha256", (error, key) => error ? reject(error) : resolve(key));

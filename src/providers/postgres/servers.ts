@@ -1,38 +1,44 @@
 /**
- * The servers of one account: read from their file, each with a pool, known by their system identifiers.
+ * Manages the servers of an account, each with its own connection pool and system identifier.
  *
  * @module
  */
 import { createHash } from "node:crypto";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
-import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, printable } from "../classify.ts";
+import { readConfigFile } from "../files.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import { sqlState } from "./errors.ts";
-import { type CatalogRow, FACTS_SQL, type FactsRow, type Found, oneSql, pageSql, toFound } from "./rows.ts";
+import {
+  type CatalogEntry,
+  type CatalogRow,
+  oneSql,
+  pageSql,
+  SERVER_INFO_SQL,
+  type ServerInfoRow,
+  toEntry,
+} from "./rows.ts";
 import { parseServers, type ServerAddress } from "./servers_file.ts";
 import { ServerPool, type Session } from "./session.ts";
 import { Sizes } from "./sizes.ts";
 import { formatVersion, satisfies, type ServerVersion, versionOf } from "./versions.ts";
 
-/** How long the file's content is used before it is read again, in milliseconds. */
-const FRESH_MS = 60_000;
-/** Longest wait for the file, in milliseconds: it may be on a network drive. */
-const FILE_MS = 5_000;
+/** How long the server list is cached by default. */
+const CACHE_MS = 60_000;
 
-/** What is known of a server once it has answered. */
-export interface ServerFacts {
-  /** What stands in ids. */
+/** The identity and version that a server reported. */
+export interface ServerInfo {
+  /** The server part of database ids. */
   readonly identity: string;
   readonly version: ServerVersion;
 }
 
-/** One server. */
+/** A PostgreSQL server and its connection pool. */
 export class Server {
   readonly #sizes: Sizes;
-  #facts: ServerFacts | undefined;
+  #info: ServerInfo | undefined;
   #firstProbe: Promise<unknown> | undefined;
 
   constructor(
@@ -45,9 +51,9 @@ export class Server {
     this.#sizes = new Sizes(clock);
   }
 
-  /** As of its last answer; `undefined` before the first. */
-  get facts(): ServerFacts | undefined {
-    return this.#facts;
+  /** The details from the latest query, or `undefined` before the first. */
+  get info(): ServerInfo | undefined {
+    return this.#info;
   }
 
   /** `host:port`, for messages. */
@@ -55,28 +61,28 @@ export class Server {
     return `${this.address.host}:${this.address.port}`;
   }
 
-  /** Runs `work` with a session on it. */
+  /** Runs `work` with a pooled session. */
   run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
     return this.pool.run(call, work);
   }
 
-  /** What the server is, asked now. */
-  async probe(call: Call): Promise<ServerFacts> {
+  /** Queries the server's identity and version. */
+  async probe(call: Call): Promise<ServerInfo> {
     return await this.run(call, async (session) => {
-      const [row] = await session.query<FactsRow>(FACTS_SQL);
-      return this.#note(call, row);
+      const [row] = await session.query<ServerInfoRow>(SERVER_INFO_SQL);
+      return this.#update(call, row);
     });
   }
 
   /** Tries once to identify the server. If it is down, a later list identifies it. */
   async identify(call: Call): Promise<void> {
-    if (this.#facts === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
+    if (this.#info === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
   }
 
   /** Converts a row. Throws if its record is invalid, or if it may be a physical copy from an unreachable server. */
-  parse(row: CatalogRow, identity: string): Found | undefined {
-    const found = toFound(row, { ...this.address, identity });
-    const unidentified = this.peers().find(({ facts }) => facts === undefined);
+  parse(row: CatalogRow, identity: string): CatalogEntry | undefined {
+    const found = toEntry(row, { ...this.address, identity });
+    const unidentified = this.peers().find(({ info }) => info === undefined);
     if (unidentified !== undefined && (found?.record?.address ?? this.label) !== this.label) {
       throw new Error(
         `${this.label} may be a copy of ${unidentified.label}, which is unavailable. Restore that server or remove it from the list`,
@@ -85,39 +91,44 @@ export class Server {
     return found;
   }
 
-  /** The database or owner role of one name. `identity` must be the server's, else something else answers there now. */
-  async read(call: Call, session: Session, name: string, identity: string): Promise<Found | undefined> {
+  /** Reads a database by name. Fails if the server at this address no longer has the given identity. */
+  async read(
+    call: Call,
+    session: Session,
+    name: string,
+    identity: string,
+  ): Promise<CatalogEntry | undefined> {
     const ask = (sizes: boolean) => session.query<CatalogRow>(oneSql(sizes), [name]);
     const [row] = await this.#sizes.rows(ask);
-    const facts = this.#note(call, row);
-    if (facts.identity !== identity) {
+    const info = this.#update(call, row);
+    if (info.identity !== identity) {
       throw new ProviderError(
         "retryable",
-        `${ACTIONS[call.verb]}: ${this.label} is another server now, "${facts.identity}"`,
+        `${ACTIONS[call.verb]}: the identity of server ${this.label} changed to "${info.identity}"`,
         { code: "ServerChanged" },
       );
     }
     const found = this.#found(call, row, identity);
     const unsized = found !== undefined && found.record === undefined && found.row.size === null;
     if (!unsized || !this.#sizes.paused) return found;
-    // Without a record the size on disk is its size: an unknown one must fail rather than be 0.
+    // An unmanaged database reports its size on disk as `sizeGb`, so the measurement cannot be skipped.
     return this.#found(call, (await ask(true))[0], identity);
   }
 
-  #found(call: Call, row: CatalogRow | undefined, identity: string): Found | undefined {
+  #found(call: Call, row: CatalogRow | undefined, identity: string): CatalogEntry | undefined {
     try {
       return this.parse(row!, identity);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : "it cannot be read";
+      const why = cause instanceof Error ? cause.message : "unknown error";
       const name = printable(row?.name ?? "");
       throw new ProviderError("retryable", `${ACTIONS[call.verb]}: ${name}: ${printable(why)}`, {
-        code: "InvalidAnswer",
+        code: "InvalidResponse",
         cause,
       });
     }
   }
 
-  /** Rows of one page, with the identity that stands in their ids. */
+  /** Returns a page of rows and the server's identity. */
   async page(
     call: Call,
     after: string,
@@ -128,50 +139,50 @@ export class Server {
       const rows = await this.#sizes.rows((sizes) =>
         session.query<CatalogRow>(pageSql(sizes), [after, limit, fragments])
       );
-      const { identity } = this.#note(call, rows[0]);
+      const { identity } = this.#update(call, rows[0]);
       return { rows: rows.filter((row) => row.name !== null), identity };
     });
   }
 
-  #note(call: Call, row: FactsRow | undefined): ServerFacts {
-    if (row === undefined) throw new Error("the server answered without a row");
+  #update(call: Call, row: ServerInfoRow | undefined): ServerInfo {
+    if (row === undefined) throw new Error("the server returned no rows");
     if (row.standby) {
-      // What a standby shows is old: absence there says nothing (S6).
+      // A standby can lag, so an existing database could look deleted.
       throw new ProviderError("retryable", `${ACTIONS[call.verb]}: ${this.label} is a standby`, {
         code: "Standby",
       });
     }
     const identity = this.address.identity ?? row.identity;
-    this.#facts = { identity, version: versionOf(row.version) };
-    const twin = this.peers().find(({ facts }) => facts?.identity === identity);
-    if (twin !== undefined) {
+    this.#info = { identity, version: versionOf(row.version) };
+    const duplicate = this.peers().find(({ info }) => info?.identity === identity);
+    if (duplicate !== undefined) {
       throw new ProviderError(
         "retryable",
         `${
           ACTIONS[call.verb]
-        }: ${this.label} and ${twin.label} are two primaries with the identity ${identity}. ` +
+        }: ${this.label} and ${duplicate.label} are two primaries with the identity ${identity}. ` +
           "Remove the copy from the list of servers",
         { code: "DuplicateServer" },
       );
     }
-    return this.#facts;
+    return this.#info;
   }
 }
 
-/** What {@linkcode ServerSet} takes. */
+/** Options for {@linkcode ServerSet}. */
 export interface ServerSetOptions {
   readonly clock: Clock;
-  /** Path of the servers' file. */
+  /** Path of the server list. */
   readonly urlFile: string;
   readonly timeoutMs: number;
   /** @default Deno.readTextFile */
   readonly readFile?: ((path: string) => Promise<string>) | undefined;
   readonly onStatement?: ((text: string) => void) | undefined;
-  /** How long the file's content is used before it is read again, in milliseconds. @default 60_000 */
-  readonly freshMs?: number | undefined;
+  /** How long the file's content is cached. @default 60_000 */
+  readonly cacheMs?: number | undefined;
 }
 
-/** The servers of the file as it is now. */
+/** The configured servers, kept in sync with the server list. */
 export class ServerSet {
   #servers: readonly Server[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
@@ -180,7 +191,7 @@ export class ServerSet {
 
   constructor(private readonly options: ServerSetOptions) {}
 
-  /** In the order of the file. Class `unauthorized` when the file cannot be used. */
+  /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */
   async current(call: Call): Promise<readonly Server[]> {
     const servers = await this.#listed(call);
     // A new server may be a physical copy of another, so identify all of them before using any.
@@ -189,9 +200,9 @@ export class ServerSet {
   }
 
   async #listed(call: Call): Promise<readonly Server[]> {
-    const { clock, freshMs = FRESH_MS } = this.options;
-    if (clock.monotonic() - this.#readAt < freshMs) return this.#servers;
-    // One reader for all who wait: each would make pools of its own. The callers' own deadlines hold all the same.
+    const { clock, cacheMs = CACHE_MS } = this.options;
+    if (clock.monotonic() - this.#readAt < cacheMs) return this.#servers;
+    // Concurrent callers share one read. Otherwise each would create its own pools.
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined;
     });
@@ -199,7 +210,7 @@ export class ServerSet {
       return await this.#reading;
     } catch (cause) {
       const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorized", `${ACTIONS[call.verb]}: no server to ask. ${why}`, { cause });
+      throw new ProviderError("unauthorized", `${ACTIONS[call.verb]}: ${why}`, { cause });
     }
   }
 
@@ -220,18 +231,18 @@ export class ServerSet {
     return this.#servers;
   }
 
-  /** Credentials were refused: the next call reads the file again. */
-  refused(): void {
+  /** Makes the next call reload the server list, for example after a failed login. */
+  invalidate(): void {
     this.#readAt = Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * The server that an id names. One that is not in the file is not absence (S6): class `retryable`; so is a server
-   * that has not answered yet, for it may be the one.
+   * Returns the server with this identity. An unlisted or unreachable server is a retryable error, because
+   * its databases may still exist.
    */
   async byIdentity(call: Call, identity: string): Promise<Server> {
     const servers = await this.current(call);
-    const known = () => servers.find((server) => server.facts?.identity === identity);
+    const known = () => servers.find((server) => server.info?.identity === identity);
     const found = known();
     if (found !== undefined) return found;
     const failure = await probeAll(call, servers);
@@ -240,31 +251,31 @@ export class ServerSet {
     if (failure !== undefined) throw failure.error;
     throw new ProviderError(
       "retryable",
-      `${ACTIONS[call.verb]}: the server "${printable(identity)}" is not in the servers' file; ` +
-        "add its line, or after pg_upgrade its former identity",
+      `${ACTIONS[call.verb]}: the server "${printable(identity)}" is not in the server list. ` +
+        "Add its URL. After pg_upgrade, set the URL's identity parameter to this value",
       { code: "UnknownServer" },
     );
   }
 
   /**
-   * The server for a new database: by a hash of the token among those of the version, so that a repeated create comes
-   * to the same one. While a server has not answered yet nobody knows whether it is the one: its error is thrown.
+   * Chooses a server of the requested version by hashing the token, so that a repeated create goes to the
+   * same server. Fails until every server has been identified, because the choice depends on all of them.
    */
   async choose(call: Call, version: string, token: string): Promise<Server> {
     const servers = await this.current(call);
-    const failure = await probeAll(call, servers.filter((server) => server.facts === undefined));
+    const failure = await probeAll(call, servers.filter((server) => server.info === undefined));
     if (failure !== undefined) throw failure.error;
-    const rank = ({ facts }: Server) =>
-      createHash("sha256").update(`${facts?.identity}\n${token}`).digest("hex");
-    const fit = servers.filter(({ facts }) => facts !== undefined && satisfies(facts.version, version));
+    const rank = ({ info }: Server) =>
+      createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
+    const fit = servers.filter(({ info }) => info !== undefined && satisfies(info.version, version));
     const [first] = fit.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1);
     if (first !== undefined) return first;
     const have = [
-      ...new Set(servers.flatMap(({ facts }) => facts === undefined ? [] : [formatVersion(facts.version)])),
+      ...new Set(servers.flatMap(({ info }) => info === undefined ? [] : [formatVersion(info.version)])),
     ];
     throw new ProviderError(
       "rejected",
-      `${ACTIONS[call.verb]}: no server has version "${printable(version, 63)}"; there are ${
+      `${ACTIONS[call.verb]}: no server has version "${printable(version, 63)}". Available versions: ${
         have.toSorted().join(", ")
       }`,
       { code: "InvalidParameter" },
@@ -290,19 +301,15 @@ async function probeAll(
   return first === undefined ? undefined : { error: first.reason };
 }
 
-/**
- * The servers in the file. Rejects, with an Error that names the file and quotes nothing of it, when it cannot be read in
- * time or a line is wrong.
- */
+/** Reads and parses the server list. Errors name the file but never include its content. */
 export async function readServersFile(
-  { clock, urlFile, readFile = Deno.readTextFile }: Pick<ServerSetOptions, "clock" | "urlFile" | "readFile">,
+  options: Pick<ServerSetOptions, "clock" | "urlFile" | "readFile">,
 ): Promise<readonly ServerAddress[]> {
-  const action = `Reading the servers' file "${urlFile}"`;
+  const action = `Reading the server list "${options.urlFile}"`;
+  const text = await readConfigFile(options.urlFile, action, options);
   try {
-    return parseServers(await withDeadline({ clock, ms: FILE_MS, action }, () => readFile(urlFile)));
+    return parseServers(text);
   } catch (cause) {
-    // Deno's own words end in the path once more.
-    const why = cause instanceof Error ? cause.message.replace(/: readfile '.*'$/s, "") : String(cause);
-    throw new Error(why.startsWith(action) ? why : `${action}: ${why}`, { cause });
+    throw new Error(`${action}: ${messageOf(cause)}`, { cause });
   }
 }

@@ -1,30 +1,31 @@
 /**
- * The servers' file: one connection URL a line, so that no password stands on a command line.
+ * Parses the server list, which has one connection URL per line. Using a file keeps passwords off the command
+ * line.
  *
  * @module
  */
 
-/** One server as the file names it. */
+/** A parsed connection URL. */
 export interface ServerAddress {
-  /** From 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
   readonly host: string;
   readonly port: number;
   readonly user: string;
   readonly password: string | undefined;
-  /** The database that is connected to; never one that is managed. */
+  /** The maintenance database that the operator connects to. */
   readonly database: string;
   readonly tls: boolean;
-  /** Path of the authorities to trust instead of the system's. */
-  readonly tlsAuthorities: string | undefined;
-  /** What stands in ids instead of the server's system identifier: the former one after `pg_upgrade`. */
+  /** Path of a CA bundle that replaces the system's. */
+  readonly caFile: string | undefined;
+  /** Overrides the system identifier in database ids, to keep them stable after `pg_upgrade`. */
   readonly identity: string | undefined;
 }
 
 const PARAMETERS = ["sslmode", "sslrootcert", "identity"];
 const TLS_MODES = ["disable", "require", "verify-ca", "verify-full"];
 
-/** The servers in a file's text. Throws an Error that names the line and quotes nothing of it: it holds a password. */
+/** Parses a server list. Errors give the line number but not the line, which contains a password. */
 export function parseServers(text: string): ServerAddress[] {
   const servers: ServerAddress[] = [];
   for (const [index, raw] of text.split("\n").entries()) {
@@ -32,7 +33,7 @@ export function parseServers(text: string): ServerAddress[] {
     if (line === "" || line.startsWith("#")) continue;
     servers.push(parseLine(line, index + 1));
   }
-  if (servers.length === 0) throw new Error("there is no server in it: write one postgres:// URL a line");
+  if (servers.length === 0) throw new Error("no servers are listed. Add one postgres:// URL per line");
   const seen = new Map<string, number>();
   for (const { host, port, line } of servers) {
     const first = seen.get(`${host}:${port}`);
@@ -46,26 +47,26 @@ function parseLine(text: string, line: number): ServerAddress {
   const wrong = (what: string) => new Error(`line ${line}: ${what}`);
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !["postgres:", "postgresql:"].includes(url.protocol)) {
-    // Spelled so that what masks credentials in URLs leaves it as it is.
-    throw wrong('it is no URL of a server: "postgres://", user:password, "@", then host:port/database');
+    // An example URL would be redacted in logs, so the format is described in parts.
+    throw wrong('expected "postgres://", user:password, "@", then host:port/database');
   }
   if (url.hostname === "") throw wrong("the host is missing");
   if (url.username === "") throw wrong("the user is missing");
-  if (url.hash !== "") throw wrong('there is a "#": write it as %23 in a password');
+  if (url.hash !== "") throw wrong('unexpected "#". In a password, write it as %23');
   for (const key of url.searchParams.keys()) {
-    if (!PARAMETERS.includes(key)) throw wrong(`a parameter is not one of ${PARAMETERS.join(", ")}`);
+    if (!PARAMETERS.includes(key)) throw wrong(`unknown URL parameter. Use only ${PARAMETERS.join(", ")}`);
   }
   const mode = url.searchParams.get("sslmode") ?? "disable";
-  if (!TLS_MODES.includes(mode)) throw wrong(`sslmode is not one of ${TLS_MODES.join(", ")}`);
+  if (!TLS_MODES.includes(mode)) throw wrong(`sslmode must be one of ${TLS_MODES.join(", ")}`);
   const identity = url.searchParams.get("identity") ?? undefined;
   if (identity !== undefined && !/^\d{15,20}$/.test(identity)) {
-    throw wrong("identity is not a system identifier: 15 to 20 digits");
+    throw wrong("identity must be a system identifier of 15 to 20 digits");
   }
   const decode = (part: string, what: string) => {
     try {
       return decodeURIComponent(part);
     } catch {
-      throw wrong(`the ${what} has a stray "%": write it as %25`);
+      throw wrong(`the ${what} has an unescaped "%". Write it as %25`);
     }
   };
   return {
@@ -76,7 +77,7 @@ function parseLine(text: string, line: number): ServerAddress {
     password: url.password === "" ? undefined : decode(url.password, "password"),
     database: decode(url.pathname.slice(1), "database") || "postgres",
     tls: mode !== "disable",
-    tlsAuthorities: url.searchParams.get("sslrootcert") ?? undefined,
+    caFile: url.searchParams.get("sslrootcert") ?? undefined,
     identity,
   };
 }

@@ -1,46 +1,48 @@
 /**
- * Sessions on one server: a bounded pool of `pg`, which is loaded when the first is asked for.
+ * Connection pooling for one server. The `pg` driver is loaded on first use.
  *
- * Assumed of the server: nothing. Every wait has an end on both sides. The server ends a statement after half the
- * call's time-out, and a session that is silent for {@linkcode IDLE_SECONDS}: so a process that was frozen with a statement
- * in hand finds its session gone (rule 21), and what a call can still do after its deadline is bounded (rule 5).
+ * The server enforces statement and idle timeouts. A process that stalls and loses leadership therefore finds
+ * its session closed, and cannot apply a change late.
  *
  * @module
  */
 // @ts-types="@types/pg"
 import type { Pool, PoolClient } from "pg";
+import { abortable } from "@std/async";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
-import { isRefusal } from "./errors.ts";
+import { isStatementError } from "./errors.ts";
 import type { ServerAddress } from "./servers_file.ts";
 
-/** After this long without a statement the server ends a session, in seconds. */
+/** The server closes a session that is idle for this long. */
 export const IDLE_SECONDS = 10;
-/** After this long without use the pool closes a connection, in milliseconds: well before the server would. */
+/** The pool closes idle connections well before the server would. */
 const POOL_IDLE_MS = 4_000;
-/** Longest wait for a connection, in milliseconds. */
 const CONNECT_MS = 10_000;
-/** Connections to one server at most. */
+/** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
 
-/** Longest time of one statement on the server, of a call that takes `timeoutMs` at most. */
+/** Returns the `statement_timeout` for a given call timeout. */
 export function statementMs(timeoutMs: number): number {
   return Math.ceil(timeoutMs / 2);
 }
 
-/** First half of the key of our advisory locks ("EDB" and a format); the second is the hash of the name. */
+/**
+ * The first key of the operator's advisory locks: "EDB" and a version byte. The second key is a hash of the
+ * name.
+ */
 export const LOCK_CLASS = 0x45444201;
 
-/** What a pool is made of. */
+/** Options for {@linkcode ServerPool}. */
 export interface PoolOptions {
   readonly address: ServerAddress;
-  /** Longest time of one call, in milliseconds. */
+  /** Timeout of each call. */
   readonly timeoutMs: number;
-  /** Told of each statement in the tick that hands it to the driver. */
+  /** A test hook, called in the tick that sends each statement. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
-/** One connection in one call's hands. */
+/** A connection reserved for one provider call. */
 export class Session {
   #lock: string | undefined;
 
@@ -50,23 +52,23 @@ export class Session {
     private readonly onStatement: ((text: string) => void) | undefined,
   ) {}
 
-  /** Sends a statement that changes nothing; resolves with its rows. */
+  /** Runs a read-only query and returns its rows. */
   async query<Row extends object>(text: string, values?: readonly unknown[]): Promise<Row[]> {
     this.onStatement?.(text);
     const config = { text, ...(values === undefined ? {} : { values: [...values] }) };
     return (await this.client.query<Row>(config)).rows;
   }
 
-  /** Sends a statement that changes something, or several that are one transaction; asks the fence in the same tick. */
+  /** Runs mutating SQL as one transaction, immediately after the call's fencing check. */
   async mutate(text: string): Promise<void> {
-    this.call.send(); // nothing may be awaited between this and the driver (rule 21)
+    this.call.send(); // Do not await before the query: leadership could be lost meanwhile.
     this.onStatement?.(text);
     await this.client.query(text);
   }
 
   /**
-   * Takes the lock of one database name, for all processes that manage this server. It is the session's: it goes with
-   * it, but only after the statement that the server is still at. False while another holds it.
+   * Tries to take the advisory lock for a database name. If the client dies, the server holds the lock until
+   * the running statement ends.
    */
   async lock(name: string): Promise<boolean> {
     const [row] = await this.query<{ locked: boolean }>(
@@ -78,7 +80,7 @@ export class Session {
     return true;
   }
 
-  /** Gives the lock back, if it has one. */
+  /** Releases the lock, if held. */
   async unlock(): Promise<void> {
     if (this.#lock === undefined) return;
     await this.query("SELECT pg_advisory_unlock($1, hashtext($2))", [LOCK_CLASS, this.#lock]);
@@ -94,17 +96,17 @@ export class ServerPool {
   constructor(private readonly options: PoolOptions) {}
 
   /**
-   * Runs `work` with a session of its own. The session is given back clean, or closed: when the call is given up, and
-   * after any error that is not a refusal by the server.
+   * Runs `work` with its own session. After a cancellation or connection error, the connection is closed
+   * instead of reused.
    */
   async run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
     const client = await this.#acquire(call.signal);
     let held = true;
-    const giveBack = (clean: boolean) => {
+    const release = (clean: boolean) => {
       if (held) client.release(!clean);
       held = false;
     };
-    const onAbort = () => giveBack(false);
+    const onAbort = () => release(false);
     call.signal.addEventListener("abort", onAbort, { once: true });
     const session = new Session(client, call, this.options.onStatement);
     let clean = false;
@@ -113,43 +115,36 @@ export class ServerPool {
       clean = true;
       return result;
     } catch (error) {
-      clean = isRefusal(error) || error instanceof ProviderError || call.isFence(error);
+      clean = isStatementError(error) || error instanceof ProviderError || call.isFence(error);
       throw error;
     } finally {
-      // The lock goes before the answer, or the next call would find it held.
+      // Unlock before returning, so that the caller's next call can take the lock.
       if (held && clean) clean = await session.unlock().then(() => true, () => false);
       call.signal.removeEventListener("abort", onAbort);
-      giveBack(clean);
+      release(clean);
     }
   }
 
-  /** Closes every connection; those in use when they are given back. */
+  /** Closes all connections, waiting for those in use. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    const pool = await this.#pool?.catch(() => undefined); // one that could not be made holds nothing
+    const pool = await this.#pool?.catch(() => undefined);
     await pool?.end();
   }
 
   async #acquire(signal: AbortSignal): Promise<PoolClient> {
     signal.throwIfAborted();
     this.#pool ??= this.#open().catch((error: unknown) => {
-      this.#pool = undefined; // tried again by the next call
+      this.#pool = undefined; // Let the next call retry.
       throw error;
     });
     const connecting = this.#pool.then((pool) => pool.connect());
-    let onAbort: (() => void) | undefined;
-    const aborted = new Promise<never>((_, reject) => {
-      onAbort = () => reject(signal.reason);
-      signal.addEventListener("abort", onAbort, { once: true });
-    });
     try {
-      return await Promise.race([connecting, aborted]);
+      return await abortable(connecting, signal);
     } catch (error) {
-      connecting.then((late) => late.release(), () => {}); // its failure is this one, or nobody waits for it
+      connecting.then((late) => late.release(), () => {}); // Release a connection that arrives after the abort.
       throw error;
-    } finally {
-      if (onAbort !== undefined) signal.removeEventListener("abort", onAbort);
     }
   }
 
@@ -159,10 +154,10 @@ export class ServerPool {
     try {
       if (address.tls) {
         tls = { rejectUnauthorized: true };
-        if (address.tlsAuthorities !== undefined) tls.ca = await Deno.readTextFile(address.tlsAuthorities);
+        if (address.caFile !== undefined) tls.ca = await Deno.readTextFile(address.caFile);
       }
     } catch (cause) {
-      throw new Error(`The file of sslrootcert in line ${address.line} cannot be read`, { cause });
+      throw new Error(`Cannot read the sslrootcert file on line ${address.line}`, { cause });
     }
     // @ts-types="@types/pg"
     const { default: pg } = await import("pg");
@@ -176,7 +171,7 @@ export class ServerPool {
       max: MAX_CONNECTIONS,
       idleTimeoutMillis: POOL_IDLE_MS,
       connectionTimeoutMillis: Math.min(CONNECT_MS, timeoutMs),
-      query_timeout: timeoutMs + 1_000, // the call's own deadline comes first
+      query_timeout: timeoutMs + 1_000, // Let the call's timeout fire first.
       statement_timeout: statementMs(timeoutMs),
       idle_in_transaction_session_timeout: IDLE_SECONDS * 1_000,
       options: `-c idle_session_timeout=${IDLE_SECONDS * 1_000} -c search_path=pg_catalog`,
@@ -184,9 +179,9 @@ export class ServerPool {
       keepAlive: true,
       allowExitOnIdle: true,
     });
-    // A connection that breaks while nobody uses it is replaced by the next call; unheard it would end the process.
+    // An unhandled error event would crash the process. The pool replaces broken connections.
     pool.on("error", () => {});
-    pool.on("connect", (client) => client.on("error", () => {})); // and one in use fails its statement
+    pool.on("connect", (client) => client.on("error", () => {}));
     return pool;
   }
 }

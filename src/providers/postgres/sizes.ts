@@ -1,20 +1,19 @@
 /**
- * How much the databases of one server hold, measured within bounds.
+ * Measures database sizes without letting one huge database block a list.
  *
- * Promised: nobody's database is hidden by the size of another; and one that could not be measured this time, for want
- * of time, is told as it was measured last, so that nothing is written of a size that comes and goes (S5).
+ * If a measurement times out, the previous value is reported, so that the status does not flap.
  *
  * @module
  */
+import { LRUCache } from "lru-cache";
 import type { Clock } from "../../util/clock.ts";
 import { sqlState } from "./errors.ts";
 import { type CatalogRow, MEASURE_SECONDS } from "./rows.ts";
 
-/** After sizes took too long none are asked for, for so many milliseconds. */
+/** How long to stop measuring after a timeout. */
 const UNMEASURED_MS = 600_000;
-/** Sizes that are remembered. */
 const MAX_SIZES = 20_000;
-/** SQLSTATE of a statement that its time-out ended. */
+/** SQLSTATE of a statement timeout. */
 const QUERY_CANCELED = "57014";
 
 type Sized = Pick<CatalogRow, "name" | "size">;
@@ -22,47 +21,40 @@ type Sized = Pick<CatalogRow, "name" | "size">;
 /** The sizes of one server's databases. */
 export class Sizes {
   readonly #clock: Pick<Clock, "monotonic">;
-  /** By name, as they were measured last. */
-  readonly #last = new Map<string, number>();
-  #from = Number.NEGATIVE_INFINITY;
+  /** The latest measurement of each database. */
+  readonly #last = new LRUCache<string, number>({ max: MAX_SIZES });
+  #pausedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "monotonic">) {
     this.#clock = clock;
   }
 
-  /** None are asked for at the moment. */
+  /** Whether measuring is paused after a timeout. */
   get paused(): boolean {
-    return this.#clock.monotonic() < this.#from;
+    return this.#clock.monotonic() < this.#pausedUntil;
   }
 
-  /**
-   * Runs a query with sizes. Where they take longer than a statement may (a tenant can have millions of files) it is run
-   * without, and so are the next ones for a while.
-   */
+  /** Runs a query with sizes. If it times out, reruns it without sizes and pauses measuring. */
   async rows<Row extends Sized>(query: (sizes: boolean) => Promise<Row[]>): Promise<Row[]> {
     if (this.paused) return this.#filled(await query(false));
-    const begun = this.#clock.monotonic();
+    const startedAt = this.#clock.monotonic();
     try {
       const rows = await query(true);
-      // One that is not there by then may not be measured, or its turn came too late.
-      const late = this.#clock.monotonic() - begun >= MEASURE_SECONDS * 1_000;
-      for (const row of rows) this.#note(row, late);
+      // After the time limit, a null size means that the query skipped the database.
+      const late = this.#clock.monotonic() - startedAt >= MEASURE_SECONDS * 1_000;
+      for (const row of rows) this.#update(row, late);
       return late ? this.#filled(rows) : rows;
     } catch (error) {
       if (sqlState(error) !== QUERY_CANCELED) throw error;
-      this.#from = this.#clock.monotonic() + UNMEASURED_MS;
+      this.#pausedUntil = this.#clock.monotonic() + UNMEASURED_MS;
       return this.#filled(await query(false));
     }
   }
 
-  #note({ name, size }: Sized, late: boolean): void {
+  #update({ name, size }: Sized, late: boolean): void {
     if (name === null || (size === null && late)) return;
-    this.#last.delete(name); // so that it becomes the newest
-    if (size !== null) this.#last.set(name, size);
-    for (const oldest of this.#last.keys()) {
-      if (this.#last.size <= MAX_SIZES) break;
-      this.#last.delete(oldest);
-    }
+    if (size === null) this.#last.delete(name);
+    else this.#last.set(name, size);
   }
 
   #filled<Row extends Sized>(rows: readonly Row[]): Row[] {

@@ -1,30 +1,27 @@
 /**
- * Every statement that changes something. Each is one message: several statements in it are one transaction.
+ * Builds all mutating SQL. Statements in the same string run as one transaction.
  *
- * Names come in quoted and nothing else is put in: {@linkcode identifier} and {@linkcode literal} are the only ways
- * of text into SQL (utility statements take no parameters).
+ * DDL cannot use bind parameters, so every value must go through {@linkcode identifier} or
+ * {@linkcode literal}.
  *
  * @module
  */
 import { type DatabaseRecord, formatRecord } from "./record.ts";
 
-/** A name in double quotes. Throws for what no name can hold. */
+/** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {
-  if (name.includes("\0")) throw new Error("A name with a zero character cannot be written in SQL");
+  if (name.includes("\0")) throw new Error("A SQL identifier cannot contain a NUL character");
   return `"${name.replaceAll('"', '""')}"`;
 }
 
-/** Text in single quotes, whatever `standard_conforming_strings` says. Throws for what no text can hold. */
+/** Quotes a string, independently of `standard_conforming_strings`. Throws if it contains a NUL character. */
 export function literal(text: string): string {
-  if (text.includes("\0")) throw new Error("Text with a zero character cannot be written in SQL");
+  if (text.includes("\0")) throw new Error("A SQL string cannot contain a NUL character");
   const quoted = `'${text.replaceAll("'", "''").replaceAll("\\", "\\\\")}'`;
   return text.includes("\\") ? `E${quoted}` : quoted;
 }
 
-/**
- * Owner role and its record, at once: from here on the create shows. `major` is the server's. Without a verifier nobody
- * can log in as it by a password.
- */
+/** Creates the owner role and its record atomically. Without a verifier, the role has no password. */
 export function createRole(
   name: string,
   record: DatabaseRecord,
@@ -32,7 +29,7 @@ export function createRole(
   verifier: string | undefined,
 ): string {
   const role = identifier(name);
-  // Until 15 CREATEROLE is power over every role; from 16 on the creator is given ADMIN OPTION alone, and takes the rest.
+  // Since PostgreSQL 16, a role's creator gets only ADMIN OPTION and must grant itself the other options.
   const options = major >= 16 ? " WITH INHERIT TRUE, SET TRUE" : "";
   const login = verifier === undefined ? "LOGIN" : `LOGIN PASSWORD ${literal(verifier)}`;
   return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER${options}; ${
@@ -40,18 +37,21 @@ export function createRole(
   }`;
 }
 
-/** Gives the owner role another password, by its SCRAM verifier; open sessions go on. */
+/** Changes the owner role's password. Open sessions stay connected. */
 export function setPassword(name: string, verifier: string): string {
   return `ALTER ROLE ${identifier(name)} LOGIN PASSWORD ${literal(verifier)}`;
 }
 
-/** The database, closed to all. template0: a session on template1 would be in the way. */
+/**
+ * Creates the database with connections disabled. It uses template0, because any session on template1 would
+ * block it.
+ */
 export function createDatabase(name: string): string {
   const both = identifier(name);
   return `CREATE DATABASE ${both} OWNER ${both} TEMPLATE template0 ALLOW_CONNECTIONS false`;
 }
 
-/** Opens it to its owner, and to nobody else: by default every role of the server may connect. */
+/** Allows connections from the owner only. By default, every role could connect. */
 export function openDatabase(name: string, record: DatabaseRecord): string {
   const database = identifier(name);
   return `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; ALTER DATABASE ${database} ALLOW_CONNECTIONS true; ${
@@ -59,7 +59,7 @@ export function openDatabase(name: string, record: DatabaseRecord): string {
   }`;
 }
 
-/** Writes the record of a database that we made. */
+/** Writes the record of a database that the operator created. */
 export function commentOnRole(name: string, record: DatabaseRecord): string {
   return `COMMENT ON ROLE ${identifier(name)} IS ${literal(formatRecord(record))}`;
 }
@@ -74,23 +74,23 @@ export function closeDatabase(name: string): string {
   return `ALTER DATABASE ${identifier(name)} ALLOW_CONNECTIONS false`;
 }
 
-/** Ends the sessions that are open, and drops. */
+/** Terminates the database's sessions and drops it. */
 export function dropDatabase(name: string): string {
   return `DROP DATABASE IF EXISTS ${identifier(name)} WITH (FORCE)`;
 }
 
-/** Ends the sessions of a database that we may end; PostgreSQL ends them as soon as they can be. */
+/** Terminates the sessions that the operator has permission to terminate. */
 export function endSessions(name: string): string {
   return `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = ${literal(name)}
     AND pid <> pg_backend_pid() AND usesysid IS NOT NULL AND pg_has_role(usesysid, 'USAGE')`;
 }
 
-/** Drops a database without sessions; waits some seconds for those that are ending. */
+/** Drops a database without forcing. PostgreSQL waits a few seconds for sessions to exit. */
 export function dropUnusedDatabase(name: string): string {
   return `DROP DATABASE IF EXISTS ${identifier(name)}`;
 }
 
-/** The owner role, with the privileges that it was given elsewhere on this server. */
+/** Drops the owner role and its privileges. */
 export function dropRole(name: string): string {
   return `DROP OWNED BY ${identifier(name)}; DROP ROLE ${identifier(name)}`;
 }

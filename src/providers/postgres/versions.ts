@@ -1,5 +1,5 @@
 /**
- * Versions as PostgreSQL counts them since 10: major and minor.
+ * PostgreSQL version numbers, in the major.minor form used since version 10.
  *
  * @module
  */
@@ -10,17 +10,17 @@ export interface ServerVersion {
   readonly minor: number;
 }
 
-/** From `server_version_num`: 160014 is 16.14. */
+/** Parses `server_version_num`. For example, 160014 is 16.14. */
 export function versionOf(num: number): ServerVersion {
   return { major: Math.floor(num / 10_000), minor: num % 10_000 };
 }
 
-/** `16.14`. */
+/** Formats a version, such as `16.14`. */
 export function formatVersion({ major, minor }: ServerVersion): string {
   return `${major}.${minor}`;
 }
 
-/** Whether a server of `version` is what `wanted` (`16` or `16.3`) asks for: that major, that minor or a newer one (R3). */
+/** Returns true if `version` has the requested major version and at least the requested minor version. */
 export function satisfies(version: ServerVersion, wanted: string): boolean {
   const match = /^(\d{1,4})(?:\.(\d{1,4}))?$/.exec(wanted.trim());
   return match !== null && Number(match[1]) === version.major && Number(match[2] ?? 0) <= version.minor;

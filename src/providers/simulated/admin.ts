@@ -1,27 +1,26 @@
 /**
- * The cloud's admin surface for tests and people, under `/admin/`: what an API of a cloud does not show.
+ * The simulated cloud's admin API, which inspects its state, injects faults and makes manual changes.
  *
- * | call | what it does |
+ * | Request | Purpose |
  * | --- | --- |
- * | `GET /admin/calls?since=&verb=&uid=` | the ledger's calls |
- * | `GET /admin/effects?since=&kind=&uid=` | the changes that happened |
- * | `GET /admin/databases` | every database, of every account, with `account` and `protected` |
- * | `GET /admin/snapshots` | final snapshots |
- * | `GET/PATCH /admin/settings` | the knobs ({@linkcode CloudSettings}) |
- * | `GET/POST/DELETE /admin/faults` | the rules in force ({@linkcode FaultRule}): show, add one, end all |
- * | `POST /admin/databases` | put a database in by hand; with `copyOf: id`, copy that database with its tags and password |
- * | `PATCH/DELETE /admin/databases/{id}` | edit or take away by hand |
- * | `DELETE /admin/ledger` | forget the ledger |
+ * | `GET /admin/calls?since=&verb=&uid=` | list calls |
+ * | `GET /admin/effects?since=&kind=&uid=` | list changes |
+ * | `GET /admin/databases` | list the databases of all accounts |
+ * | `GET /admin/snapshots` | list final snapshots |
+ * | `GET/PATCH /admin/settings` | read or change settings |
+ * | `GET/POST/DELETE /admin/faults` | list, add or clear fault rules |
+ * | `POST /admin/databases` | create a database; with `copyOf: id`, copy that database with its tags and password |
+ * | `PATCH/DELETE /admin/databases/{id}` | edit or remove a database immediately |
+ * | `DELETE /admin/ledger` | clear the log of calls and changes |
  *
  * @module
  */
+import { Hono } from "hono";
 import { z } from "zod";
-import { readBounded } from "./bodies.ts";
-import type { ConsoleEdit, SimulatedCloud } from "./cloud.ts";
-import type { FaultRule } from "./faults.ts";
-import type { Effect } from "./ledger.ts";
-import type { CloudSettings } from "./settings.ts";
-import { RefusalError, type Verb, VERBS } from "./types.ts";
+import { VERBS } from "../classify.ts";
+import { readBody } from "../http/request.ts";
+import { noRoute } from "../http/server.ts";
+import type { SimulatedCloud } from "./cloud.ts";
 
 const refusal = z.object({
   status: z.int().min(400).max(599),
@@ -31,7 +30,7 @@ const refusal = z.object({
 });
 
 const faultRule = z.strictObject({
-  verbs: z.array(z.enum(VERBS as [Verb, ...Verb[]])).optional(),
+  verbs: z.array(z.enum(VERBS)).optional(),
   id: z.string().optional(),
   uid: z.string().optional(),
   caller: z.string().optional(),
@@ -61,82 +60,63 @@ const edit = z.strictObject({
 
 const insert = edit.extend({ clientToken: z.string().optional(), copyOf: z.string().optional() });
 
-/** Answers one admin request. */
-export async function handleAdmin(cloud: SimulatedCloud, request: Request, url: URL): Promise<Response> {
-  try {
-    return Response.json(await admin(cloud, request, url) ?? {});
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    const status = error instanceof RefusalError ? error.refusal.status : 400;
-    const message = error instanceof z.ZodError ? inOneLine(error) : error.message;
-    return Response.json({ error: { code: "InvalidParameter", message } }, { status });
-  }
-}
+const logFilter = z.object({
+  since: z.coerce.number().optional(),
+  uid: z.string().optional(),
+  verb: z.enum(VERBS).optional(),
+  kind: z.enum(["create", "modify", "delete", "gone", "change"]).optional(),
+});
 
-/** Each field that is wrong, and why. */
-function inOneLine({ issues }: z.ZodError): string {
-  return issues.map(({ path, message }) => path.length === 0 ? message : `${path.join(".")}: ${message}`)
-    .join("; ");
-}
+const app = new Hono<{ Bindings: SimulatedCloud }>().basePath("/admin");
 
-async function admin(cloud: SimulatedCloud, request: Request, url: URL): Promise<unknown> {
-  const { ledger, faults } = cloud;
+for (const log of ["calls", "effects"] as const) {
+  app.get(`/${log}`, ({ env: { ledger }, req, json }) => {
+    return json({ mark: ledger.mark(), items: ledger[log](defined(logFilter.parse(req.query()))) });
+  });
+}
+app.delete("/ledger", ({ env: cloud, json }) => {
+  cloud.ledger.clear();
+  return json({});
+});
+app.get("/databases", ({ env: cloud, json }) => json({ items: cloud.databases() }));
+app.post("/databases", async ({ env: cloud, req, json }) => {
+  const { copyOf, ...fields } = defined(insert.parse(await readBody(req.raw)));
+  return json(copyOf === undefined ? cloud.insert(fields) : cloud.copy(copyOf, fields));
+});
+app.patch("/databases/:id", async ({ env: cloud, req, json }) => {
+  const change = defined(edit.omit({ name: true }).parse(await readBody(req.raw)));
+  return json(cloud.edit(req.param("id"), change));
+});
+app.delete("/databases/:id", ({ env: cloud, req, json }) => {
+  cloud.remove(req.param("id"));
+  return json({});
+});
+app.get("/snapshots", ({ env: cloud, json }) => json({ items: cloud.snapshots() }));
+app.on(["GET", "PATCH"], "/settings", async ({ env: cloud, req, json }) => {
+  if (req.method === "PATCH") cloud.configure(await readBody(req.raw));
+  return json(cloud.settings);
+});
+app.on(["GET", "POST", "DELETE"], "/faults", async ({ env: { faults }, req, json }) => {
+  if (req.method === "POST") faults.add(faultRule.parse(await readBody(req.raw)));
+  if (req.method === "DELETE") faults.clear();
+  return json({ items: faults.list() });
+});
+app.notFound(noRoute);
+app.onError((error, c) => {
+  const message = error instanceof z.ZodError
+    ? error.issues.map(({ path, message }) => path.length === 0 ? message : `${path.join(".")}: ${message}`)
+      .join("; ")
+    : error.message;
+  return c.json({ error: { code: "InvalidParameter", message } }, 400);
+});
+
+/** Handles a request under `/admin/`. */
+export async function handleAdmin(cloud: SimulatedCloud, request: Request): Promise<Response> {
   cloud.advance();
-  const query = url.searchParams;
-  const since = Number(query.get("since") ?? 0);
-  const uid = query.get("uid");
-  const who = { since, ...(uid === null ? {} : { uid }) };
-  const [, , thing, id] = url.pathname.split("/").map(decodeURIComponent);
-  switch (`${request.method} ${thing}${id === undefined ? "" : "/id"}`) {
-    case "GET calls": {
-      const verb = query.get("verb") as Verb | null;
-      return { mark: ledger.mark(), items: ledger.calls({ ...who, ...(verb === null ? {} : { verb }) }) };
-    }
-    case "GET effects": {
-      const kind = query.get("kind") as Effect["kind"] | null;
-      return { mark: ledger.mark(), items: ledger.effects({ ...who, ...(kind === null ? {} : { kind }) }) };
-    }
-    case "DELETE ledger":
-      return ledger.clear();
-    case "GET databases":
-      return { items: cloud.databases() };
-    case "POST databases": {
-      const { copyOf, ...fields } = defined(insert.parse(await body(request)));
-      return copyOf === undefined ? cloud.insert(fields) : cloud.copy(copyOf, fields);
-    }
-    case "PATCH databases/id":
-      return cloud.edit(id!, defined(edit.omit({ name: true }).parse(await body(request))) as ConsoleEdit);
-    case "DELETE databases/id":
-      return cloud.remove(id!);
-    case "GET snapshots":
-      return { items: cloud.snapshots() };
-    case "GET settings":
-      return cloud.settings;
-    case "PATCH settings":
-      cloud.configure(await body(request) as Partial<CloudSettings>);
-      return cloud.settings;
-    case "GET faults":
-      return { items: faults.list() };
-    case "POST faults":
-      faults.add(faultRule.parse(await body(request)) as FaultRule);
-      return { items: faults.list() };
-    case "DELETE faults":
-      faults.clear();
-      return { items: [] };
-    default:
-      throw new RefusalError({
-        status: 404,
-        code: "NotFound",
-        message: `There is no ${request.method} ${url.pathname}`,
-      });
-  }
+  return await app.fetch(request, cloud);
 }
 
-async function body(request: Request): Promise<unknown> {
-  return JSON.parse(await readBounded(request));
-}
-
-/** The fields that are given. */
+/** Removes the fields whose value is undefined. */
 function defined<T extends object>(value: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(value).filter(([, v]) => v !== undefined)) as {
     [K in keyof T]?: Exclude<T[K], undefined>;

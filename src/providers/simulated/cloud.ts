@@ -1,10 +1,8 @@
 /**
- * The simulated cloud: the model's rules with time, latency and faults around them, and the eyes of the tests.
+ * The simulated cloud. It adds latency, fault injection and inspection methods to {@linkcode CloudModel}.
  *
- * Promises: a call that was sent takes effect at most once, within the effect bound, whether or not its caller still
- * waits; answers are what the cloud was like at the moment of the effect. All time comes from the clock, all chance
- * from the random source; the only timers are those that a waiting caller needs. What is due happens before anything
- * is looked at, in order of its time.
+ * A call takes effect at most once and within `effectBoundMs`, even if the caller stops waiting. Its response
+ * reflects the state at that moment. The injected clock and random source make runs reproducible.
  *
  * @module
  */
@@ -13,27 +11,32 @@ import type { Clock } from "../../util/clock.ts";
 import { jitter, type Random } from "../../util/random.ts";
 import { TokenBucket } from "../../util/token_bucket.ts";
 import { sleep } from "../../util/wait.ts";
-import { type Fault, type FaultContext, Faults, REFUSALS } from "./faults.ts";
+import { mutates } from "../classify.ts";
+import {
+  type CloudCall,
+  type CloudResponse,
+  ConnectionLostError,
+  type DatabaseView,
+} from "../http/protocol.ts";
+import { API_ERRORS, type Fault, type FaultContext, Faults } from "./faults.ts";
 import { type CallEntry, Ledger } from "./ledger.ts";
-import { letsIn, settleLogin } from "./logins.ts";
 import { type Applied, CloudModel } from "./model.ts";
 import { checkSetting, type CloudSettings, DEFAULT_SETTINGS } from "./settings.ts";
 import { dumpState, loadState } from "./state.ts";
 import { view } from "./store.ts";
 import { Timeline } from "./timeline.ts";
-import type { CloudAnswer, CloudCall, CloudRecord, DatabaseView } from "./types.ts";
-import { ConnectionLostError, isMutation } from "./types.ts";
+import { acceptsPassword, applyPendingPassword, type CloudRecord } from "./types.ts";
 
-/** How long a call without an answer is held before its connection breaks, in milliseconds. */
+/** How long a stalled call hangs before its connection is dropped. */
 const STALL_MS = 600_000;
 
-/** What a {@linkcode SimulatedCloud} is made of. Settings that are absent are {@linkcode DEFAULT_SETTINGS}. */
+/** Options for {@linkcode SimulatedCloud}. Settings default to {@linkcode DEFAULT_SETTINGS}. */
 export interface SimulatedCloudOptions extends Partial<CloudSettings> {
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** Fields that a person at the console changes; see {@linkcode SimulatedCloud.edit}. */
+/** The fields that {@linkcode SimulatedCloud.edit} can change. */
 export type ConsoleEdit = Partial<
   Pick<
     CloudRecord,
@@ -41,9 +44,9 @@ export type ConsoleEdit = Partial<
   >
 >;
 
-/** A cloud in this process. */
+/** An in-memory database cloud for the demo and tests. */
 export class SimulatedCloud {
-  /** The knobs; may be changed at any time. */
+  /** The settings, which can be changed at any time. */
   readonly settings: CloudSettings;
   readonly faults: Faults;
   readonly #ledger = new Ledger();
@@ -51,7 +54,7 @@ export class SimulatedCloud {
   readonly #random: Random;
   readonly #timeline = new Timeline();
   readonly #model: CloudModel;
-  readonly #results = new Map<number, CloudAnswer | undefined>();
+  readonly #results = new Map<number, CloudResponse | undefined>();
   readonly #bucket: TokenBucket;
 
   constructor({ clock, random, ...settings }: SimulatedCloudOptions) {
@@ -70,13 +73,13 @@ export class SimulatedCloud {
     });
   }
 
-  /** What was called and what happened, up to now. */
+  /** The log of all calls and changes so far. */
   get ledger(): Ledger {
     this.advance();
     return this.#ledger;
   }
 
-  /** Changes knobs. Throws when one is unknown or its value makes no sense. */
+  /** Changes settings. Throws if a name or value is invalid. */
   configure(settings: Partial<CloudSettings>): void {
     for (const [key, value] of Object.entries(settings)) {
       if (value === undefined) continue;
@@ -86,21 +89,22 @@ export class SimulatedCloud {
   }
 
   /**
-   * Sends one call. Resolves with the cloud's answer, refusals included; rejects with
-   * {@linkcode ConnectionLostError} when the answer is lost, or with the signal's reason when the caller goes first
-   * (the call goes on).
+   * Sends a call and returns the response, including error responses. Aborting stops the wait but not the
+   * call.
+   *
+   * @throws {ConnectionLostError} If a fault drops the response.
    */
   async call(
     call: CloudCall,
     options: { readonly signal?: AbortSignal | undefined; readonly caller?: string | undefined } = {},
-  ): Promise<CloudAnswer> {
+  ): Promise<CloudResponse> {
     const { signal, caller } = options;
     this.advance();
     const sent = this.#clock.monotonic();
     const account = this.settings.account;
     const context = this.#context(call, caller);
     const fault = this.#throttle() ?? this.faults.pick(context) ?? {};
-    const { effectAt, answerAt } = this.#schedule(fault, sent, isMutation(call.verb));
+    const { effectAt, respondAt } = this.#schedule(fault, sent, mutates(call.verb));
     const entry = this.#ledger.open({
       at: sent,
       verb: call.verb,
@@ -115,17 +119,17 @@ export class SimulatedCloud {
         : undefined,
       effect: effectAt === undefined ? "none" : "pending",
     });
-    const wanted = fault.answer === undefined;
+    const wanted = fault.response === undefined;
     if (effectAt !== undefined) {
       if (wanted) this.#results.set(entry.seq, undefined);
       this.#timeline.push({ kind: "call", call, account, entry: entry.seq, at: effectAt });
     }
     try {
-      const wait = answerAt - this.#clock.monotonic();
+      const wait = respondAt - this.#clock.monotonic();
       if (wait > 0) await sleep(this.#clock, wait, signal);
       else signal?.throwIfAborted();
-      this.#advanceTo(Math.max(answerAt, this.#clock.monotonic())); // timers may fire a little early
-      return this.#answer(entry, fault);
+      this.#advanceTo(Math.max(respondAt, this.#clock.monotonic())); // Timers can fire slightly early.
+      return this.#respond(entry, fault);
     } catch (error) {
       if (entry.outcome === "pending") entry.outcome = "aborted";
       throw error;
@@ -135,18 +139,18 @@ export class SimulatedCloud {
     }
   }
 
-  #answer(entry: CallEntry, fault: Fault): CloudAnswer {
-    if (fault.answer === "lost" || fault.answer === "stall") {
+  #respond(entry: CallEntry, fault: Fault): CloudResponse {
+    if (fault.response === "lost" || fault.response === "stall") {
       entry.outcome = "lost";
-      throw new ConnectionLostError("The connection broke");
+      throw new ConnectionLostError("Connection lost");
     }
-    const answer: CloudAnswer | undefined = fault.answer === undefined
+    const answer: CloudResponse | undefined = fault.response === undefined
       ? this.#results.get(entry.seq)
-      : { status: fault.answer.status, refusal: fault.answer };
+      : { status: fault.response.status, error: fault.response };
     if (answer === undefined) {
-      throw new Error(`Simulating a ${entry.verb}: it was answered before its effect`);
+      throw new Error(`Internal error: a simulated ${entry.verb} returned before it was applied`);
     }
-    entry.outcome = answer.refusal?.code ?? "ok";
+    entry.outcome = answer.error?.code ?? "ok";
     return answer;
   }
 
@@ -165,30 +169,30 @@ export class SimulatedCloud {
   #throttle(): Fault | undefined {
     const retryAfterSeconds = this.#bucket.take();
     if (retryAfterSeconds === undefined) return undefined;
-    return { answer: { ...REFUSALS.throttled, retryAfterSeconds }, effect: "none" };
+    return { response: { ...API_ERRORS.throttled, retryAfterSeconds }, effect: "none" };
   }
 
   #schedule(
     fault: Fault,
     sent: number,
     mutation: boolean,
-  ): { effectAt: number | undefined; answerAt: number } {
+  ): { effectAt: number | undefined; respondAt: number } {
     const s = this.settings;
     const latency = Math.max(0, s.latencyMs === 0 ? 0 : jitter(this.#random, s.latencyMs, s.jitter));
-    const effect = fault.effect ?? (typeof fault.answer === "object" ? "none" : "done");
+    const effect = fault.effect ?? (typeof fault.response === "object" ? "none" : "done");
     let delay = latency / 2 + (fault.delayMs ?? 0);
     if (effect === "late" && fault.delayMs === undefined) {
       delay = s.effectBoundMs * (0.1 + 0.85 * this.#random.next());
     }
-    // A call takes effect within the bound of being sent, or never; reads may be as slow as they like.
+    // Mutations must take effect within `effectBoundMs`. Reads have no such limit.
     if (mutation) delay = Math.min(delay, s.effectBoundMs * 0.99);
     const effectAt = effect === "none" ? undefined : sent + delay;
-    if (fault.answer === "stall") return { effectAt, answerAt: sent + STALL_MS };
-    if (fault.answer === undefined) return { effectAt, answerAt: sent + delay + latency / 2 };
-    return { effectAt, answerAt: sent + latency + (effect === "late" ? 0 : fault.delayMs ?? 0) };
+    if (fault.response === "stall") return { effectAt, respondAt: sent + STALL_MS };
+    if (fault.response === undefined) return { effectAt, respondAt: sent + delay + latency / 2 };
+    return { effectAt, respondAt: sent + latency + (effect === "late" ? 0 : fault.delayMs ?? 0) };
   }
 
-  /** Lets everything happen that is due. Every other method does it first. */
+  /** Runs all jobs that are due. The other methods call this first. */
   advance(): void {
     this.#advanceTo(this.#clock.monotonic());
   }
@@ -206,17 +210,17 @@ export class SimulatedCloud {
         at: job.at,
       });
       if (entry !== undefined) note(entry, applied, job.at);
-      if (this.#results.has(job.entry)) this.#results.set(job.entry, applied.answer);
+      if (this.#results.has(job.entry)) this.#results.set(job.entry, applied.response);
     }
   }
 
   /** Mutating calls that were sent and have not taken effect yet. */
   pendingEffects(): number {
     this.advance();
-    return this.#timeline.jobs().filter((j) => j.kind === "call" && isMutation(j.call.verb)).length;
+    return this.#timeline.jobs().filter((j) => j.kind === "call" && mutates(j.call.verb)).length;
   }
 
-  /** When the next thing happens, in monotonic milliseconds, or `undefined`. */
+  /** Returns the monotonic time of the next scheduled job, if any. */
   nextAt(): number | undefined {
     this.advance();
     return this.#timeline.next();
@@ -228,18 +232,18 @@ export class SimulatedCloud {
     return [...this.#model.store.all()].filter((r) => account === undefined || r.account === account);
   }
 
-  /** One database in whatever account, without a call. */
+  /** Returns a database from any account, without recording a call. */
   get(id: string): CloudRecord | undefined {
     this.advance();
     return this.#model.store.get(id);
   }
 
-  /** The databases by UID tag that live and are not being deleted: S1 holds while none has two. */
+  /** Groups databases by UID tag, excluding those being deleted. Used to detect duplicates. */
   liveByUid(): Map<string, CloudRecord[]> {
     return this.#byUid((r) => r.state !== "Deleting");
   }
 
-  /** The databases by UID tag, those being deleted too: S2 holds when none is left without its CR. */
+  /** Groups all databases by UID tag. Used to detect leaks. */
   presentByUid(): Map<string, CloudRecord[]> {
     return this.#byUid(() => true);
   }
@@ -262,19 +266,19 @@ export class SimulatedCloud {
     return [...this.#model.snapshots];
   }
 
-  /** Whether the database is there and lets its master user in with this password, as its engine would. */
+  /** Returns true if the database exists and would accept this master password. */
   loginWorks(id: string, password: string): boolean {
     const record = this.get(id);
-    return record !== undefined && letsIn(record, password);
+    return record !== undefined && acceptsPassword(record, password);
   }
 
-  /** Changes a database as a person at the console does: no rule, no operation, at once. */
+  /** Simulates a manual change in the cloud console. It applies immediately, without validation. */
   edit(id: string, change: ConsoleEdit): DatabaseView {
     const record = this.#known(id);
     const { tags, ...fields } = change;
     if (fields.state !== undefined) {
-      record.op++; // what was going on is over
-      settleLogin(record);
+      record.op++; // Cancel the operation in progress.
+      applyPendingPassword(record);
     }
     Object.assign(record, fields);
     if (tags !== undefined) this.#model.store.setTags(record, { ...tags });
@@ -284,30 +288,30 @@ export class SimulatedCloud {
     return view(record, this.settings);
   }
 
-  /** Takes a database away as a person at the console does, whatever its state (R7, D9). */
+  /** Simulates a manual deletion. The database disappears immediately, whatever its state. */
   remove(id: string): void {
     this.#model.drop(this.#known(id), this.#clock.monotonic(), "console");
   }
 
-  /** Puts an available database in as a person at the console does, listed at once (A1, S3). */
+  /** Simulates a manually created database. It is available and listed immediately. */
   insert(fields: Partial<Omit<CloudRecord, "id" | "seq">> = {}): DatabaseView {
     this.advance();
     const now = this.#clock.monotonic();
     const { name = "foreign", engine = "postgres", version = "14.2", sizeGb = 20, tags = {}, account } =
       fields;
-    const made = this.#model.insert(
+    const created = this.#model.insert(
       { name, engine, version, sizeGb, tags: { ...tags } },
       now,
       account ?? this.settings.account,
     );
     const { tags: _tags, ...rest } = fields;
     Object.assign(
-      made,
-      { state: "Available", endpoint: `${made.id}.db.example:5432`, listedFrom: now },
+      created,
+      { state: "Available", endpoint: `${created.id}.db.example:5432`, listedFrom: now },
       rest,
     );
-    this.#model.record("create", "console", made, now, "");
-    return view(made, this.settings);
+    this.#model.record("create", "console", created, now, "");
+    return view(created, this.settings);
   }
 
   /** Copies a database with its tags and password, like a snapshot restore. The copy is available and listed at once. */
@@ -319,23 +323,26 @@ export class SimulatedCloud {
   #known(id: string): CloudRecord {
     this.advance();
     const record = this.#model.store.get(id);
-    if (record === undefined) throw new Error(`Changing a database by hand: there is no "${id}"`);
+    if (record === undefined) throw new Error(`Database "${id}" does not exist`);
     return record;
   }
 
-  /** Differs when {@linkcode dump} would. */
+  /** A counter that increases whenever the persistent state changes. */
   get revision(): number {
     this.advance();
     return this.#model.revision;
   }
 
-  /** Everything that the cloud knows, as text: databases, tokens, snapshots, and what is still to happen. */
+  /** Serializes databases, tokens, snapshots and scheduled jobs. */
   dump(): string {
     this.advance();
     return dumpState(this.#model, this.#timeline, this.#clock);
   }
 
-  /** Puts a {@linkcode dump} into this (new) cloud; the time between counts. Throws when the text is not a dump. */
+  /**
+   * Loads a {@linkcode dump} into an empty cloud and runs the jobs that became due since. Throws if it is
+   * invalid.
+   */
   load(text: string): void {
     loadState(text, this.#model, this.#timeline, this.#clock);
     this.advance();

@@ -1,22 +1,20 @@
 /**
- * The simulated cloud's state in a file.
- *
- * Promised: the file is always whole, since it is written beside and renamed; what {@linkcode StateFile.durable} has
- * resolved for outlives a process that is killed at any instruction. A server that awaits it before each answer
- * therefore never forgets what it has told anyone; calls that were not answered may or may not have taken effect.
+ * Saves the simulated cloud to a file. A server that awaits {@linkcode StateFile.durable} before each
+ * response never loses an acknowledged change.
  *
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
+import { replaceFile } from "../files.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
-/** Time between looks for changes that nobody asked about, in milliseconds. */
+/** Interval between background saves. */
 const PERIOD_MS = 500;
-/** How long a save gathers the calls that wait for it, in milliseconds: one write serves them all. */
-const GATHER_MS = 10;
+/** Delay before a save, which lets concurrent calls share one write. */
+const BATCH_MS = 10;
 
-/** Loads `path` into `cloud`; a file that is not there is an empty cloud. Throws when it cannot be read or understood. */
+/** Loads a state file, if it exists. Throws if it is unreadable or invalid. */
 export async function loadFile(cloud: SimulatedCloud, path: string): Promise<void> {
   let text: string;
   try {
@@ -28,27 +26,18 @@ export async function loadFile(cloud: SimulatedCloud, path: string): Promise<voi
   cloud.load(text);
 }
 
-/** Writes the cloud's state to `path` as a whole. */
+/** Writes the state file atomically. */
 export async function saveFile(cloud: SimulatedCloud, path: string): Promise<void> {
-  const beside = `${path}.new`;
   try {
-    const file = await Deno.open(beside, { write: true, create: true, truncate: true, mode: 0o600 });
-    try {
-      const bytes = new TextEncoder().encode(cloud.dump());
-      for (let done = 0; done < bytes.length;) done += await file.write(bytes.subarray(done));
-      await file.syncData();
-    } finally {
-      file.close();
-    }
-    await Deno.rename(beside, path);
+    await replaceFile(path, cloud.dump());
   } catch (cause) {
     throw new Error(`Saving the cloud's state to "${path}" failed`, { cause });
   }
 }
 
-/** A cloud's state file that is kept up to date. One per file and process. */
+/** Keeps a state file up to date. Use one instance per file. */
 export class StateFile {
-  /** The revision of the cloud that the file holds at least. */
+  /** The latest revision known to be saved. */
   #saved = -1;
   #saving: Promise<void> | undefined;
 
@@ -58,17 +47,17 @@ export class StateFile {
     private readonly clock: Clock,
   ) {}
 
-  /** Resolves once all that has happened up to now is in the file. Rejects when it cannot be written. */
+  /** Resolves once all changes so far are on disk. */
   async durable(): Promise<void> {
     const wanted = this.cloud.revision;
-    // A save that is under way may have begun before: then one more follows.
+    // A save in progress may predate the latest change, so repeat if necessary.
     while (this.#saved < wanted) {
       this.#saving ??= this.#save().finally(() => this.#saving = undefined);
       await this.#saving;
     }
   }
 
-  /** Keeps the file up to date until the signal aborts. A failed save is told and tried again half a second later. */
+  /** Saves periodically until `signal` aborts. Failures go to `onError` and are retried. */
   async keep(options: {
     readonly signal: AbortSignal;
     readonly onError: (error: unknown) => void;
@@ -86,7 +75,7 @@ export class StateFile {
   }
 
   async #save(): Promise<void> {
-    await sleep(this.clock, GATHER_MS);
+    await sleep(this.clock, BATCH_MS);
     const { revision } = this.cloud;
     await saveFile(this.cloud, this.path);
     this.#saved = revision;

@@ -1,56 +1,58 @@
 /**
- * What goes wrong at the simulated cloud: scripted ("the next create loses its answer"), for a time, or by chance.
+ * Scripted and random fault injection for the simulated cloud.
  *
  * @module
  */
 import type { Random } from "../../util/random.ts";
+import { type CallVerb, mutates } from "../classify.ts";
+import type { ErrorResponse } from "../http/protocol.ts";
 import type { CloudSettings } from "./settings.ts";
-import type { Refusal, Verb } from "./types.ts";
-import { isMutation } from "./types.ts";
 
-/** One thing that goes wrong with one call. */
+/** A fault that affects one call. */
 export interface Fault {
-  /** What the caller gets: the true answer (absent), nothing and a broken connection, nothing at all, or a refusal. */
-  readonly answer?: "lost" | "stall" | Refusal | undefined;
   /**
-   * Whether the call takes effect: never, in time, or late (within the effect bound).
-   * @default "none" with a refusal, else "done"
+   * Replaces the response with a dropped connection, a hang or an error. If absent, the response is
+   * unchanged.
+   */
+  readonly response?: "lost" | "stall" | ErrorResponse | undefined;
+  /**
+   * Whether the call is applied never, normally or after a delay. Defaults to `none` with an error response,
+   * otherwise to `done`.
    */
   readonly effect?: "none" | "done" | "late" | undefined;
-  /** Extra time before the effect, in milliseconds, cut to the effect bound. */
+  /** Extra delay before the call is applied. For mutations it is capped by `effectBoundMs`. */
   readonly delayMs?: number | undefined;
 }
 
-/** When a {@linkcode Fault} happens. All that is given must match. */
+/** Selects the calls that get a {@linkcode Fault}. All given conditions must match. */
 export interface FaultRule {
-  readonly verbs?: readonly Verb[] | undefined;
+  readonly verbs?: readonly CallVerb[] | undefined;
   /** Id of the database. */
   readonly id?: string | undefined;
   /** UID tag of the database or of the create. */
   readonly uid?: string | undefined;
-  /** Calls of this caller. */
   readonly caller?: string | undefined;
-  /** Matching calls that pass before the first fault. @default 0 */
+  /** Number of matching calls to let through first. @default 0 */
   readonly skip?: number | undefined;
-  /** How often it happens. @default without end */
+  /** Number of calls to affect. Unlimited by default. */
   readonly times?: number | undefined;
-  /** How long it lasts from now, in milliseconds. @default without end */
+  /** How long the rule stays active. Unlimited by default. */
   readonly forMs?: number | undefined;
   /** @default 1 */
   readonly probability?: number | undefined;
   readonly fault: Fault;
 }
 
-/** What rules are matched against. */
+/** The properties of a call that rules match on. */
 export interface FaultContext {
-  readonly verb: Verb;
+  readonly verb: CallVerb;
   readonly id: string | undefined;
   readonly uid: string | undefined;
   readonly caller: string | undefined;
 }
 
-/** The answers that clouds give, for short rules. */
-export const REFUSALS = {
+/** Common error responses for use in rules. */
+export const API_ERRORS = {
   internalError: { status: 500, code: "InternalError", message: "Internal error" },
   unavailable: { status: 503, code: "Unavailable", message: "Service unavailable" },
   unauthenticated: { status: 401, code: "Unauthenticated", message: "The credentials are not valid" },
@@ -58,7 +60,7 @@ export const REFUSALS = {
   notFound: { status: 404, code: "NotFound", message: "Not found" },
   throttled: { status: 429, code: "Throttled", message: "Too many requests", retryAfterSeconds: 1 },
   snapshotFailed: { status: 409, code: "SnapshotFailed", message: "The final snapshot failed" },
-} as const satisfies Record<string, Refusal>;
+} as const satisfies Record<string, ErrorResponse>;
 
 interface LiveRule extends FaultRule {
   readonly number: number;
@@ -67,7 +69,7 @@ interface LiveRule extends FaultRule {
   left: number;
 }
 
-/** The rules in force. The first that matches decides. */
+/** The active fault rules. The first matching rule applies. */
 export class Faults {
   #rules: LiveRule[] = [];
   #number = 0;
@@ -78,7 +80,7 @@ export class Faults {
     private readonly monotonic: () => number,
   ) {}
 
-  /** Adds a rule; the result removes it. */
+  /** Adds a rule and returns a function that removes it. */
   add(rule: FaultRule): () => void {
     const number = ++this.#number;
     this.#rules.push({
@@ -93,32 +95,34 @@ export class Faults {
     };
   }
 
-  /** The next `times` calls of `verb` take effect and lose their answer. */
-  loseAnswer(verb: Verb, times = 1): void {
-    this.add({ verbs: [verb], times, fault: { answer: "lost", effect: "done" } });
+  /** Applies the next `times` calls of `verb` but drops their responses. */
+  loseResponse(verb: CallVerb, times = 1): void {
+    this.add({ verbs: [verb], times, fault: { response: "lost", effect: "done" } });
   }
 
-  /** The next `times` calls of `verb` lose their answer, and take effect late. */
-  lateEffect(verb: Verb, times = 1, delayMs?: number): void {
-    this.add({ verbs: [verb], times, fault: { answer: "lost", effect: "late", delayMs } });
+  /** Drops the responses of the next `times` calls of `verb` and applies the calls after a delay. */
+  lateEffect(verb: CallVerb, times = 1, delayMs?: number): void {
+    this.add({ verbs: [verb], times, fault: { response: "lost", effect: "late", delayMs } });
   }
 
-  /** The next `times` calls of `verb` are refused; with `effect: "done"` after they took effect. */
-  refuse(verb: Verb, refusal: Refusal, times = 1, effect: "none" | "done" | "late" = "none"): void {
-    this.add({ verbs: [verb], times, fault: { answer: refusal, effect } });
+  /**
+   * Returns an error for the next `times` calls of `verb`. `effect` controls whether they are still applied.
+   */
+  refuse(verb: CallVerb, refusal: ErrorResponse, times = 1, effect: "none" | "done" | "late" = "none"): void {
+    this.add({ verbs: [verb], times, fault: { response: refusal, effect } });
   }
 
-  /** Every call is refused without effect, for `forMs` or until the result is called (C5, A3). */
-  outage(refusal: Refusal, forMs?: number): () => void {
-    return this.add({ forMs, fault: { answer: refusal, effect: "none" } });
+  /** Fails every call for `forMs`, or until the returned function is called. */
+  outage(refusal: ErrorResponse, forMs?: number): () => void {
+    return this.add({ forMs, fault: { response: refusal, effect: "none" } });
   }
 
-  /** Ends all rules; the chances in the settings stay. */
+  /** Removes all rules. Random faults from the settings continue. */
   clear(): void {
     this.#rules = [];
   }
 
-  /** The rules in force, as they were given. */
+  /** Returns the active rules with their remaining counts. */
   list(): FaultRule[] {
     return this.#rules.map(({ number: _number, until: _until, toSkip: _toSkip, left, ...rule }) => ({
       ...rule,
@@ -126,7 +130,7 @@ export class Faults {
     }));
   }
 
-  /** What goes wrong with this call, or `undefined`. Draws only where there is a chance to draw for. */
+  /** Returns the fault for a call, if any. Probabilities of 0 and 1 consume no random numbers. */
   pick(context: FaultContext): Fault | undefined {
     const now = this.monotonic();
     if (this.#rules.length > 0) this.#rules = this.#rules.filter((r) => r.left > 0 && r.until > now);
@@ -144,10 +148,10 @@ export class Faults {
       return rule.fault;
     }
     const s = this.settings;
-    if (this.#chance(s.failBefore)) return { answer: REFUSALS.unavailable, effect: "none" };
-    if (this.#chance(s.loseAnswers)) return { answer: "lost", effect: "done" };
-    if (this.#chance(s.failAfter)) return { answer: REFUSALS.internalError, effect: "done" };
-    if (isMutation(context.verb) && this.#chance(s.lateEffects)) return { answer: "lost", effect: "late" };
+    if (this.#chance(s.failBefore)) return { response: API_ERRORS.unavailable, effect: "none" };
+    if (this.#chance(s.loseAnswers)) return { response: "lost", effect: "done" };
+    if (this.#chance(s.failAfter)) return { response: API_ERRORS.internalError, effect: "done" };
+    if (mutates(context.verb) && this.#chance(s.lateEffects)) return { response: "lost", effect: "late" };
     return undefined;
   }
 

@@ -1,41 +1,44 @@
 /**
- * What the cloud remembers of itself for tests: each call, and each change that really happened. Oracles read it.
+ * The simulated cloud's log of calls and changes, which tests assert on.
  *
  * @module
  */
-import type { Verb } from "./types.ts";
+import type { CallVerb } from "../classify.ts";
 
 /** One call. `at` and `effectAt` are monotonic milliseconds of the cloud's clock. */
 export interface CallEntry {
   readonly seq: number;
   readonly at: number;
-  readonly verb: Verb;
-  /** Who called, where the caller says so. */
+  readonly verb: CallVerb;
+  /** The name that the client sent, if any. */
   readonly caller: string | undefined;
-  /** The id asked for, or of the database that a create made or found. */
+  /** The requested id, or the id that a create returned. */
   id: string | undefined;
-  /** The UID tag in a create, else that of the database. */
+  /** The UID tag of the request or the database. */
   uid: string | undefined;
   readonly clientToken: string | undefined;
   /** Tags in a create or modify, and the filter of a list. */
   readonly tags: Readonly<Record<string, string | null>> | undefined;
-  /** What the caller got: `ok`, the cloud's error code, `lost`, `aborted` (it went first), or `pending`. */
+  /** The result that the caller saw: `ok`, an error code, `lost`, `aborted` or `pending`. */
   outcome: string;
-  /** What became of the call in the cloud: `none` (read, or failed before), `pending`, `done`, `replayed` (by token), `refused`. */
+  /**
+   * The result inside the cloud. `none` is a read or an unapplied call, and `replayed` is an idempotent
+   * repeat.
+   */
   effect: "none" | "pending" | "done" | "replayed" | "refused";
   effectAt: number | undefined;
-  /** When the caller had its answer. */
+  /** When the call ended for the caller. */
   answeredAt: number | undefined;
 }
 
-/** One change that happened. */
+/** A change to a database. */
 export interface Effect {
   readonly seq: number;
   /** Monotonic milliseconds of the cloud's clock. */
   readonly at: number;
-  /** `gone` is the end of a deletion; `change` is what the cloud did by itself or a person at its console. */
+  /** `gone` marks a completed deletion. `change` is an automatic or manual change. */
   readonly kind: "create" | "modify" | "delete" | "gone" | "change";
-  /** Who did it: a caller of the API, the cloud itself, or a person at its console. */
+  /** Whether an API call, the cloud itself or a manual edit caused the change. */
   readonly by: "api" | "cloud" | "console";
   readonly id: string;
   readonly uid: string | undefined;
@@ -44,11 +47,11 @@ export interface Effect {
   readonly clientToken: string | undefined;
   /** Tags after the change. */
   readonly tags: Readonly<Record<string, string>>;
-  /** Fields that changed, for people. */
+  /** A human-readable description. */
   readonly detail: string;
 }
 
-/** Bounded records of calls and effects. */
+/** A size-limited log of calls and changes. */
 export class Ledger {
   readonly #calls: CallEntry[] = [];
   readonly #effects: Effect[] = [];
@@ -59,7 +62,7 @@ export class Ledger {
   /** `bound` is the number of entries kept of each kind. */
   constructor(private readonly bound = 200_000) {}
 
-  /** Entries that were dropped for the bound; an oracle must find 0. */
+  /** Number of entries discarded because of the size limit. If it is not 0, the log is incomplete. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -78,7 +81,7 @@ export class Ledger {
     return record;
   }
 
-  /** The entry of a call whose effect is still to come; forgets it. */
+  /** Returns the entry of a pending call and stops tracking it as pending. */
   take(seq: number): CallEntry | undefined {
     const entry = this.#open.get(seq);
     this.#open.delete(seq);
@@ -98,22 +101,24 @@ export class Ledger {
     }
   }
 
-  /** Calls in order, those sent after `since` (a sequence number). */
-  calls(filter: { readonly verb?: Verb; readonly uid?: string; readonly since?: number } = {}): CallEntry[] {
+  /** Returns matching calls in order. `since` is a value from {@linkcode mark}. */
+  calls(
+    filter: { readonly verb?: CallVerb; readonly uid?: string; readonly since?: number } = {},
+  ): CallEntry[] {
     return this.#calls.filter((c) =>
       (filter.verb === undefined || c.verb === filter.verb) &&
       (filter.uid === undefined || c.uid === filter.uid) && c.seq > (filter.since ?? 0)
     );
   }
 
-  /** Calls that asked for a change (S5 and R1 count them). */
+  /** Returns the create, modify and delete calls. */
   mutatingCalls(since = 0): CallEntry[] {
     return this.#calls.filter((c) =>
       c.seq > since && (c.verb === "create" || c.verb === "modify" || c.verb === "delete")
     );
   }
 
-  /** Changes in order, those after `since`. */
+  /** Returns matching changes in order. */
   effects(
     filter: {
       readonly kind?: Effect["kind"];
@@ -129,17 +134,17 @@ export class Ledger {
     );
   }
 
-  /** The databases that the API made, for one UID or all. */
+  /** Returns the creations caused by API calls, optionally for one UID. */
   createEffects(uid?: string): Effect[] {
     return this.effects({ kind: "create", by: "api", ...(uid === undefined ? {} : { uid }) });
   }
 
-  /** Sequence number of the last entry: a mark to ask `since`. */
+  /** Returns the latest sequence number, for use as `since`. */
   mark(): number {
     return this.#seq;
   }
 
-  /** Forgets everything that is not in flight. */
+  /** Clears the log. */
   clear(): void {
     this.#calls.length = 0;
     this.#effects.length = 0;

@@ -1,44 +1,55 @@
 /**
- * The rules of the cloud (cloud-api.md), applied at one moment: what a call does, and what happens by itself later.
- *
- * Knows neither latency nor faults nor callers that wait; `cloud.ts` puts those around it.
+ * Implements the behavior in docs/cloud-api.md synchronously. `cloud.ts` adds latency and faults.
  *
  * @module
  */
 import { TAG } from "../../api/constants.ts";
 import { jitter, type Random } from "../../util/random.ts";
-import { checkCreate, checkModify } from "./bodies.ts";
+import {
+  CloudApiError,
+  type CloudCall,
+  type CloudResponse,
+  conflict,
+  type CreateBody,
+  type InfoView,
+  invalid,
+  type ModifyBody,
+  notFound,
+} from "../http/protocol.ts";
+import { checkCreate, checkModify } from "../http/request.ts";
 import type { Effect, Ledger } from "./ledger.ts";
-import { firstLogin, passwordDigest, settleLogin } from "./logins.ts";
-import { reportedEngine, reportedVersion } from "./reported.ts";
 import type { CloudSettings } from "./settings.ts";
-import { conflict, invalid, listPage, notFound, Store, view } from "./store.ts";
+import { listPage, Store, view } from "./store.ts";
 import type { Job, Timeline } from "./timeline.ts";
-import { TokenBook } from "./tokens.ts";
-import { RefusalError } from "./types.ts";
-import type { CloudAnswer, CloudCall, CloudRecord, CreateBody, InfoView, ModifyBody } from "./types.ts";
-import type { SnapshotRecord } from "./types.ts";
-import { compareVersions, isVersionPrefix, nextMinor } from "./versions.ts";
+import { TokenStore } from "./tokens.ts";
+import {
+  applyPendingPassword,
+  type CloudRecord,
+  firstLogin,
+  passwordDigest,
+  type SnapshotRecord,
+} from "./types.ts";
+import { compareVersions, isVersionPrefix, nextMinor, reportedEngine, reportedVersion } from "./versions.ts";
 
-/** What became of a call. */
+/** The result of applying a call. */
 export interface Applied {
-  readonly answer: CloudAnswer;
+  readonly response: CloudResponse;
   readonly effect: "none" | "done" | "replayed" | "refused";
   readonly id?: string | undefined;
   readonly uid?: string | undefined;
 }
 
-/** What the model works on and with. */
+/** The dependencies of {@linkcode CloudModel}. */
 export interface ModelParts {
   readonly settings: CloudSettings;
   readonly random: Random;
   readonly timeline: Timeline;
   readonly ledger: Ledger;
-  /** Wall milliseconds of a monotonic moment. */
+  /** Converts monotonic time to epoch milliseconds. */
   readonly wall: (at: number) => number;
 }
 
-/** Who calls, and when. */
+/** The caller and time of a call. */
 export interface CallContext {
   readonly account: string;
   readonly caller: string | undefined;
@@ -46,51 +57,51 @@ export interface CallContext {
   readonly at: number;
 }
 
-/** The cloud's content and rules. */
+/** The cloud's state and the rules that change it. */
 export class CloudModel {
   readonly store = new Store();
-  readonly tokens: TokenBook;
+  readonly tokens: TokenStore;
   readonly snapshots: SnapshotRecord[] = [];
   seq = 0;
-  /** Rises with everything that is worth keeping on disk. */
+  /** Increases whenever the persistent state changes. */
   revision = 0;
 
   constructor(private readonly parts: ModelParts) {
-    this.tokens = new TokenBook(parts.settings);
+    this.tokens = new TokenStore(parts.settings);
   }
 
-  /** Applies one call; a refusal is an answer too. */
+  /** Applies a call. API errors are returned, not thrown. */
   apply(call: CloudCall, context: CallContext): Applied {
     if (call.verb === "create" || call.verb === "modify" || call.verb === "delete") this.revision++;
     try {
       switch (call.verb) {
         case "info":
-          return { answer: { status: 200, body: this.#info(context.account) }, effect: "none" };
+          return { response: { status: 200, body: this.#info(context.account) }, effect: "none" };
         case "get":
-          return this.#shown(200, this.#own(call.id, context.account), "none");
+          return this.#success(200, this.#find(call.id, context.account), "none");
         case "list": {
           const { account, at: now } = context;
           const { tags, limit, pageToken } = call;
           const body = listPage(this.store, this.parts.settings, { account, tags, limit, pageToken, now });
-          return { answer: { status: 200, body }, effect: "none" };
+          return { response: { status: 200, body }, effect: "none" };
         }
         case "create":
           return this.#create(checkCreate(call.body), context);
         case "modify":
-          return this.#modify(this.#own(call.id, context.account), checkModify(call.body), context);
+          return this.#modify(this.#find(call.id, context.account), checkModify(call.body), context);
         case "delete":
-          return this.#delete(this.#own(call.id, context.account), call.finalSnapshot, context);
+          return this.#delete(this.#find(call.id, context.account), call.finalSnapshot, context);
       }
     } catch (error) {
-      if (!(error instanceof RefusalError)) throw error;
+      if (!(error instanceof CloudApiError)) throw error;
       const { refusal } = error;
-      return { answer: { status: refusal.status, refusal }, effect: "refused" };
+      return { response: { status: refusal.status, error: refusal }, effect: "refused" };
     }
   }
 
   #info(account: string): InfoView {
     const s = this.parts.settings;
-    if (!s.describesItself) throw new RefusalError({ status: 404, code: "NotFound", message: "Not found" });
+    if (!s.describesItself) throw new CloudApiError({ status: 404, code: "NotFound", message: "Not found" });
     return {
       account,
       clientTokens: s.clientTokens,
@@ -102,15 +113,15 @@ export class CloudModel {
     };
   }
 
-  #own(id: string, account: string): CloudRecord {
+  #find(id: string, account: string): CloudRecord {
     const record = this.store.get(id);
     if (record === undefined || record.account !== account) throw notFound(id);
     return record;
   }
 
-  #shown(status: number, record: CloudRecord, effect: Applied["effect"]): Applied {
+  #success(status: number, record: CloudRecord, effect: Applied["effect"]): Applied {
     const body = view(record, this.parts.settings);
-    return { answer: { status, body }, effect, id: record.id, uid: record.tags[TAG.uid] };
+    return { response: { status, body }, effect, id: record.id, uid: record.tags[TAG.uid] };
   }
 
   #create(body: CreateBody, context: CallContext): Applied {
@@ -122,7 +133,7 @@ export class CloudModel {
       if (first === undefined) {
         throw conflict("TokenUsed", `The client token was used for ${firstId}, which is gone`);
       }
-      return this.#shown(200, first, "replayed");
+      return this.#success(200, first, "replayed");
     }
     if (settings.engines !== null) {
       const versions = settings.engines[body.engine.toLowerCase()];
@@ -133,12 +144,12 @@ export class CloudModel {
     }
     const record = this.insert({ ...body, tags: { ...body.tags } }, at, account);
     this.tokens.remember(body, account, record.id, at);
-    this.#end("provisioned", record, at, settings.provisionMs);
+    this.#scheduleCompletion("provisioned", record, at, settings.provisionMs);
     this.record("create", "api", record, at, "", context.caller, body.clientToken);
-    return this.#shown(201, record, "done");
+    return this.#success(201, record, "done");
   }
 
-  /** Puts a new database in `Provisioning` in, without a ledger entry and without an end to the provisioning. */
+  /** Adds a database in `Provisioning`, without logging it or scheduling its completion. */
   insert(
     body: Omit<CreateBody, "tags"> & { tags: Record<string, string> },
     at: number,
@@ -149,7 +160,7 @@ export class CloudModel {
     const noise = Math.floor(random.next() * 0x1_0000_0000).toString(16).padStart(8, "0");
     const record: CloudRecord = {
       seq,
-      id: `db-${noise}${seq.toString(16).padStart(4, "0")}`, // the counter in it makes it unique for ever
+      id: `db-${noise}${seq.toString(16).padStart(4, "0")}`, // The counter guarantees uniqueness.
       account,
       name: body.name,
       engine: reportedEngine(body.engine, settings),
@@ -160,7 +171,7 @@ export class CloudModel {
       ...(body.clientToken === undefined ? {} : { clientToken: body.clientToken }),
       createdAt: wall(at),
       updatedAt: wall(at),
-      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // always below what is promised
+      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // Always less than the advertised lag.
       protected: (settings.protectable ? body.deletionProtection : undefined) ?? settings.deletionProtection,
       ...firstLogin(body),
       op: 0,
@@ -181,7 +192,7 @@ export class CloudModel {
     const { version } = body;
     const satisfied = version !== undefined && isVersionPrefix(version, record.version);
     if (version !== undefined && !satisfied && compareVersions(version, record.version) < 0) {
-      throw invalid(`version cannot go down from ${record.version} to ${version}`);
+      throw invalid(`Cannot downgrade from version ${record.version} to ${version}`);
     }
     if (body.tags !== undefined) {
       const tags = { ...record.tags };
@@ -196,7 +207,7 @@ export class CloudModel {
     }
     if (body.sizeGb !== undefined || version !== undefined || body.masterPassword !== undefined) {
       record.state = "Modifying";
-      record.word = undefined; // whatever else is the matter, a change under way is what it says
+      record.word = undefined; // Clear any custom status, such as storage-full.
       const pending: { version?: string; sizeGb?: number } = {};
       if (version !== undefined && !satisfied && !settings.stubborn.includes("version")) {
         pending.version = reportedVersion(version, settings);
@@ -204,17 +215,17 @@ export class CloudModel {
       if (body.sizeGb !== undefined && !settings.stubborn.includes("sizeGb")) pending.sizeGb = body.sizeGb;
       record.pending = pending;
       if (body.masterPassword !== undefined) record.nextPassword = passwordDigest(body.masterPassword);
-      this.#end("modified", record, at, settings.modifyMs);
+      this.#scheduleCompletion("modified", record, at, settings.modifyMs);
     }
     record.updatedAt = this.parts.wall(at);
-    const { masterPassword: _secret, ...told } = body;
-    this.record("modify", "api", record, at, JSON.stringify(told), context.caller);
-    return this.#shown(200, record, "done");
+    const { masterPassword: _secret, ...logged } = body;
+    this.record("modify", "api", record, at, JSON.stringify(logged), context.caller);
+    return this.#success(200, record, "done");
   }
 
   #delete(record: CloudRecord, snapshot: string | undefined, context: CallContext): Applied {
     const { at, account } = context;
-    if (record.state === "Deleting") return this.#shown(202, record, "replayed");
+    if (record.state === "Deleting") return this.#success(202, record, "replayed");
     if (record.state === "Provisioning" || record.state === "Modifying") {
       throw conflict("InvalidState", `Database ${record.id} is ${record.state}`);
     }
@@ -222,13 +233,13 @@ export class CloudModel {
       throw conflict("DeletionProtected", `Database ${record.id} has deletion protection`);
     }
     if (snapshot !== undefined) {
-      if (!this.parts.settings.snapshots) throw invalid("This cloud takes no final snapshots");
+      if (!this.parts.settings.snapshots) throw invalid("Final snapshots are not supported");
       if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$/.test(snapshot)) {
         throw invalid("finalSnapshot is not a valid name");
       }
       const known = this.snapshots.find((s) => s.account === account && s.name === snapshot);
       if (known !== undefined && known.databaseId !== record.id) {
-        throw conflict("SnapshotExists", `Snapshot ${snapshot} is of ${known.databaseId}`);
+        throw conflict("SnapshotExists", `Snapshot ${snapshot} already exists for ${known.databaseId}`);
       }
       if (known === undefined) {
         const { snapshotFailures } = this.parts.settings;
@@ -241,7 +252,7 @@ export class CloudModel {
     record.state = "Deleting";
     record.word = undefined;
     record.updatedAt = this.parts.wall(at);
-    this.#end("gone", record, at, this.parts.settings.deleteMs);
+    this.#scheduleCompletion("gone", record, at, this.parts.settings.deleteMs);
     this.record(
       "delete",
       "api",
@@ -250,20 +261,25 @@ export class CloudModel {
       snapshot === undefined ? "" : `snapshot ${snapshot}`,
       context.caller,
     );
-    return this.#shown(202, record, "done");
+    return this.#success(202, record, "done");
   }
 
-  #end(kind: "provisioned" | "modified" | "gone", record: CloudRecord, at: number, ms: number): void {
+  #scheduleCompletion(
+    kind: "provisioned" | "modified" | "gone",
+    record: CloudRecord,
+    at: number,
+    ms: number,
+  ): void {
     const due = at + Math.max(0, jitter(this.parts.random, ms, this.parts.settings.jitter));
     this.parts.timeline.push({ kind, id: record.id, op: ++record.op, at: due });
   }
 
-  /** Lets the end of an operation, or what the cloud does by itself, happen. */
+  /** Runs a scheduled job, which completes an operation or makes an automatic change. */
   finish(job: Exclude<Job, { kind: "call" }>): void {
     const record = this.store.get(job.id);
     if (record === undefined) return;
     this.revision++;
-    if ("op" in job && job.op !== record.op) return; // a person at the console was faster
+    if ("op" in job && job.op !== record.op) return; // A manual edit canceled the operation.
     const { settings, timeline, wall } = this.parts;
     switch (job.kind) {
       case "provisioned": {
@@ -287,7 +303,7 @@ export class CloudModel {
           record.word = undefined;
         }
         record.pending = undefined;
-        settleLogin(record);
+        applyPendingPassword(record);
         break;
       case "gone":
         this.drop(record, job.at, "api");
@@ -304,7 +320,7 @@ export class CloudModel {
     record.updatedAt = wall(job.at);
   }
 
-  /** Takes a database away. */
+  /** Removes a database. */
   drop(record: CloudRecord, at: number, by: Effect["by"]): void {
     this.store.remove(record);
     this.record("gone", by, record, at, "");

@@ -7,26 +7,37 @@ import { clientTokenOf } from "../../api/constants.ts";
 import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
-import { ACTIONS, type CallVerb, lostClass, refusalError } from "../classify.ts";
+import { ACTIONS, type CallVerb, httpError, lostResponseClass } from "../classify.ts";
+import {
+  type CloudCall,
+  ConnectionLostError,
+  type DatabaseView,
+  type InfoView,
+  type PageView,
+} from "../http/protocol.ts";
 import { UNKNOWN_ACCOUNT } from "../info.ts";
-import type { CallOptions, Database, DatabasePage, DatabaseProvider, ProviderInfo } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
-import { toState } from "../words.ts";
+import {
+  type CallOptions,
+  type Database,
+  type DatabasePage,
+  type DatabaseProvider,
+  ProviderError,
+  type ProviderInfo,
+} from "../provider.ts";
+import { toState } from "../states.ts";
 import type { SimulatedCloud } from "./cloud.ts";
-import type { CloudCall, DatabaseView, InfoView, PageView } from "./types.ts";
-import { ConnectionLostError } from "./types.ts";
 
-/** What {@linkcode createSimulatedProvider} takes beside the cloud. */
+/** Options for {@linkcode createSimulatedProvider}. */
 export interface SimulatedProviderOptions {
   /** The caller's clock. */
   readonly clock: Clock;
-  /** Longest wait for an answer, in milliseconds. @default 30_000 */
+  /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** Who calls, for the cloud's ledger. */
+  /** Identifies this client in the ledger. */
   readonly caller?: string | undefined;
 }
 
-/** Makes a provider that calls `cloud` directly. */
+/** Creates a provider that calls `cloud` directly. */
 export function createSimulatedProvider(
   cloud: SimulatedCloud,
   options: SimulatedProviderOptions,
@@ -35,17 +46,19 @@ export function createSimulatedProvider(
 
   async function send<T>(call: CloudCall, { signal, beforeSend }: CallOptions): Promise<T> {
     const { verb } = call;
-    if (signal.aborted) throw new ProviderError("retryable", `${ACTIONS[verb]}: given up before it was sent`);
+    if (signal.aborted) {
+      throw new ProviderError("retryable", `${ACTIONS[verb]}: canceled before the request was sent`);
+    }
     beforeSend?.();
     try {
-      const answer = await withDeadline(
+      const response = await withDeadline(
         { clock, ms: timeoutMs, action: ACTIONS[verb], signal },
         (inner) => cloud.call(call, { signal: inner, caller }),
       );
-      if (answer.refusal === undefined) return answer.body as T;
-      const { status, code, message, retryAfterSeconds } = answer.refusal;
+      if (response.error === undefined) return response.body as T;
+      const { status, code, message, retryAfterSeconds } = response.error;
       const retryAfter = retryAfterSeconds === undefined ? undefined : String(retryAfterSeconds);
-      throw refusalError({ verb, status, code, message, retryAfter, now: clock.now() });
+      throw httpError({ verb, status, code, message, retryAfter, now: clock.now() });
     } catch (cause) {
       throw asProviderError(verb, signal, cause);
     }
@@ -90,10 +103,12 @@ export function createSimulatedProvider(
 function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): unknown {
   if (cause instanceof ProviderError) return cause;
   if (cause instanceof ConnectionLostError || cause instanceof DeadlineError) {
-    return new ProviderError(lostClass(verb), `${ACTIONS[verb]}: ${cause.message}`, { cause });
+    return new ProviderError(lostResponseClass(verb), `${ACTIONS[verb]}: ${cause.message}`, { cause });
   }
-  if (signal.aborted) return new ProviderError(lostClass(verb), `${ACTIONS[verb]}: given up`, { cause });
-  return cause; // a defect of the simulation: to be seen, not to be classed
+  if (signal.aborted) {
+    return new ProviderError(lostResponseClass(verb), `${ACTIONS[verb]}: canceled`, { cause });
+  }
+  return cause; // Any other error is a bug in the simulation and must not be hidden.
 }
 
 function toDatabase(view: DatabaseView): Database {

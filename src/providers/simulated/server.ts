@@ -1,5 +1,5 @@
 /**
- * The simulated cloud as an HTTP server: cloud-api.md, and under `/admin/` what tests need.
+ * Serves the simulated cloud over HTTP: the API in docs/cloud-api.md, plus the admin API.
  *
  * @module
  */
@@ -10,29 +10,29 @@ import {
   createApiHandler,
   serveHandler,
   type ServeHandlerOptions,
-} from "../served/http.ts";
+} from "../http/server.ts";
 import { handleAdmin } from "./admin.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
-export { type CloudHandler, type CloudServer, createCloudFetch } from "../served/http.ts";
+export { type CloudHandler, type CloudServer, createCloudFetch } from "../http/server.ts";
 
-/** What {@linkcode createCloudHandler} takes beside the cloud. */
+/** Options for {@linkcode createCloudHandler}. */
 export interface CloudHandlerOptions extends Omit<ApiHandlerOptions, "beside"> {
   /** Whether `/admin/` is served. @default true */
   readonly admin?: boolean;
 }
 
-/** Makes the cloud's request handler. */
+/** Creates the cloud's request handler. */
 export function createCloudHandler(cloud: SimulatedCloud, options: CloudHandlerOptions = {}): CloudHandler {
   const { admin = true, ...rest } = options;
   return createApiHandler((call, about) => cloud.call(call, about), {
     ...rest,
-    beside: (request, url) =>
-      admin && url.pathname.startsWith("/admin/") ? handleAdmin(cloud, request, url) : undefined,
+    intercept: (request, url) =>
+      admin && url.pathname.startsWith("/admin/") ? handleAdmin(cloud, request) : undefined,
   });
 }
 
-/** What {@linkcode serveCloud} takes. */
+/** Options for {@linkcode serveCloud}. */
 export interface ServeCloudOptions extends CloudHandlerOptions, ServeHandlerOptions {}
 
 /** Serves `cloud` over HTTP. Throws when the port is taken. */

@@ -1,73 +1,76 @@
 /**
- * The simulated cloud's knobs.
+ * The settings of the simulated cloud.
  *
  * @module
  */
 
-/** Every knob. All may be changed while the cloud runs; all are plain JSON. Times are in milliseconds, chances in 0–1. */
+/**
+ * Settings that can be changed at run time. Durations are in milliseconds, and probabilities range from 0 to
+ * 1.
+ */
 export interface CloudSettings {
-  /** Identity of the account that calls are made under. Another name is another, at first empty, account (A2). */
+  /** The account that calls use. Changing it simulates credentials for a different account. */
   account: string;
-  /** Whether `GET /v1` is known; `false` answers 404. */
+  /** Whether `GET /v1` is implemented. If false, it returns 404. */
   describesItself: boolean;
-  /** Whether client tokens are honoured. */
+  /** Whether client tokens are supported. */
   clientTokens: boolean;
-  /** How long a token is remembered after its last use; 0 is for ever. Never less than the effect bound (cloud-api.md). */
+  /** How long a token is kept after its last use, but at least `effectBoundMs`. 0 means forever. */
   tokenMemoryMs: number;
   /** Upper bound of the time for which a new database is missing from lists. */
   readLagMs: number;
-  /** The longest time after sending in which a call may still take effect. */
+  /** Maximum time between sending a mutation and the mutation taking effect. */
   effectBoundMs: number;
-  /** Time from sending a call to its answer; the effect is half-way. */
+  /** Round-trip time of a call. The call is applied halfway through. */
   latencyMs: number;
   provisionMs: number;
   modifyMs: number;
   deleteMs: number;
-  /** Spread of all the times above, as a fraction. */
+  /** Random variation of latency and operation times, as a fraction. */
   jitter: number;
-  /** Calls a second before 429; 0 is no limit. */
+  /** Calls per second above which the cloud returns 429. 0 means no limit. */
   ratePerSecond: number;
-  /** Calls that may come at once before the rate counts. */
+  /** Burst size of the rate limit. */
   burst: number;
-  /** Chance that a call takes effect and its answer is lost. */
+  /** Probability that a call is applied but its response is lost. */
   loseAnswers: number;
-  /** Chance that a call fails with 503 before its effect. */
+  /** Probability that a call returns 503 without being applied. */
   failBefore: number;
-  /** Chance that a call fails with 500 after its effect. */
+  /** Probability that a call is applied but returns 500. */
   failAfter: number;
-  /** Chance that a mutating call's answer is lost and its effect comes late, within the effect bound. */
+  /** Probability that a mutation's response is lost and the mutation is applied late. */
   lateEffects: number;
-  /** Chance that provisioning ends in `Failed`. */
+  /** Probability that provisioning fails. */
   provisionFailures: number;
-  /** The storage grows once by itself (20 → 35) this long after the first `Available`; 0 is never (R2). */
+  /** Time after provisioning at which storage grows by 75%, once. 0 disables it. */
   autogrowAfterMs: number;
-  /** The minor version rises once by itself this long after the first `Available`; 0 is never (R3). */
+  /** Time after provisioning at which the minor version is upgraded, once. 0 disables it. */
   minorUpgradeAfterMs: number;
-  /** How the engine's name is reported (R6). */
+  /** The letter case of reported engine names. */
   engineCase: "as-is" | "lower" | "upper" | "title";
-  /** A version without a minor part is reported with this one (`14` → `14.2`); `null` leaves it. */
+  /** The minor version appended to a bare major version, so that `14` becomes `14.2`. Null disables it. */
   minorVersion: number | null;
-  /** Engines and the version prefixes they come in; `null` takes any. */
+  /** The supported engines and their version prefixes. Null accepts any. */
   engines: Record<string, string[]> | null;
-  /** What `GET /v1` says of passwords; they are taken all the same. */
+  /** The password support reported by `GET /v1`. Passwords are accepted regardless. */
   passwords: "always" | "asked" | "never";
-  /** Whether final snapshots can be taken; `false` refuses a delete that wants one. */
+  /** Whether final snapshots are supported. */
   snapshots: boolean;
-  /** Chance that a delete fails with `SnapshotFailed` where it wants a snapshot that is not there yet (D7). */
+  /** Probability that a final snapshot fails. */
   snapshotFailures: number;
-  /** Deletion protection can be set by a create and by a change, and is shown; else it is the console's alone (D5). */
+  /** Whether the API exposes deletion protection. If false, only manual edits can change it. */
   protectable: boolean;
-  /** New databases have deletion protection (D5). */
+  /** Whether new databases have deletion protection. */
   deletionProtection: boolean;
-  /** Changes of these fields are accepted and never happen (R6). */
+  /** Fields whose changes are accepted but never applied. */
   stubborn: ("sizeGb" | "version")[];
-  /** Databases show an accepted change as `pending` (R4). */
+  /** Whether responses report accepted changes in `pending`. */
   showPending: boolean;
-  /** Page tokens are offsets, so that pages shift when a database goes (rule 10). */
+  /** Whether page tokens are offsets, so that a deletion between pages makes a list skip a database. */
   shiftingPages: boolean;
 }
 
-/** What a cloud is like that nobody configured: fast, honest, with client tokens and a little read lag. */
+/** The defaults: no faults, client tokens and a short read lag. */
 export const DEFAULT_SETTINGS: Readonly<CloudSettings> = {
   account: "simulated",
   describesItself: true,
@@ -102,7 +105,7 @@ export const DEFAULT_SETTINGS: Readonly<CloudSettings> = {
   shiftingPages: false,
 };
 
-const CHANCES: ReadonlySet<string> = new Set([
+const PROBABILITIES: ReadonlySet<string> = new Set([
   "loseAnswers",
   "failBefore",
   "failAfter",
@@ -111,12 +114,12 @@ const CHANCES: ReadonlySet<string> = new Set([
   "snapshotFailures",
 ]);
 
-/** Throws unless `value` may be the setting `key`: the right type, no negative number, chances at most 1. */
+/** Throws if `key` is not a setting or `value` is invalid for it. */
 export function checkSetting(key: string, value: unknown): void {
   const wrong = (what: string) => new Error(`Configuring the cloud: the setting "${key}" ${what}`);
   if (!Object.hasOwn(DEFAULT_SETTINGS, key)) throw wrong("does not exist");
   const example = (DEFAULT_SETTINGS as unknown as Record<string, unknown>)[key];
-  if (example === null) return; // engines, minorVersion: null or something of their own
+  if (example === null) return; // The type of a nullable setting cannot be inferred from its default.
   if (Array.isArray(example) ? !Array.isArray(value) : typeof value !== typeof example) {
     throw wrong(
       `must be a ${Array.isArray(example) ? "list" : typeof example}, not ${JSON.stringify(value)}`,
@@ -124,5 +127,5 @@ export function checkSetting(key: string, value: unknown): void {
   }
   if (typeof value !== "number") return;
   if (!(value >= 0)) throw wrong(`must not be ${value}`);
-  if (CHANCES.has(key) && value > 1) throw wrong(`is a chance between 0 and 1, not ${value}`);
+  if (PROBABILITIES.has(key) && value > 1) throw wrong(`must be between 0 and 1, not ${value}`);
 }

@@ -1,5 +1,5 @@
 /**
- * The simulated cloud's state as text, so that it outlives its process.
+ * Serializes the simulated cloud, so that it survives a restart.
  *
  * @module
  */
@@ -38,13 +38,16 @@ export function dumpState(model: CloudModel, timeline: Timeline, clock: Clock): 
   });
 }
 
-/** Puts the state of {@linkcode dumpState} into an empty cloud. Monotonic times move to this process's origin. */
+/**
+ * Loads the result of {@linkcode dumpState} into an empty cloud, converting monotonic times to this process's
+ * clock.
+ */
 export function loadState(text: string, model: CloudModel, timeline: Timeline, clock: Clock): void {
   let state: z.infer<typeof schema>;
   try {
     state = schema.parse(JSON.parse(text));
   } catch (cause) {
-    throw new Error("Loading the cloud's state: this is not a state that this version wrote", { cause });
+    throw new Error("Loading the cloud's state: the data is corrupt or from another version", { cause });
   }
   const slept = Math.max(0, clock.now() - state.savedAt);
   const shift = clock.monotonic() - state.monotonic - slept;
@@ -59,7 +62,7 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
   for (const job of state.jobs as unknown as Job[]) {
     const { order: _order, ...rest } = job;
     const moved = { ...rest, at: job.at + shift } as NewJob;
-    // The ledger begins anew: the entry of a call that was in flight is no longer there.
+    // The ledger is not saved, so a call that was in flight has no entry.
     timeline.push(moved.kind === "call" ? { ...moved, entry: -1 } : moved);
   }
 }

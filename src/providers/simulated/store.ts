@@ -1,13 +1,13 @@
 /**
- * The cloud's databases with an index by tag, and how they are shown and listed.
+ * Stores, indexes and lists the simulated cloud's databases.
  *
  * @module
  */
+import { type DatabaseView, invalid, type PageView } from "../http/protocol.ts";
 import type { CloudSettings } from "./settings.ts";
-import type { CloudRecord, DatabaseView, PageView } from "./types.ts";
-import { RefusalError } from "./types.ts";
+import type { CloudRecord } from "./types.ts";
 
-/** Most items of a page. */
+/** The maximum page size. */
 export const MAX_PAGE = 100;
 
 /** Databases by id, in creation order, with an index by `key=value`. */
@@ -24,13 +24,13 @@ export class Store {
     return this.#records.get(id);
   }
 
-  /** Puts a new database in. */
+  /** Adds a database. */
   add(record: CloudRecord): void {
     this.#records.set(record.id, record);
     for (const [key, value] of Object.entries(record.tags)) this.#index(key, value).add(record);
   }
 
-  /** Takes a database out. */
+  /** Removes a database. */
   remove(record: CloudRecord): void {
     this.#records.delete(record.id);
     this.#unindex(record);
@@ -58,23 +58,26 @@ export class Store {
   }
 
   #index(key: string, value: string): Set<CloudRecord> {
-    const word = `${key}=${value}`;
-    let set = this.#byTag.get(word);
-    if (set === undefined) this.#byTag.set(word, set = new Set());
+    const pair = `${key}=${value}`;
+    let set = this.#byTag.get(pair);
+    if (set === undefined) this.#byTag.set(pair, set = new Set());
     return set;
   }
 
   #unindex(record: CloudRecord): void {
     for (const [key, value] of Object.entries(record.tags)) {
-      const word = `${key}=${value}`;
-      const set = this.#byTag.get(word);
+      const pair = `${key}=${value}`;
+      const set = this.#byTag.get(pair);
       set?.delete(record);
-      if (set?.size === 0) this.#byTag.delete(word);
+      if (set?.size === 0) this.#byTag.delete(pair);
     }
   }
 }
 
-/** The databases of `account` that a list sent at `now` shows. Throws a {@linkcode RefusalError} for a bad token or limit. */
+/**
+ * Returns a page of the databases visible at `now`. Throws {@linkcode CloudApiError} for an invalid token or
+ * limit.
+ */
 export function listPage(
   store: Store,
   settings: CloudSettings,
@@ -91,14 +94,14 @@ export function listPage(
     throw invalid(`limit must be a whole number from 1 to ${MAX_PAGE}, not ${limit}`);
   }
   const token = options.pageToken;
-  if (token !== undefined && !/^\d{1,15}$/.test(token)) throw invalid("pageToken is not one of ours");
+  if (token !== undefined && !/^\d{1,15}$/.test(token)) throw invalid("pageToken is not valid");
   const start = Number(token ?? 0);
   const items: CloudRecord[] = [];
   let passed = 0;
   let more = false;
   for (const record of store.find(options.tags)) {
     if (record.account !== options.account || record.listedFrom > options.now) continue;
-    // A cursor names the last database shown; an offset only counts, so that pages shift.
+    // The token is an offset with `shiftingPages`, otherwise the sequence number of the last item.
     if (settings.shiftingPages ? passed++ < start : record.seq <= start) continue;
     if (items.length === limit) {
       more = true;
@@ -110,7 +113,7 @@ export function listPage(
   return { items: items.map((r) => view(r, settings)), ...(more ? { nextPageToken: String(next) } : {}) };
 }
 
-/** A database as the API shows it. */
+/** Converts a record to its API representation. */
 export function view(record: CloudRecord, settings: CloudSettings): DatabaseView {
   return {
     id: record.id,
@@ -128,19 +131,4 @@ export function view(record: CloudRecord, settings: CloudSettings): DatabaseView
     ...(settings.showPending && record.pending !== undefined ? { pending: { ...record.pending } } : {}),
     ...(settings.protectable ? { deletionProtection: record.protected } : {}),
   };
-}
-
-/** 400 `InvalidParameter`. */
-export function invalid(message: string): RefusalError {
-  return new RefusalError({ status: 400, code: "InvalidParameter", message });
-}
-
-/** A 409. */
-export function conflict(code: string, message: string): RefusalError {
-  return new RefusalError({ status: 409, code, message });
-}
-
-/** 404 `NotFound`. */
-export function notFound(id: string): RefusalError {
-  return new RefusalError({ status: 404, code: "NotFound", message: `Database ${id} does not exist` });
 }

@@ -1,12 +1,12 @@
 /**
- * What is still to happen in the cloud, in order of time. Nothing here sets a timer: whoever looks at the cloud lets
- * first happen what is due, so that a simulation has no events that nobody waits for.
+ * The simulated cloud's queue of scheduled jobs. It uses no timers: due jobs run whenever the cloud is
+ * accessed.
  *
  * @module
  */
-import type { CloudCall } from "./types.ts";
+import type { CloudCall } from "../http/protocol.ts";
 
-/** Something that is due at a monotonic time. `order` decides between equal times: first come, first served. */
+/** A job that is due at monotonic time `at`. `order` breaks ties. */
 export type Job =
   & { readonly at: number; readonly order: number }
   & (
@@ -21,7 +21,7 @@ export type Job =
     | { readonly kind: "autogrow" | "minorUpgrade"; readonly id: string }
   );
 
-/** A {@linkcode Job} before it is put in. */
+/** A {@linkcode Job} that has not been queued yet. */
 export type NewJob = Job extends infer J ? J extends Job ? Omit<J, "order"> : never : never;
 
 function before(a: Job, b: Job): boolean {
@@ -33,12 +33,12 @@ export class Timeline {
   #heap: Job[] = [];
   #order = 0;
 
-  /** Number of jobs that wait. */
+  /** The number of queued jobs. */
   get size(): number {
     return this.#heap.length;
   }
 
-  /** Puts a job in. */
+  /** Queues a job. */
   push(job: NewJob): void {
     const heap = this.#heap;
     const item = { ...job, order: this.#order++ } as Job;
@@ -76,7 +76,7 @@ export class Timeline {
     heap[i] = item;
   }
 
-  /** The jobs that wait, in no order. */
+  /** Returns the queued jobs, unsorted. */
   jobs(): readonly Job[] {
     return this.#heap;
   }

@@ -1,45 +1,44 @@
 /**
- * Client tokens: what makes a repeated create give the first database.
+ * Tracks client tokens, which make creates idempotent.
  *
  * @module
  */
-import { fingerprint } from "./bodies.ts";
+import { conflict, type CreateBody } from "../http/protocol.ts";
 import type { CloudSettings } from "./settings.ts";
-import { conflict } from "./store.ts";
-import type { CreateBody } from "./types.ts";
+import { passwordDigest } from "./types.ts";
 
-/** What a client token stands for. */
+/** A client token and the create request that first used it. */
 export interface TokenRecord {
   readonly account: string;
   readonly token: string;
   readonly fingerprint: string;
-  /** Id of the database that was made. */
+  /** The id of the created database. */
   readonly id: string;
-  /** Monotonic; a token is forgotten `tokenMemoryMs` after it. */
+  /** Monotonic time of the last use. */
   lastUsed: number;
 }
 
 /** The tokens of all accounts. */
-export class TokenBook {
+export class TokenStore {
   readonly #records = new Map<string, TokenRecord>();
 
   constructor(private readonly settings: CloudSettings) {}
 
-  /** All of them, for the disk. */
+  /** Returns all records, for saving. */
   all(): TokenRecord[] {
     return [...this.#records.values()];
   }
 
-  /** Puts one back from the disk. */
+  /** Adds a saved record. */
   restore(record: TokenRecord): void {
-    this.#records.set(word(record.account, record.token), record);
+    this.#records.set(keyOf(record.account, record.token), record);
   }
 
-  /** The id that the token of `body` gave, if it is remembered. Throws 409 `IdempotencyMismatch` for another request. */
+  /** Returns the id already created with the request's token, if any. Throws 409 if the parameters differ. */
   use(body: CreateBody, account: string, at: number): string | undefined {
     const { clientToken } = body;
     if (clientToken === undefined || !this.settings.clientTokens) return undefined;
-    const known = this.#records.get(word(account, clientToken));
+    const known = this.#records.get(keyOf(account, clientToken));
     if (known === undefined || !this.#remembered(known, at)) return undefined;
     known.lastUsed = at;
     if (known.fingerprint !== fingerprint(body)) {
@@ -48,7 +47,7 @@ export class TokenBook {
     return known.id;
   }
 
-  /** Remembers that the token of `body` made `id`. */
+  /** Records that the request's token created database `id`. */
   remember(body: CreateBody, account: string, id: string, at: number): void {
     const { clientToken: token } = body;
     if (token === undefined || !this.settings.clientTokens) return;
@@ -61,6 +60,21 @@ export class TokenBook {
   }
 }
 
-function word(account: string, token: string): string {
+function keyOf(account: string, token: string): string {
   return `${account}\n${token}`;
+}
+
+/** Serializes the parameters that a repeated create must match. */
+function fingerprint(body: CreateBody): string {
+  const tags = Object.entries(body.tags ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify([
+    body.name,
+    body.engine,
+    body.version,
+    body.sizeGb,
+    tags,
+    body.masterUsername ?? null,
+    body.masterPassword === undefined ? null : passwordDigest(body.masterPassword),
+    ...(body.deletionProtection === undefined ? [] : [body.deletionProtection]),
+  ]);
 }

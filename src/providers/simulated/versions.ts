@@ -1,10 +1,11 @@
 /**
- * Order of version strings: what "lower" means to the simulated cloud.
+ * How the simulated cloud compares and normalizes versions and engine names.
  *
  * @module
  */
+import type { CloudSettings } from "./settings.ts";
 
-/** Negative, zero or positive as `a` is lower than, equal to or higher than `b`; numbers by value, the rest by text, a missing part lowest. */
+/** Compares versions part by part, numerically where possible. A missing part sorts first. */
 export function compareVersions(a: string, b: string): number {
   const left = a.split(/[._+-]/);
   const right = b.split(/[._+-]/);
@@ -19,7 +20,7 @@ export function compareVersions(a: string, b: string): number {
   return 0;
 }
 
-/** Whether `wanted` is `version` or a prefix of it that ends at a dot (`14` of `14.2`, not of `140`). */
+/** Returns true if `wanted` matches the leading parts of `version`. `14` matches `14.2` but not `140`. */
 export function isVersionPrefix(wanted: string, version: string): boolean {
   return wanted === version || version.startsWith(`${wanted}.`);
 }
@@ -28,4 +29,24 @@ export function isVersionPrefix(wanted: string, version: string): boolean {
 export function nextMinor(version: string): string {
   const [major = version, minor] = version.split(".");
   return `${major}.${/^\d+$/.test(minor ?? "") ? Number(minor) + 1 : 1}`;
+}
+
+/** Returns the engine name in the configured letter case, as real clouds normalize it. */
+export function reportedEngine(engine: string, settings: CloudSettings): string {
+  switch (settings.engineCase) {
+    case "as-is":
+      return engine;
+    case "lower":
+      return engine.toLowerCase();
+    case "upper":
+      return engine.toUpperCase();
+    case "title":
+      return engine.slice(0, 1).toUpperCase() + engine.slice(1).toLowerCase();
+  }
+}
+
+/** Appends the configured minor version if `version` has none. */
+export function reportedVersion(version: string, settings: CloudSettings): string {
+  const { minorVersion } = settings;
+  return minorVersion !== null && /^\d+$/.test(version) ? `${version}.${minorVersion}` : version;
 }

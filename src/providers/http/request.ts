@@ -1,14 +1,12 @@
 /**
- * Bodies of requests: how much of them is read, and what the cloud takes in a create and a modify.
+ * Reads and validates request bodies of the cloud API.
  *
  * @module
  */
 import { z } from "zod";
-import { passwordDigest } from "./logins.ts";
-import { invalid } from "./store.ts";
-import type { CreateBody, ModifyBody } from "./types.ts";
+import { type CreateBody, invalid, type ModifyBody } from "./protocol.ts";
 
-/** Largest request body that is read, in bytes. */
+/** Maximum size of a request body in bytes. */
 const MAX_BODY = 1_000_000;
 
 const key = z.string().min(1).max(128);
@@ -37,12 +35,12 @@ export const modifyBody = z.object({
   deletionProtection: z.boolean().optional(),
 });
 
-/** `body` checked; throws 400 `InvalidParameter` that names the field. */
+/** Validates the body of a create request. Throws 400 `InvalidParameter`, naming the field. */
 export function checkCreate(body: unknown): CreateBody {
   return check(createBody, body);
 }
 
-/** `body` checked; throws 400 `InvalidParameter` that names the field. */
+/** Validates the body of a modify request. Throws 400 `InvalidParameter`, naming the field. */
 export function checkModify(body: unknown): ModifyBody {
   return check(modifyBody, body);
 }
@@ -54,23 +52,8 @@ function check<T>(schema: z.ZodType<T>, body: unknown): T {
   throw invalid(`${issue?.path.join(".") || "The body"}: ${issue?.message ?? "is not valid"}`);
 }
 
-/** One text for all that a repeated create must have in common with the first (`IdempotencyMismatch`). */
-export function fingerprint(body: CreateBody): string {
-  const tags = Object.entries(body.tags ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-  return JSON.stringify([
-    body.name,
-    body.engine,
-    body.version,
-    body.sizeGb,
-    tags,
-    body.masterUsername ?? null,
-    body.masterPassword === undefined ? null : passwordDigest(body.masterPassword),
-    ...(body.deletionProtection === undefined ? [] : [body.deletionProtection]),
-  ]);
-}
-
 /** The body as text. Throws 400 when it is too large. */
-export async function readBounded(request: Request): Promise<string> {
+async function readBounded(request: Request): Promise<string> {
   if (request.body === null) return "";
   const decoder = new TextDecoder();
   let text = "";
@@ -81,4 +64,17 @@ export async function readBounded(request: Request): Promise<string> {
     text += decoder.decode(chunk, { stream: true });
   }
   return text + decoder.decode();
+}
+
+/** Parses the body as a JSON object. The backend validates the fields. */
+export async function readBody<T>(request: Request): Promise<T> {
+  const text = await readBounded(request);
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    throw invalid("The body is not JSON");
+  }
+  if (typeof json !== "object" || json === null) throw invalid("The body is not a JSON object");
+  return json as T;
 }

@@ -1,40 +1,44 @@
 /**
- * A provider behind the HTTP contract: any {@linkcode DatabaseProvider} as a cloud that others can call.
+ * Adapts any {@linkcode DatabaseProvider} to be the backend of the cloud API server.
  *
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
-import { checkCreate, checkModify } from "../simulated/bodies.ts";
-import { RefusalError } from "../simulated/types.ts";
-import type { CloudAnswer, CloudCall, PageView, Refusal } from "../simulated/types.ts";
-import type { Database, DatabaseProvider, ProviderErrorClass } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
-import type { Answering } from "./http.ts";
+import { type Database, type DatabaseProvider, ProviderError, type ProviderErrorClass } from "../provider.ts";
+import {
+  CloudApiError,
+  type CloudCall,
+  type CloudResponse,
+  type ErrorResponse,
+  type PageView,
+} from "./protocol.ts";
+import { checkCreate, checkModify } from "./request.ts";
+import type { CloudBackend } from "./server.ts";
 
-/** Answers calls by asking `provider`. A call goes on when its caller leaves, as at any cloud. */
-export function answeringBy(provider: DatabaseProvider): Answering {
+/** Creates a backend that forwards calls to `provider`. */
+export function providerBackend(provider: DatabaseProvider): CloudBackend {
   return async (call) => {
     try {
-      return await answer(provider, call);
+      return await execute(provider, call);
     } catch (error) {
-      if (error instanceof RefusalError) return refused(error.refusal);
+      if (error instanceof CloudApiError) return failed(error.refusal);
       if (!(error instanceof ProviderError)) throw error;
-      return refused(refusalOf(error));
+      return failed(toErrorResponse(error));
     }
   };
 }
 
-async function answer(provider: DatabaseProvider, call: CloudCall): Promise<CloudAnswer> {
+async function execute(provider: DatabaseProvider, call: CloudCall): Promise<CloudResponse> {
   const options = { signal: NEVER };
   switch (call.verb) {
     case "info": {
       const { passwords = "never", snapshots = false, unreported, ...rest } = await provider.info(options);
-      const said = Object.entries({ ...rest, passwords, snapshots })
+      const reported = Object.entries({ ...rest, passwords, snapshots })
         .filter(([field]) => !unreported?.some((other) => other === field));
-      return { status: 200, body: Object.fromEntries(said) };
+      return { status: 200, body: Object.fromEntries(reported) };
     }
     case "get":
-      return { status: 200, body: shown(await provider.get(call.id, options)) };
+      return { status: 200, body: toView(await provider.get(call.id, options)) };
     case "list": {
       const { limit, pageToken } = call;
       const page = await provider.list({
@@ -45,24 +49,24 @@ async function answer(provider: DatabaseProvider, call: CloudCall): Promise<Clou
       });
       const { items, unreadable = [], nextPageToken } = page;
       const body: { items: unknown[] } & Omit<PageView, "items"> = {
-        // What cannot be read is there all the same: the caller is to see that (S6).
-        items: [...items.map(shown), ...unreadable.map(({ id }) => ({ id }))],
+        // Include unreadable databases, so that the client does not treat them as deleted.
+        items: [...items.map(toView), ...unreadable.map(({ id }) => ({ id }))],
         ...(nextPageToken === undefined ? {} : { nextPageToken }),
       };
       return { status: 200, body };
     }
     case "create": {
-      const { masterUsername: _ours, masterPassword: password, tags = {}, clientToken, ...rest } =
+      const { masterUsername: _username, masterPassword: password, tags = {}, clientToken, ...rest } =
         checkCreate(
           call.body,
         );
       const token = clientToken ?? crypto.randomUUID();
-      const made = await provider.create({ ...rest, tags, clientToken: token, password }, options);
-      return { status: 201, body: shown(made) };
+      const created = await provider.create({ ...rest, tags, clientToken: token, password }, options);
+      return { status: 201, body: toView(created) };
     }
     case "modify": {
       const { masterPassword: password, ...rest } = checkModify(call.body);
-      return { status: 200, body: shown(await provider.modify(call.id, { ...rest, password }, options)) };
+      return { status: 200, body: toView(await provider.modify(call.id, { ...rest, password }, options)) };
     }
     case "delete":
       await provider.delete(call.id, { ...options, finalSnapshot: call.finalSnapshot });
@@ -70,12 +74,12 @@ async function answer(provider: DatabaseProvider, call: CloudCall): Promise<Clou
   }
 }
 
-/** Whether or not anyone waits, a call that was sent takes its course. */
+/** As in a real cloud, a call continues even if the client disconnects. */
 const NEVER = new AbortController().signal;
 
-/** A database as the contract shows it. A word that nobody knows is shown as it is, so that it is waited out. */
-function shown(
-  { providerState, unknownState, original, deletionProtection: _beyond, ...database }: Database,
+/** Converts a database to its API representation. An unrecognized state is passed through. */
+function toView(
+  { providerState, unknownState, original, deletionProtection: _unsupported, ...database }: Database,
 ): unknown {
   return {
     ...database,
@@ -95,20 +99,20 @@ const STATUS: Readonly<Record<ProviderErrorClass, readonly [number, string]>> = 
   rejected: [400, "InvalidParameter"],
 };
 
-/** Codes of the contract for which the class alone would not do. */
+/** API error codes that are more specific than the error class and must be preserved. */
 const CODES = ["IdempotencyMismatch", "TokenUsed", "DeletionProtected", "SnapshotExists", "SnapshotFailed"];
 
-function refusalOf({ errorClass, code, message, retryAfterMs }: ProviderError): Refusal {
-  const [status, own] = STATUS[errorClass];
+function toErrorResponse({ errorClass, code, message, retryAfterMs }: ProviderError): ErrorResponse {
+  const [status, defaultCode] = STATUS[errorClass];
   const known = CODES.includes(code ?? "") && (errorClass === "exists" || errorClass === "rejected");
   return {
     status: known ? 409 : status,
-    code: known ? code! : own,
+    code: known ? code! : defaultCode,
     message,
     ...(retryAfterMs === undefined ? {} : { retryAfterSeconds: Math.ceil(retryAfterMs / 1_000) }),
   };
 }
 
-function refused(refusal: Refusal): CloudAnswer {
-  return { status: refusal.status, refusal };
+function failed(error: ErrorResponse): CloudResponse {
+  return { status: error.status, error };
 }

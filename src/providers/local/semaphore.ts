@@ -1,11 +1,11 @@
 /**
- * A bound on how many jobs run at the same time.
+ * Limits how many jobs run concurrently.
  *
  * @module
  */
 
-/** Lets `count` jobs run, and the others wait in the order they came. */
-export class Turns {
+/** A first-in, first-out semaphore. */
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 
@@ -13,7 +13,7 @@ export class Turns {
     this.#free = count;
   }
 
-  /** Runs a job when it is its turn. Rejects with the signal's reason when that has aborted before. */
+  /** Runs a job once a slot is free. Rejects instead if `signal` has aborted by then. */
   async run<T>(job: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#free > 0) this.#free--;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));

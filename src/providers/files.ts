@@ -1,0 +1,52 @@
+/**
+ * File helpers shared by providers.
+ *
+ * @module
+ */
+import type { Clock } from "../util/clock.ts";
+import { messageOf } from "../util/text.ts";
+import { DeadlineError, withDeadline } from "../util/wait.ts";
+
+/** A file may be on a network volume that hangs. */
+const READ_TIMEOUT_MS = 5_000;
+
+/** The suffix of a file or folder that is still being written. */
+export const TEMP_SUFFIX = ".new";
+
+/** Reads a configuration file with a timeout. Error messages start with `action`. */
+export async function readConfigFile(
+  path: string,
+  action: string,
+  { clock, readFile = Deno.readTextFile }: {
+    readonly clock: Clock;
+    readonly readFile?: ((path: string) => Promise<string>) | undefined;
+  },
+  signal?: AbortSignal,
+): Promise<string> {
+  try {
+    return await withDeadline({ clock, ms: READ_TIMEOUT_MS, action, signal }, () => readFile(path));
+  } catch (cause) {
+    if (cause instanceof DeadlineError || signal?.aborted) throw cause;
+    // Deno's message ends with the path, which `action` already names.
+    throw new Error(`${action}: ${messageOf(cause).replace(/: readfile '.*'$/s, "")}`, { cause });
+  }
+}
+
+/** Replaces a file atomically and flushes it to disk. Only the current user can read it. */
+export async function replaceFile(path: string, text: string): Promise<void> {
+  const temporary = path + TEMP_SUFFIX;
+  await Deno.writeTextFile(temporary, text, { mode: 0o600 });
+  using file = await Deno.open(temporary, { write: true });
+  await file.syncData();
+  await Deno.rename(temporary, path);
+}
+
+/** A `catch` handler that ignores a missing file and rethrows other errors. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof Deno.errors.NotFound)) throw error;
+}
+
+/** Returns true if a file or folder exists. */
+export async function pathExists(path: string): Promise<boolean> {
+  return await Deno.stat(path).catch(ignoreNotFound) !== undefined;
+}

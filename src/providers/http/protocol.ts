@@ -1,0 +1,119 @@
+/**
+ * The requests, responses and errors of docs/cloud-api.md.
+ *
+ * @module
+ */
+
+/** Body of a create. `sizeGb` is in GiB. */
+export interface CreateBody {
+  readonly name: string;
+  readonly engine: string;
+  readonly version: string;
+  readonly sizeGb: number;
+  readonly tags?: Readonly<Record<string, string>> | undefined;
+  readonly clientToken?: string | undefined;
+  readonly masterUsername?: string | undefined;
+  readonly masterPassword?: string | undefined;
+  readonly deletionProtection?: boolean | undefined;
+}
+
+/** Body of a modify; `null` removes a tag. */
+export interface ModifyBody {
+  readonly sizeGb?: number | undefined;
+  readonly version?: string | undefined;
+  readonly tags?: Readonly<Record<string, string | null>> | undefined;
+  readonly masterPassword?: string | undefined;
+  readonly deletionProtection?: boolean | undefined;
+}
+
+/** A request as plain data, which can be queued and saved. */
+export type CloudCall =
+  | { readonly verb: "info" }
+  | { readonly verb: "get"; readonly id: string }
+  | {
+    readonly verb: "list";
+    readonly tags: readonly (readonly [string, string])[];
+    readonly limit?: number | undefined;
+    readonly pageToken?: string | undefined;
+  }
+  | { readonly verb: "create"; readonly body: CreateBody }
+  | { readonly verb: "modify"; readonly id: string; readonly body: ModifyBody }
+  | { readonly verb: "delete"; readonly id: string; readonly finalSnapshot?: string | undefined };
+
+/** A database in an API response. `state` can be a nonstandard value such as `storage-full`. */
+export interface DatabaseView {
+  readonly id: string;
+  readonly name: string;
+  readonly engine: string;
+  readonly version: string;
+  readonly sizeGb: number;
+  readonly usedGb?: number;
+  readonly state: string;
+  readonly endpoint?: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly createdAt: string;
+  readonly updatedAt: string;
+  /** Null if the database was created without a token. Absent if the cloud does not support tokens. */
+  readonly clientToken?: string | null;
+  readonly pending?: { readonly version?: string; readonly sizeGb?: number };
+  readonly deletionProtection?: boolean;
+}
+
+/** The body of a list response. */
+export interface PageView {
+  readonly items: readonly DatabaseView[];
+  readonly nextPageToken?: string;
+}
+
+/** Body of `GET /v1`. */
+export interface InfoView {
+  readonly account: string;
+  readonly clientTokens: boolean;
+  readonly readLagSeconds: number;
+  readonly effectBoundSeconds: number;
+  readonly passwords: "always" | "asked" | "never";
+  readonly snapshots: boolean;
+  readonly deletionProtection?: true;
+}
+
+/** The HTTP status, code and message of an error response. */
+export interface ErrorResponse {
+  readonly status: number;
+  readonly code: string;
+  readonly message: string;
+  /** The value of the `Retry-After` header. */
+  readonly retryAfterSeconds?: number | undefined;
+}
+
+/** A successful response or an error response. */
+export type CloudResponse =
+  | { readonly status: number; readonly body: unknown; readonly error?: undefined }
+  | { readonly status: number; readonly error: ErrorResponse };
+
+/** Thrown by a backend to return an error response. */
+export class CloudApiError extends Error {
+  override readonly name = "RefusalError";
+  constructor(readonly refusal: ErrorResponse) {
+    super(refusal.message);
+  }
+}
+
+/** Thrown by a backend to drop the connection without a response. */
+export class ConnectionLostError extends Error {
+  override readonly name = "ConnectionLostError";
+}
+
+/** Creates a 400 `InvalidParameter` error. */
+export function invalid(message: string): CloudApiError {
+  return new CloudApiError({ status: 400, code: "InvalidParameter", message });
+}
+
+/** Creates a 409 error. */
+export function conflict(code: string, message: string): CloudApiError {
+  return new CloudApiError({ status: 409, code, message });
+}
+
+/** Creates a 404 `NotFound` error for a database. */
+export function notFound(id: string): CloudApiError {
+  return new CloudApiError({ status: 404, code: "NotFound", message: `Database ${id} does not exist` });
+}

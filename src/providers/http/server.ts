@@ -1,0 +1,191 @@
+/**
+ * The server side of docs/cloud-api.md. Its backend is the simulated cloud or any provider.
+ *
+ * @module
+ */
+import { type Context, Hono } from "hono";
+import {
+  CloudApiError,
+  type CloudCall,
+  type CloudResponse,
+  ConnectionLostError,
+  invalid,
+} from "./protocol.ts";
+import { readBody } from "./request.ts";
+
+/**
+ * Executes a call. Returns API errors as responses, and throws {@linkcode ConnectionLostError} to drop the
+ * response.
+ */
+export type CloudBackend = (
+  call: CloudCall,
+  options: { readonly signal?: AbortSignal | undefined; readonly caller?: string | undefined },
+) => Promise<CloudResponse>;
+
+/** Options for {@linkcode createApiHandler}. */
+export interface ApiHandlerOptions {
+  /** Returns the accepted bearer tokens for each request, or `undefined` to disable authentication. */
+  readonly tokens?: (() => readonly string[] | undefined) | undefined;
+  /** Runs before authentication. Handles extra routes, and returns `undefined` for API requests. */
+  readonly intercept?: ((request: Request, url: URL) => Promise<Response> | undefined) | undefined;
+  /**
+   * Saves state before each response, so that acknowledged changes survive a crash. A failure returns 500.
+   */
+  readonly durable?: (() => Promise<void>) | undefined;
+}
+
+/** Handles a request. `signal` aborts when the response is no longer needed. */
+export type CloudHandler = (request: Request, signal?: AbortSignal) => Promise<Response>;
+
+/**
+ * Creates the request handler. The handler rejects if the backend drops the response or `signal` aborts.
+ *
+ * It ignores `request.signal`, which `Deno.serve` aborts after every response.
+ */
+export function createApiHandler(backend: CloudBackend, options: ApiHandlerOptions = {}): CloudHandler {
+  const { tokens, intercept, durable } = options;
+  const app = new Hono<Env>({ strict: false });
+
+  async function respond(c: Context<Env>, call: CloudCall): Promise<Response> {
+    const result = await backend(call, { signal: c.env.signal, caller: c.req.header("x-caller") });
+    await durable?.();
+    return toResponse(result);
+  }
+
+  app.use(async (c, next) => {
+    const response = await intercept?.(c.req.raw, new URL(c.req.url));
+    if (response !== undefined) {
+      await durable?.();
+      return response;
+    }
+    const token = /^Bearer (.+)$/i.exec(c.req.header("authorization") ?? "")?.[1] ?? "";
+    if (tokens?.()?.includes(token) === false) {
+      const message = "The bearer token is missing or not valid";
+      throw new CloudApiError({ status: 401, code: "Unauthenticated", message });
+    }
+    return await next();
+  });
+  app.get("/v1", (c) => respond(c, { verb: "info" }));
+  app.get("/v1/databases", (c) => respond(c, readList(new URL(c.req.url).searchParams)))
+    .post(async (c) => respond(c, { verb: "create", body: await readBody(c.req.raw) }));
+  app.get("/v1/databases/:id", (c) => respond(c, { verb: "get", id: c.req.param("id") }))
+    .patch(async (c) =>
+      respond(c, { verb: "modify", id: c.req.param("id"), body: await readBody(c.req.raw) })
+    )
+    .delete((c) =>
+      respond(c, { verb: "delete", id: c.req.param("id"), finalSnapshot: c.req.query("finalSnapshot") })
+    );
+  app.notFound(noRoute);
+  app.onError((error) => {
+    if (!(error instanceof CloudApiError)) throw error;
+    return toResponse({ status: error.refusal.status, error: error.refusal });
+  });
+  return async (request, signal) => await app.fetch(request, { signal });
+}
+
+type Env = { Bindings: { signal: AbortSignal | undefined } };
+
+/** Returns the API's error response for an unknown path or method. */
+export function noRoute(c: Context): Response {
+  return c.json({ error: { code: "NotFound", message: `No route for ${c.req.method} ${c.req.path}` } }, 404);
+}
+
+function readList(query: URLSearchParams): CloudCall {
+  const tags = query.getAll("tag").map((tag): [string, string] => {
+    const at = tag.indexOf("=");
+    if (at < 1) throw invalid(`tag must be key=value, not ${JSON.stringify(tag)}`);
+    return [tag.slice(0, at), tag.slice(at + 1)];
+  });
+  const limit = query.get("limit");
+  return {
+    verb: "list",
+    tags,
+    limit: limit === null ? undefined : Number(limit),
+    pageToken: query.get("pageToken") ?? undefined,
+  };
+}
+
+function toResponse(response: CloudResponse): Response {
+  const { status, error: refusal } = response;
+  if (refusal === undefined) return Response.json(response.body, { status });
+  const { code, message, retryAfterSeconds } = refusal;
+  const headers: HeadersInit = retryAfterSeconds === undefined
+    ? {}
+    : { "retry-after": String(retryAfterSeconds) };
+  return Response.json({ error: { code, message } }, { status, headers });
+}
+
+/**
+ * Creates a `fetch` that calls `handler` without a socket. Like the real one, it throws `TypeError` on a lost
+ * connection.
+ */
+export function createCloudFetch(
+  handler: CloudHandler,
+): (url: string, init: RequestInit) => Promise<Response> {
+  return async (url, init) => {
+    const signal = init.signal ?? undefined;
+    signal?.throwIfAborted();
+    try {
+      return await handler(new Request(url, init), signal);
+    } catch (cause) {
+      if (signal?.aborted) throw signal.reason;
+      if (cause instanceof ConnectionLostError) throw new TypeError(cause.message, { cause });
+      throw cause;
+    }
+  };
+}
+
+/** Options for {@linkcode serveHandler}. */
+export interface ServeHandlerOptions {
+  /** @default "127.0.0.1" */
+  readonly hostname?: string;
+  /** 0 lets the system choose. @default 0 */
+  readonly port?: number;
+  /** Receives unexpected errors, but not injected faults. */
+  readonly onError?: (error: unknown) => void;
+}
+
+/** A running cloud API server. */
+export interface CloudServer {
+  /** Base URL without a trailing slash, such as `http://127.0.0.1:8081`. */
+  readonly url: string;
+  /** Stops the server and aborts calls in flight. */
+  close(): Promise<void>;
+}
+
+/** Serves a handler over HTTP. Throws when the port is taken. */
+export function serveHandler(handler: CloudHandler, options: ServeHandlerOptions = {}): CloudServer {
+  const { hostname = "127.0.0.1", port = 0, onError } = options;
+  const closed = new AbortController();
+  const server = Deno.serve({ hostname, port, onListen: () => {} }, async (request) => {
+    try {
+      return await handler(request, closed.signal);
+    } catch (error) {
+      const lost = error instanceof ConnectionLostError || closed.signal.aborted;
+      if (!lost) onError?.(error);
+      return lost ? truncatedResponse() : Response.json(INTERNAL_ERROR, { status: 500 });
+    }
+  });
+  const host = hostname.includes(":") ? `[${hostname}]` : hostname;
+  return {
+    url: `http://${host}:${server.addr.port}`,
+    async close() {
+      closed.abort();
+      await server.shutdown();
+    },
+  };
+}
+
+const INTERNAL_ERROR = { error: { code: "InternalError", message: "Internal error" } };
+
+/**
+ * Simulates a lost connection with a body shorter than its `Content-Length`. `Deno.serve` cannot close a
+ * connection directly, and it logs failed streams.
+ */
+function truncatedResponse(): Response {
+  const body = new ReadableStream({ start: (controller) => controller.close() });
+  return new Response(body, {
+    status: 200,
+    headers: { "content-type": "application/json", "content-length": "1" },
+  });
+}

@@ -1,0 +1,31 @@
+/**
+ * Maps provider-specific status values to {@linkcode DatabaseState}.
+ *
+ * @module
+ */
+import type { Database, DatabaseState } from "./provider.ts";
+
+const STATUS_PATTERNS: readonly (readonly [RegExp, DatabaseState])[] = [
+  [/^(provisioning|creating|pending|requested|building|starting-first-time)$/, "Provisioning"],
+  // A full database counts as available, because the operator only resizes available databases.
+  [/^(available|ready|running|active|online|storage-?full|storage-?optimi[sz]ation)$/, "Available"],
+  // Databases usually keep accepting connections during these operations.
+  [
+    /^(modifying|updating|upgrading|resizing|scaling|patching|maintenance|backing-?up|configuring(-.+)?)$/,
+    "Modifying",
+  ],
+  [/^((converting|moving)-to-vpc|resetting-master-credentials)$/, "Modifying"],
+  [/^storage-(config-upgrade|initiali[sz]ation)$/, "Modifying"],
+  [/^(deleting|deleted|dropping|terminating|removing)$/, "Deleting"],
+  [/^(failed|create-?failed|provisioning-?failed)$/, "Failed"],
+];
+
+/**
+ * Maps a status, ignoring case. An unrecognized status becomes `Modifying` with `unknownState`, so the
+ * operator waits. Mapping it to `Failed` could get the database replaced.
+ */
+export function toState(status: string): Pick<Database, "state" | "unknownState"> {
+  const normalized = status.trim().toLowerCase().replace(/[\s_]+/g, "-");
+  const state = STATUS_PATTERNS.find(([pattern]) => pattern.test(normalized))?.[1];
+  return state === undefined ? { state: "Modifying", unknownState: true } : { state };
+}
