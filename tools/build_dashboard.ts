@@ -1,9 +1,8 @@
 /**
- * Builds the page of `src/dashboard/ui/` into `dist/page/`, unless it is there already.
+ * Builds `src/dashboard/ui/` into `dist/page/`, unless the output is up to date.
  *
- * `deno bundle` makes the script (its esbuild comes from npm), the styles are joined; every file but `index.html` has a
- * digest of its content in its name, so that browsers may keep it for ever. With `--soft` a failure is told and no more:
- * the operator then serves the plain table alone.
+ * Asset names contain a content hash so that browsers can cache them indefinitely. With `--soft`, a failed
+ * build prints its error but exits with 0, so that the operator can start without the dashboard.
  *
  * @module
  */
@@ -15,23 +14,20 @@ import { write } from "./say.ts";
 const ROOT = new URL("../", import.meta.url);
 const SOURCE = new URL("src/dashboard/ui/", ROOT);
 const TARGET = new URL("dist/page/", ROOT);
-/** Style sheets in their order. */
+/** Style sheets, in cascade order. */
 const STYLES = ["base.css", "fleet.css", "chart.css", "database.css"];
-/** What the build depends on. */
-const INPUTS = [
-  ...["src/dashboard/ui/", "src/util/text.ts", "tools/build_dashboard.ts", "deno.lock"],
-  ...["draw/text.ts", "path.ts", "reasons.ts", "vocabulary.ts"].map((file) => `src/statechart/${file}`),
-];
+/** Files and folders whose changes trigger a rebuild. */
+const INPUTS = ["src/dashboard/", "src/statechart/", "src/util/", "tools/build_dashboard.ts", "deno.lock"];
 
-/** One built file. */
-export interface Built {
+/** The name and size of an output file. */
+export interface BuiltFile {
   readonly name: string;
   readonly bytes: number;
   readonly gzipped: number;
 }
 
-/** Builds the page from scratch into `target`, which is emptied first. Rejects when the script cannot be bundled. */
-export async function buildPage(target: URL = TARGET): Promise<Built[]> {
+/** Builds the dashboard, replacing the contents of `target`. */
+export async function buildDashboard(target: URL = TARGET): Promise<BuiltFile[]> {
   const [script, styles, icon, html] = await Promise.all([
     bundle(),
     Promise.all(STYLES.map((name) => Deno.readTextFile(new URL(`style/${name}`, SOURCE)))),
@@ -40,7 +36,7 @@ export async function buildPage(target: URL = TARGET): Promise<Built[]> {
   ]);
   const assets = [
     asset("page", "js", script),
-    asset("page", "css", squeeze(styles.join("\n"))),
+    asset("page", "css", minifyCss(styles.join("\n"))),
     asset("icon", "svg", icon),
   ];
   const index = assets.reduce(
@@ -62,22 +58,22 @@ async function bundle(): Promise<string> {
     env: { NO_COLOR: "1" },
   }).output();
   const decoder = new TextDecoder();
-  if (code !== 0) throw new Error(`Bundling the page failed: ${decoder.decode(stderr)}`);
+  if (code !== 0) throw new Error(`Cannot bundle the dashboard: ${decoder.decode(stderr)}`);
   return decoder.decode(stdout);
 }
 
-/** A file with its name in the sources, and the one with a digest of its content. */
-function asset(stem: string, ending: string, text: string) {
+/** Returns an asset with its source name and its content-hashed name. */
+function asset(stem: string, extension: string, text: string) {
   const digest = createHash("sha256").update(text).digest("hex").slice(0, 12);
-  return { plain: `${stem}.${ending}`, name: `${stem}.${digest}.${ending}`, text };
+  return { plain: `${stem}.${extension}`, name: `${stem}.${digest}.${extension}`, text };
 }
 
-/** Without comments and indentation. */
-function squeeze(css: string): string {
+/** Removes comments and indentation. */
+function minifyCss(css: string): string {
   return css.replace(/\/\*[\s\S]*?\*\//g, "").replace(/\s*\n\s*/g, "\n").trim();
 }
 
-/** Digest of everything that the build depends on. */
+/** Hashes all build inputs. */
 async function digest(): Promise<string> {
   const hash = createHash("sha256");
   for (const input of INPUTS) {
@@ -99,17 +95,15 @@ async function filesBelow(folder: URL): Promise<URL[]> {
   return files.sort((a, b) => a.pathname < b.pathname ? -1 : 1);
 }
 
-/** Builds the page unless it stands as its sources have it. */
-async function upToDate(): Promise<string | undefined> {
+/** Rebuilds the dashboard if its inputs changed, and returns a message if it did. */
+async function buildIfChanged(): Promise<string | undefined> {
   const stamp = new URL("built-from", TARGET);
-  const wanted = await digest();
-  if (await Deno.readTextFile(stamp).catch(ignoreMissing) === wanted) return undefined;
-  const built = await buildPage();
-  await Deno.writeTextFile(stamp, wanted);
+  const inputHash = await digest();
+  if (await Deno.readTextFile(stamp).catch(ignoreMissing) === inputHash) return undefined;
+  const built = await buildDashboard();
+  await Deno.writeTextFile(stamp, inputHash);
   const total = built.reduce((sum, { gzipped }) => sum + gzipped, 0);
-  return `Built the page: ${
-    built.map(({ name, bytes }) => `${name} ${bytes}`).join(", ")
-  }; ${total} bytes compressed\n`;
+  return `Built the dashboard (${Math.round(total / 1_000)} kB compressed)\n`;
 }
 
 function ignoreMissing(error: unknown): undefined {
@@ -118,8 +112,8 @@ function ignoreMissing(error: unknown): undefined {
 
 if (import.meta.main) {
   try {
-    const said = await upToDate();
-    if (said !== undefined) write(Deno.stderr, said);
+    const message = await buildIfChanged();
+    if (message !== undefined) write(Deno.stderr, message);
   } catch (error) {
     write(Deno.stderr, `${messageOf(error)}\n`);
     if (!Deno.args.includes("--soft")) Deno.exit(1);

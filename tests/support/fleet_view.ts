@@ -1,8 +1,8 @@
 /** A {@linkcode FleetView} for tests that need no operator. @module */
-import type { FleetView, FleetWhole } from "../../src/dashboard/server/api/view.ts";
+import type { FleetView, OperatorSummary } from "../../src/dashboard/server/api/view.ts";
 import type { FleetRow, OrphanRow } from "../../src/dashboard/server/fleet.ts";
 
-const NOTHING_MORE: FleetWhole = {
+const EMPTY_SUMMARY: OperatorSummary = {
   phase: "leading",
   orphans: 0,
   accounts: [],
@@ -21,8 +21,8 @@ export function viewOf(
     find: (namespace, name) => rows().find((row) => row.namespace === namespace && row.name === name)?.uid,
     detail: () => undefined,
     history: () => undefined,
-    lastGone: () => undefined,
-    whole: () => NOTHING_MORE,
+    lastDeleted: () => undefined,
+    summary: () => EMPTY_SUMMARY,
     orphans,
     listen: () => () => {},
   };

@@ -1,192 +1,196 @@
 /**
- * Lets in whom the API server lets in: a request's token is reviewed, and then whether its owner may `get` the path.
+ * Authenticates requests with TokenReview and authorizes them with SubjectAccessReview.
  *
- * Promises: what is not clearly allowed is refused; health is open, for the kubelet has no token; answers are kept for
- * {@linkcode ALLOWED_MS} at most, by a digest of the token and never by the token. The number of answers, of requests that
- * wait and of reviews a second is bounded, and strangers, however many, take nothing of that from those who were let in. A
- * stream that was let in ends after {@linkcode STREAM_MS}, so that it is reviewed anew.
+ * Access is denied unless both reviews succeed. Probes are exempt, because the kubelet sends no token.
+ * Results are cached briefly and reviews are rate limited. Recently authorized callers have their own limits,
+ * so a flood of invalid tokens cannot lock them out.
  *
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import type { AccessOutcome } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
-import type { Reviews } from "../../kube/reviews.ts";
-import { type Kept, Lane, type Visitor, Visitors } from "./visitors.ts";
+import type { Reviews } from "../../kube/client/reviews.ts";
+import { type CachedReview, type Caller, CallerCache, ReviewLimit } from "./caller_cache.ts";
 
-/** How long who a token belongs to, and that he may read, counts as known, in milliseconds. */
-export const ALLOWED_MS = 60_000;
-/** How long a refusal counts as known, in milliseconds: short, as rights are often granted after the first try. */
-export const REFUSED_MS = 10_000;
-/** How long a stream may last, in milliseconds. */
-export const STREAM_MS = 300_000;
-/** Requests that may wait for a review at once: of all strangers, and of each who was let in before. */
+/** How long a successful review is cached, in milliseconds. */
+export const ALLOW_TTL_MS = 60_000;
+/**
+ * How long a denial is cached. This is short because permissions are often granted after a first failed
+ * attempt.
+ */
+export const DENY_TTL_MS = 10_000;
+/** Maximum lifetime of an event stream. The client then reconnects and is authorized again. */
+export const STREAM_LIFETIME_MS = 300_000;
+/** Maximum number of requests waiting for a review, per rate limit. */
 const MAX_WAITING = 64;
-/** Reviews that strangers may cost together: a first visit is two. */
-const STRANGERS = { ratePerSecond: 10, burst: 40 };
-/** Longest token that is sent to be reviewed, in characters. */
-const MAX_TOKEN = 16_384;
-/** Longest path that is: no longer one is served, and each is kept with its answer. */
-const MAX_PATH = 512;
+/** Review rate shared by all untrusted callers. A first request needs two reviews. */
+const UNTRUSTED_RATE = { ratePerSecond: 10, burst: 40 };
+/** Longer tokens are rejected without a review. */
+const MAX_TOKEN_LENGTH = 16_384;
+/** Longer paths are denied without a review, because paths are stored as cache keys. */
+const MAX_PATH_LENGTH = 512;
 
-/** The first part of the paths that a role names for all but `/metrics`; see {@linkcode reviewedPath}. */
+/** The prefix of the non-resource URLs in RBAC rules. See {@linkcode reviewedPath}. */
 const PATH_PREFIX = "/externaldatabases";
 
-/** Paths that are always open. */
-const OPEN: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);
+/** Paths that need no authentication. */
+const PUBLIC_PATHS: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);
 
 /**
- * The path that is reviewed for a request's path. All but `/metrics` have a prefix of their own: by Kubernetes' default
- * role `system:discovery` everybody who can log in may get `/api/*`, which there means something else.
+ * Returns the non-resource URL to authorize. Every path except `/metrics` gets a prefix, because the default
+ * `system:discovery` role lets all authenticated users get `/api/*`.
  */
 function reviewedPath(pathname: string): string {
   return pathname === "/metrics" ? pathname : `${PATH_PREFIX}${pathname}`;
 }
 
-/** How a request ended at the gate. */
-export type Access = "allowed" | "denied" | "unauthenticated" | "limited" | "failed";
-
-/** What an {@linkcode AccessGate} takes. */
+/** Options for {@linkcode AccessGate}. */
 export interface AccessOptions {
   readonly reviews: Reviews;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Ends reviews under way. */
+  /** Cancels reviews in progress. */
   readonly signal: AbortSignal;
-  /** Told of each request that is not to an open path. */
-  readonly onAccess?: ((access: Access) => void) | undefined;
+  /** Receives the outcome of every request except probes. */
+  readonly onAccess?: ((access: AccessOutcome) => void) | undefined;
 }
 
-/** More reviews are asked for than may be made now. */
-class Limited extends Error {
-  override readonly name = "Limited";
+/** The caller exceeded its review rate. */
+class RateLimitedError extends Error {
+  override readonly name = "RateLimitedError";
 }
 
-/** Stands before a handler. */
+/** Middleware that restricts an HTTP handler to authorized Kubernetes users. */
 export class AccessGate {
-  readonly #o: AccessOptions;
-  readonly #visitors: Visitors;
-  readonly #strangers: Lane;
+  readonly #options: AccessOptions;
+  readonly #callers: CallerCache;
+  readonly #untrustedLimit: ReviewLimit;
   #waiting = 0;
-  /** What was logged last, so that an outage is told once. */
-  #told: string | undefined;
+  /** The last review error, so that an outage is logged only once. */
+  #lastError: string | undefined;
 
   constructor(options: AccessOptions) {
-    this.#o = options;
-    this.#visitors = new Visitors(options.clock);
-    this.#strangers = new Lane(options.clock, STRANGERS);
+    this.#options = options;
+    this.#callers = new CallerCache(options.clock);
+    this.#untrustedLimit = new ReviewLimit(options.clock, UNTRUSTED_RATE);
   }
 
-  /** Requests that wait for a review. */
+  /** Number of requests waiting for a review. */
   get waiting(): number {
     return this.#waiting;
   }
 
-  /** `handle` for those who are let in. */
+  /** Wraps `handle` so that it receives only probes and authorized requests. */
   guard(handle: (request: Request) => Promise<Response>): (request: Request) => Promise<Response> {
     return async (request) => {
       const { pathname } = new URL(request.url);
-      if (OPEN.has(pathname)) return await handle(request);
-      const access = await this.#judge(request, pathname);
-      this.#o.onAccess?.(access);
-      return access === "allowed" ? this.#bounded(await handle(request)) : refusal(access);
+      if (PUBLIC_PATHS.has(pathname)) return await handle(request);
+      const access = await this.#authorize(request, pathname);
+      this.#options.onAccess?.(access);
+      return access === "allowed" ? this.#limitStream(await handle(request)) : rejection(access);
     };
   }
 
-  async #judge(request: Request, pathname: string): Promise<Access> {
-    const token = tokenOf(request.headers.get("authorization"));
+  async #authorize(request: Request, pathname: string): Promise<AccessOutcome> {
+    const token = parseToken(request.headers.get("authorization"));
     if (token === undefined) return "unauthenticated";
     const key = await digest(token);
     const path = reviewedPath(pathname);
-    const visitor = this.#visitors.of(key);
-    const lane = visitor.lane ?? this.#strangers;
-    if (lane.waiting >= MAX_WAITING && !this.#isKnown(visitor, path)) return "limited";
-    lane.waiting++;
+    const caller = this.#callers.get(key);
+    const limit = caller.limit ?? this.#untrustedLimit;
+    if (limit.waiting >= MAX_WAITING && !this.#isCached(caller, path)) return "limited";
+    limit.waiting++;
     this.#waiting++;
     try {
-      const { reviews, signal } = this.#o;
-      const identity = await this.#ask(
-        visitor.identity,
-        (kept) => visitor.identity = kept,
-        lane,
+      const { reviews, signal } = this.#options;
+      const identity = await this.#review(
+        caller.identity,
+        (review) => caller.identity = review,
+        limit,
         () => reviews.identify(token, signal),
-        (found) => found === undefined ? REFUSED_MS : ALLOWED_MS,
+        (found) => found === undefined ? DENY_TTL_MS : ALLOW_TTL_MS,
       );
       if (identity === undefined) return "unauthenticated";
-      if (path.length > MAX_PATH) return "denied";
-      const may = await this.#ask(
-        visitor.rights.get(path),
-        (kept) => this.#visitors.keepRight(visitor, path, kept),
-        lane,
+      if (path.length > MAX_PATH_LENGTH) return "denied";
+      const allowed = await this.#review(
+        caller.permissions.get(path),
+        (review) => caller.permissions.set(path, review),
+        limit,
         () => reviews.mayGet(identity, path, signal),
-        (allowed) => allowed ? ALLOWED_MS : REFUSED_MS,
+        (allowed) => allowed ? ALLOW_TTL_MS : DENY_TTL_MS,
       );
-      this.#told = undefined;
-      if (!may) return "denied";
-      this.#visitors.letIn(key, visitor);
+      this.#lastError = undefined;
+      if (!allowed) return "denied";
+      this.#callers.trust(key, caller);
       return "allowed";
     } catch (error) {
-      if (error instanceof Limited) return "limited";
-      // What answers in the API server's stead may repeat what it was sent.
-      const message = messageOf(error).replaceAll(token, "(the token)");
-      if (message !== this.#told && !this.#o.signal.aborted) {
-        this.#o.log.log("warn", "Access cannot be reviewed; nobody new is let in", {
-          code: "AccessReviewFailed",
-          error: message,
-        });
+      if (error instanceof RateLimitedError) return "limited";
+      // A proxy's error response can echo the request, including the token.
+      const message = messageOf(error).replaceAll(token, "***");
+      if (message !== this.#lastError && !this.#options.signal.aborted) {
+        this.#options.log.log(
+          "warn",
+          "Access review failed; rejecting HTTP requests that have no cached authorization",
+          {
+            code: "AccessReviewFailed",
+            error: message,
+          },
+        );
       }
-      this.#told = message;
+      this.#lastError = message;
       return "failed";
     } finally {
-      lane.waiting--;
+      limit.waiting--;
       this.#waiting--;
     }
   }
 
-  /** Whether both answers are there, so that no review is waited for. */
-  #isKnown({ identity, rights }: Visitor, path: string): boolean {
-    const now = this.#o.clock.monotonic();
-    return [identity, rights.get(path)].every((kept) =>
-      kept !== undefined && kept.until > now && kept.until < Number.POSITIVE_INFINITY
+  /** Whether both reviews are complete and cached, so that the request does not have to wait. */
+  #isCached({ identity, permissions }: Caller, path: string): boolean {
+    const now = this.#options.clock.monotonic();
+    return [identity, permissions.get(path)].every((review) =>
+      review !== undefined && review.until > now && review.until < Number.POSITIVE_INFINITY
     );
   }
 
-  /** The answer that is kept, or a new one; many that ask for the same share it. A failure is not kept. */
-  #ask<T>(
-    known: Kept<T> | undefined,
-    keep: (kept: Kept<T> | undefined) => void,
-    lane: Lane,
-    ask: () => Promise<T>,
-    keepFor: (answer: T) => number,
+  /** Returns a cached or pending review, or starts a new one. Errors are not cached. */
+  #review<T>(
+    cached: CachedReview<T> | undefined,
+    store: (review: CachedReview<T> | undefined) => void,
+    limit: ReviewLimit,
+    request: () => Promise<T>,
+    ttlOf: (result: T) => number,
   ): Promise<T> {
-    const { clock } = this.#o;
-    const askedAt = clock.monotonic();
-    if (known !== undefined && known.until > askedAt) return known.answer;
-    if (!lane.take()) return Promise.reject(new Limited());
-    const fresh: Kept<T> = { answer: ask(), until: Number.POSITIVE_INFINITY };
-    fresh.answer.then(
-      (answer) => fresh.until = askedAt + keepFor(answer),
+    const { clock } = this.#options;
+    const startedAt = clock.monotonic();
+    if (cached !== undefined && cached.until > startedAt) return cached.result;
+    if (!limit.take()) return Promise.reject(new RateLimitedError());
+    const fresh: CachedReview<T> = { result: request(), until: Number.POSITIVE_INFINITY };
+    fresh.result.then(
+      (result) => fresh.until = startedAt + ttlOf(result),
       () => {
         fresh.until = Number.NEGATIVE_INFINITY;
-        keep(undefined);
+        store(undefined);
       },
     );
-    keep(fresh);
-    return fresh.answer;
+    store(fresh);
+    return fresh.result;
   }
 
-  #bounded(response: Response): Response {
+  #limitStream(response: Response): Response {
     if (!response.body || !response.headers.get("content-type")?.startsWith("text/event-stream")) {
       return response;
     }
-    return new Response(endingAfter(response.body, this.#o.clock, STREAM_MS), response);
+    return new Response(withLifetime(response.body, this.#options.clock, STREAM_LIFETIME_MS), response);
   }
 }
 
-/** The token of `Bearer TOKEN`, or of `Basic`, where it is the password: that is what a browser can ask for. */
-export function tokenOf(authorization: string | null): string | undefined {
+/** Extracts a bearer token, or the password of Basic credentials, which browsers can prompt for. */
+export function parseToken(authorization: string | null): string | undefined {
   const [, scheme = "", rest = ""] = /^(\S+) +(\S+)$/.exec(authorization ?? "") ?? [];
-  if (rest.length > MAX_TOKEN) return undefined;
+  if (rest.length > MAX_TOKEN_LENGTH) return undefined;
   switch (scheme.toLowerCase()) {
     case "bearer":
       return rest;
@@ -196,45 +200,50 @@ export function tokenOf(authorization: string | null): string | undefined {
         const token = text.slice(text.indexOf(":") + 1);
         return text.includes(":") && token !== "" ? token : undefined;
       } catch {
-        return undefined; // not base64, so no credentials at all
+        return undefined; // Invalid base64.
       }
     default:
       return undefined;
   }
 }
 
-/** As the map's key, for what is kept in memory is not to be good for anything. */
+/** Hashes a token, so that the cache contains no usable credentials. */
 async function digest(token: string): Promise<string> {
   const bytes = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(token));
   return new Uint8Array(bytes).toHex();
 }
 
-const REFUSALS: Readonly<Record<Exclude<Access, "allowed">, readonly [status: number, text: string]>> = {
+const REJECTIONS: Readonly<
+  Record<Exclude<AccessOutcome, "allowed">, readonly [status: number, text: string]>
+> = {
   unauthenticated: [
     401,
-    "A token of this cluster is needed: as a bearer token, or as the password of any user",
+    "Authentication required. Send a Kubernetes token as a bearer token, or as the password with any user name.",
   ],
-  denied: [403, "The token's owner may not get this path: see nonResourceURLs in docs/http.md"],
-  limited: [429, "Too many tokens are to be reviewed now; try again"],
-  failed: [503, "Access cannot be reviewed now; try again"],
+  denied: [
+    403,
+    "Forbidden. The user needs RBAC permission to get the non-resource URL /externaldatabases/* (or /metrics for metrics).",
+  ],
+  limited: [429, "Too many access reviews. Try again."],
+  failed: [503, "Cannot verify access with the Kubernetes API. Try again."],
 };
 
-function refusal(access: Exclude<Access, "allowed">): Response {
-  const [status, text] = REFUSALS[access];
+function rejection(access: Exclude<AccessOutcome, "allowed">): Response {
+  const [status, text] = REJECTIONS[access];
   const headers = new Headers({ "content-type": "text/plain; charset=utf-8" });
   if (status === 401) {
     headers.append("www-authenticate", 'Bearer realm="externaldatabase-operator"');
     headers.append(
       "www-authenticate",
-      'Basic realm="externaldatabase-operator: any name, a token as password"',
+      'Basic realm="externaldatabase-operator: enter a Kubernetes token as the password"',
     );
   }
   if (status === 503 || status === 429) headers.set("retry-after", "5");
   return new Response(`${text}\n`, { status, headers });
 }
 
-/** `body`, which ends after `ms` at the latest. */
-function endingAfter(
+/** Returns a copy of `body` that ends after at most `ms`. */
+function withLifetime(
   body: ReadableStream<Uint8Array>,
   clock: Clock,
   ms: number,
@@ -252,12 +261,12 @@ function endingAfter(
         if (ended) return;
         ended = true;
         controller.close();
-        reader.cancel().catch(() => {}); // the source ends as its own client left
+        reader.cancel().catch(() => {}); // The response has already ended, so errors no longer matter.
       }, ms);
     },
     async pull(controller) {
       const { done, value } = await reader.read().catch((error: unknown) => {
-        end(); // it was cut off, and cannot be closed any more
+        end(); // Stop the timer, because closing an errored stream throws.
         throw error;
       });
       if (ended) return;

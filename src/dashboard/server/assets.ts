@@ -1,25 +1,24 @@
 /**
- * The files of the built page, from one folder: what was there when they were first asked for, held in memory.
+ * Serves the built dashboard from memory.
  *
- * Promised: nothing but those files is ever served, for a path is looked up by name and never opened. A file whose name
- * holds a hash of its content never changes and is cached for ever; all others are asked for anew.
+ * The folder is read once, on the first request. Request paths are only used as map keys, which rules out
+ * path traversal.
  *
  * @module
  */
 import { once } from "../../util/once.ts";
-import { takesGzip } from "./body.ts";
+import { acceptsGzip } from "./body.ts";
 
-/** The policy that the built page is served under: its own files and this server's API, and nothing inline. */
+/** The dashboard's Content Security Policy: same-origin resources only, and no inline code. */
 export const ASSETS_CSP =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/** Largest file that is served, in bytes. */
+/** Maximum size of one file. */
 const MAX_BYTES = 8_388_608;
-/** Most files. */
 const MAX_FILES = 500;
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   css: "text/css; charset=utf-8",
   html: "text/html; charset=utf-8",
   ico: "image/x-icon",
@@ -32,36 +31,33 @@ const TYPES: Readonly<Record<string, string>> = {
   webmanifest: "application/manifest+json",
   woff2: "font/woff2",
 };
-/** Types that are compressed already. */
-const PACKED: ReadonlySet<string> = new Set(["png", "woff2", "ico"]);
+/** File types that are already compressed. */
+const PRECOMPRESSED: ReadonlySet<string> = new Set(["png", "woff2", "ico"]);
 
-/** Paths that the page itself finds its way by: each is answered with `index.html`. */
+/** Client-side routes, which all receive `index.html`. */
 const ROUTES = /^\/(?:chart|reasons(?:\/[A-Za-z]*)?|orphans|databases\/[^/]+\/[^/]+)?$/;
 
-/** A name with a hash of eight characters or more before its ending: `main-5f3c9a1b.js`, `main.5F3C9A1B.css`. */
+/** Matches file names with a content hash, such as `main-5f3c9a1b.js`. These can be cached indefinitely. */
 const HASHED = /[-.](?=[\w-]*\d)[\w-]{8,}\.[a-z0-9]+(?:\.map)?$/i;
 
 interface Asset {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly type: string;
   readonly immutable: boolean;
-  packed?: Promise<Uint8Array<ArrayBuffer>> | undefined;
+  gzipped?: Promise<Uint8Array<ArrayBuffer>> | undefined;
 }
 
-/** The files of a folder. */
+/** An in-memory copy of a folder of static files. */
 export class Assets {
   readonly #files: () => Promise<ReadonlyMap<string, Asset>>;
 
-  /** `folder`: a path; it need not exist. */
+  /** A missing folder is treated as empty. */
   constructor(folder: string) {
     this.#files = once(() => readFiles(folder));
   }
 
-  /**
-   * The answer to a GET or HEAD; `undefined` where there is no such file. Rejects when the folder is there and cannot be
-   * read.
-   */
-  async answer(request: Request, url: URL): Promise<Response | undefined> {
+  /** Returns the file for a URL, or undefined if there is none. Rejects if the folder is unreadable. */
+  async serve(request: Request, url: URL): Promise<Response | undefined> {
     const files = await this.#files();
     const file = files.get(ROUTES.test(url.pathname) ? "/index.html" : url.pathname);
     if (file === undefined) return undefined;
@@ -71,9 +67,9 @@ export class Assets {
       "content-security-policy": ASSETS_CSP,
       vary: "accept-encoding",
     });
-    if (file.packed !== undefined && takesGzip(request)) {
+    if (file.gzipped !== undefined && acceptsGzip(request)) {
       headers.set("content-encoding", "gzip");
-      return new Response(await file.packed, { headers });
+      return new Response(await file.gzipped, { headers });
     }
     return new Response(file.bytes, { headers });
   }
@@ -91,23 +87,23 @@ async function readFolder(folder: string, prefix: string, files: Map<string, Ass
   for await (const { name, isFile, isDirectory } of Deno.readDir(`${folder}${prefix}`)) {
     const path = `${prefix}/${name}`;
     if (isDirectory) await readFolder(folder, path, files);
-    const ending = name.slice(name.lastIndexOf(".") + 1).toLowerCase();
-    const type = TYPES[ending];
-    if (!isFile || type === undefined) continue; // a link is not followed
+    const extension = name.slice(name.lastIndexOf(".") + 1).toLowerCase();
+    const type = CONTENT_TYPES[extension];
+    if (!isFile || type === undefined) continue; // This also skips symbolic links.
     const bytes = await Deno.readFile(`${folder}${path}`);
     if (bytes.length > MAX_BYTES || files.size >= MAX_FILES) {
-      throw new Error(`The page's folder holds more than can be served: ${path}`);
+      throw new Error(`Cannot serve ${path}: the dashboard folder exceeds the file size or file count limit`);
     }
     files.set(path, {
       bytes,
       type,
       immutable: HASHED.test(name),
-      packed: PACKED.has(ending) || bytes.length < 1_400 ? undefined : gzip(bytes),
+      gzipped: PRECOMPRESSED.has(extension) || bytes.length < 1_400 ? undefined : gzip(bytes),
     });
   }
 }
 
 async function gzip(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> {
-  const packed = new Blob([bytes]).stream().pipeThrough(new CompressionStream("gzip"));
-  return new Uint8Array(await new Response(packed).arrayBuffer());
+  const gzipped = new Blob([bytes]).stream().pipeThrough(new CompressionStream("gzip"));
+  return new Uint8Array(await new Response(gzipped).arrayBuffer());
 }

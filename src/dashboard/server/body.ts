@@ -1,35 +1,35 @@
 /**
- * Answers with a body that may be large: compressed where the client takes that.
+ * Streams large response bodies, with gzip if the client accepts it.
  *
  * @module
  */
 
-/** Bodies below this many characters are sent as they are. */
+/** Shorter bodies fit in one packet and are not compressed. */
 const MIN_GZIP = 1_400;
 
-/** A body and the headers that go with it. */
+/** A response body and its encoding headers. */
 export interface Body {
   readonly body: BodyInit;
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** A text, or the pieces of one, as a body for this request. */
+/** Builds a response body from a string or from string fragments. */
 export function textBody(request: Request, text: string | readonly string[]): Body {
   const vary = { vary: "accept-encoding" };
-  const pieces = typeof text === "string" ? [text] : text;
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  if (length < MIN_GZIP) return { body: pieces.join(""), headers: vary };
-  // Made only as it is read: for one who reads slowly nothing is held but the pieces, which are others' too.
-  const body = ReadableStream.from(chunks(pieces)).pipeThrough(new TextEncoderStream());
-  if (!takesGzip(request)) return { body, headers: vary };
+  const fragments = typeof text === "string" ? [text] : text;
+  const length = fragments.reduce((sum, fragment) => sum + fragment.length, 0);
+  if (length < MIN_GZIP) return { body: fragments.join(""), headers: vary };
+  // Encode lazily, so that a slow client does not keep a full copy of the body in memory.
+  const body = ReadableStream.from(chunks(fragments)).pipeThrough(new TextEncoderStream());
+  if (!acceptsGzip(request)) return { body, headers: vary };
   return {
     body: body.pipeThrough(new CompressionStream("gzip")),
     headers: { ...vary, "content-encoding": "gzip" },
   };
 }
 
-/** Whether a client says that it takes gzip. */
-export function takesGzip(request: Request): boolean {
+/** Whether the request's Accept-Encoding header allows gzip. */
+export function acceptsGzip(request: Request): boolean {
   const accepted = request.headers.get("accept-encoding") ?? "";
   return accepted.split(",").some((part) => {
     const [name, ...parameters] = part.trim().toLowerCase().split(";").map((p) => p.trim());
@@ -37,19 +37,19 @@ export function takesGzip(request: Request): boolean {
   });
 }
 
-/** Characters that are made at once, before the event loop gets its turn. */
+/** Number of characters encoded at a time, to avoid blocking the event loop. */
 const CHUNK = 65_536;
 
-function* chunks(pieces: readonly string[]): Iterable<string> {
-  let waiting: string[] = [];
+function* chunks(fragments: readonly string[]): Iterable<string> {
+  let buffer: string[] = [];
   let length = 0;
-  for (const piece of pieces) {
-    waiting.push(piece);
-    length += piece.length;
+  for (const fragment of fragments) {
+    buffer.push(fragment);
+    length += fragment.length;
     if (length < CHUNK) continue;
-    yield waiting.join("");
-    waiting = [];
+    yield buffer.join("");
+    buffer = [];
     length = 0;
   }
-  if (length > 0) yield waiting.join("");
+  if (length > 0) yield buffer.join("");
 }

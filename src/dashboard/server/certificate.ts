@@ -1,5 +1,5 @@
 /**
- * The server's certificate and key: read, checked, and read again when their files change, as cert-manager changes them.
+ * Loads and validates the server's TLS certificate, and reloads it when the files change.
  *
  * @module
  */
@@ -9,39 +9,43 @@ import type { Logger } from "../../telemetry/log.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 
-/** Where the pair is. */
-export interface PairFiles {
+/** Paths of the certificate and private key. */
+export interface KeyPairFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** A certificate, with those of its issuers after it, and its key; PEM. */
-export interface Pair {
+/** A certificate chain and its private key, in PEM format. */
+export interface KeyPair {
   readonly cert: string;
   readonly key: string;
-  /** When the certificate expires, Unix milliseconds. */
+  /** Expiry time in Unix milliseconds. */
   readonly expiresAt: number;
 }
 
-/** The pair cannot be used; the message names the file. */
-export class PairError extends Error {
+/** The certificate or key is unreadable or invalid. The message identifies the file. */
+export class KeyPairError extends Error {
   override readonly name = "PairError";
 }
 
-/** How often the files are looked at, in milliseconds. */
-export const LOOK_MS = 10_000;
+/** Interval between checks for changed files, in milliseconds. */
+export const RELOAD_INTERVAL_MS = 10_000;
 
-/** Reads the pair. Rejects with {@linkcode PairError}. */
-export async function readPair(files: PairFiles): Promise<Pair> {
-  // Files that are changed one after the other do not match for a moment.
+/**
+ * Reads and validates a certificate and key.
+ *
+ * @throws {KeyPairError} If a file is unreadable or invalid, or the two do not match.
+ */
+export async function readKeyPair(files: KeyPairFiles): Promise<KeyPair> {
+  // Try twice, because the files briefly mismatch while they are being rotated.
   const pair = await readOnce(files) ?? await readOnce(files);
   if (pair !== undefined) return pair;
-  throw new PairError(`Certificate "${files.certFile}" and key "${files.keyFile}" do not belong together`);
+  throw new KeyPairError(`Certificate "${files.certFile}" does not match key "${files.keyFile}"`);
 }
 
-/** The pair; `undefined` where the two do not belong together. */
-async function readOnce({ certFile, keyFile }: PairFiles): Promise<Pair | undefined> {
-  // Where both cannot be read it is always the certificate that is told of: the same word each time, told once.
+/** Returns undefined if the key does not match the certificate. */
+async function readOnce({ certFile, keyFile }: KeyPairFiles): Promise<KeyPair | undefined> {
+  // If both reads fail, always report the certificate, so that repeated errors can be deduplicated.
   const [cert, key] = (await Promise.allSettled([
     readFile("--tls-cert-file", certFile),
     readFile("--tls-key-file", keyFile),
@@ -49,13 +53,13 @@ async function readOnce({ certFile, keyFile }: PairFiles): Promise<Pair | undefi
     if (read.status === "rejected") throw read.reason;
     return read.value;
   }) as [string, string];
-  const certificate = parsed(
+  const certificate = parseOrThrow(
     () => new X509Certificate(cert),
-    `--tls-cert-file "${certFile}" holds no certificate in PEM`,
+    `--tls-cert-file "${certFile}" does not contain a PEM certificate`,
   );
-  const privateKey: KeyObject = parsed(
+  const privateKey: KeyObject = parseOrThrow(
     () => createPrivateKey(key),
-    `--tls-key-file "${keyFile}" holds no private key in PEM without a passphrase`,
+    `--tls-key-file "${keyFile}" does not contain an unencrypted PEM private key`,
   );
   if (!certificate.checkPrivateKey(privateKey)) return undefined;
   return { cert, key, expiresAt: Date.parse(certificate.validTo) };
@@ -65,55 +69,57 @@ async function readFile(flag: string, path: string): Promise<string> {
   try {
     return await Deno.readTextFile(path);
   } catch (cause) {
-    throw new PairError(`Reading the file of ${flag} failed: ${messageOf(cause)}`, { cause });
+    throw new KeyPairError(`Cannot read ${flag}: ${messageOf(cause)}`, { cause });
   }
 }
 
-function parsed<T>(parse: () => T, otherwise: string): T {
+function parseOrThrow<T>(parse: () => T, message: string): T {
   try {
     return parse();
   } catch (cause) {
-    throw new PairError(otherwise, { cause });
+    throw new KeyPairError(message, { cause });
   }
 }
 
-/** What {@linkcode followPair} takes. */
-export interface FollowOptions extends PairFiles {
-  /** The pair that is in use. */
-  readonly current: Pair;
+/** Options for {@linkcode watchKeyPair}. */
+export interface WatchKeyPairOptions extends KeyPairFiles {
+  /** The key pair that the server started with. */
+  readonly current: KeyPair;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Takes a new pair into use; what it throws counts as a pair that cannot be used. */
-  readonly use: (pair: Pair) => void;
-  /** Told when a changed pair cannot be used. */
+  /** Installs a new key pair. If it throws, the reload counts as failed. */
+  readonly use: (pair: KeyPair) => void;
+  /** Called when a reload fails. */
   readonly onFailure?: (() => void) | undefined;
 }
 
-/** Looks at the files until the signal aborts. A pair that cannot be used is told once, and the one before stays. */
-export async function followPair(options: FollowOptions, signal: AbortSignal): Promise<void> {
+/**
+ * Polls the files until `signal` aborts. After a failed reload, it logs once and keeps the current key pair.
+ */
+export async function watchKeyPair(options: WatchKeyPairOptions, signal: AbortSignal): Promise<void> {
   const { clock, log, use, onFailure } = options;
   let { current } = options;
-  let told: string | undefined;
+  let lastError: string | undefined;
   while (!signal.aborted) {
-    await sleep(clock, LOOK_MS, signal).catch(() => {}); // the abort itself
+    await sleep(clock, RELOAD_INTERVAL_MS, signal).catch(() => {}); // Rejects only on abort.
     if (signal.aborted) return;
     try {
-      const pair = await readPair(options);
+      const pair = await readKeyPair(options);
       if (pair.cert !== current.cert || pair.key !== current.key) {
         use(pair);
         current = pair;
-        log.log("info", "The server's certificate was changed", {
+        log.log("info", "Reloaded the TLS certificate", {
           code: "CertificateReloaded",
           expires: new Date(pair.expiresAt).toISOString(),
         });
       }
-      told = undefined;
+      lastError = undefined;
     } catch (error) {
       const message = messageOf(error);
-      if (message === told) continue;
-      told = message;
+      if (message === lastError) continue;
+      lastError = message;
       onFailure?.();
-      log.log("error", "The server's new certificate cannot be used; the one before stays", {
+      log.log("error", "Cannot load the new TLS certificate; still using the previous one", {
         code: "CertificateInvalid",
         error: message,
       });

@@ -1,26 +1,26 @@
 /**
- * The connections of the HTTP server: how many, for how long, and which of them goes for another.
+ * Limits the number and lifetime of HTTP connections.
  *
  * @module
  */
 import type { Socket } from "node:net";
 import type { Clock, TimerId } from "../../util/clock.ts";
 
-/** Connections at once; each is a file descriptor of the process. */
+/** Maximum number of open connections. Each uses a file descriptor. */
 export const MAX_CONNECTIONS = 256;
-/** How long a connection may ask nothing, in milliseconds: from its begin, a TLS handshake included, and between requests. */
-export const IDLE_MS = 30_000;
-/** How long an answer may take to be made and read, in milliseconds; a stream of events has no end. */
-export const ANSWER_MS = 60_000;
-/** Requests that one connection may have sent before the first of them is answered. */
+/** How long a connection may go without a complete request, including during the TLS handshake. */
+export const IDLE_TIMEOUT_MS = 30_000;
+/** Time limit for producing and delivering a response. Event streams are exempt. */
+export const RESPONSE_TIMEOUT_MS = 60_000;
+/** Maximum number of pipelined requests per connection. */
 const MAX_PIPELINED = 16;
 
-/** One request over a connection. */
-export interface Exchange {
-  /** The answer is a stream of events: whoever makes it sees to it that it is read. */
-  streams(): void;
-  /** The answer was read, or never will be. */
-  ended(): void;
+/** Tracks one request on a connection. */
+export interface ActiveRequest {
+  /** Removes the response timeout. Event streams detect stalled clients themselves. */
+  markStreaming(): void;
+  /** Marks the response as delivered or abandoned. */
+  finish(): void;
 }
 
 interface Connection {
@@ -28,15 +28,15 @@ interface Connection {
   readonly socket: Socket;
   readonly closed: PromiseWithResolvers<void>;
   timer: TimerId;
-  /** Requests under way. */
+  /** Number of requests in progress. */
   open: number;
-  /** It reads a stream of events. */
+  /** Whether the current response is an event stream. */
   stream: boolean;
-  /** What comes after the requests under way is not answered. */
+  /** Whether further requests on this connection are ignored. */
   last: boolean;
 }
 
-/** All that are open, the one that was longest without a new request first. */
+/** The open connections, ordered from least to most recently used. */
 export class Connections {
   readonly #clock: Clock;
   readonly #all = new Map<string, Connection>();
@@ -46,15 +46,15 @@ export class Connections {
     this.#clock = clock;
   }
 
-  /** How many there are. */
+  /** Number of open connections. */
   get size(): number {
     return this.#all.size;
   }
 
-  /** One more; another goes for it where there are too many. */
+  /** Registers a connection, evicting another if the limit is reached. */
   add(socket: Socket): void {
     if (this.#closing) return void socket.destroy();
-    if (this.#all.size >= MAX_CONNECTIONS) this.#makeRoom();
+    if (this.#all.size >= MAX_CONNECTIONS) this.#evict();
     const connection: Connection = {
       key: keyOf(socket),
       socket,
@@ -65,16 +65,16 @@ export class Connections {
       last: false,
     };
     this.#all.set(connection.key, connection);
-    this.#limit(connection, IDLE_MS);
-    socket.on("error", () => {}); // the client's end of it: it closes
-    socket.once("close", () => this.#forget(connection));
+    this.#setTimeout(connection, IDLE_TIMEOUT_MS);
+    socket.on("error", () => {}); // A close event follows every socket error.
+    socket.once("close", () => this.#remove(connection));
   }
 
   /**
-   * A request came over `socket`, which may be the TLS over one that was added; `last`: none is answered after it.
-   * `undefined`: nobody is to answer it.
+   * Registers a request on a tracked socket or its TLS wrapper. If `last` is true, later requests on the
+   * connection are ignored. Returns undefined if this request must not be handled.
    */
-  begin(socket: Socket, last: boolean): Exchange | undefined {
+  begin(socket: Socket, last: boolean): ActiveRequest | undefined {
     const connection = this.#all.get(keyOf(socket));
     if (connection?.last === true) return undefined;
     if (connection === undefined || connection.open >= MAX_PIPELINED) {
@@ -83,61 +83,63 @@ export class Connections {
     }
     connection.last = last;
     if (connection.open++ === 0) {
-      this.#limit(connection, ANSWER_MS);
+      this.#setTimeout(connection, RESPONSE_TIMEOUT_MS);
       this.#all.delete(connection.key);
       this.#all.set(connection.key, connection);
     }
     return {
-      streams: () => {
+      markStreaming: () => {
         connection.stream = true;
         this.#clock.clearTimeout(connection.timer);
       },
-      ended: () => {
+      finish: () => {
         connection.open--;
         connection.stream = false;
         if (this.#all.get(connection.key) !== connection) return;
-        if (this.#closing && connection.open === 0) this.#cut(connection);
-        else if (!this.#closing) this.#limit(connection, connection.open > 0 ? ANSWER_MS : IDLE_MS);
+        if (this.#closing && connection.open === 0) this.#destroy(connection);
+        else if (!this.#closing) {
+          this.#setTimeout(connection, connection.open > 0 ? RESPONSE_TIMEOUT_MS : IDLE_TIMEOUT_MS);
+        }
       },
     };
   }
 
-  /** Takes no more, lets requests end for `limitMs`, then cuts them; resolves when none is left. */
+  /** Rejects new connections, gives active requests `limitMs` to finish, then closes every connection. */
   async close(limitMs: number): Promise<void> {
     this.#closing = true;
     const all = [...this.#all.values()];
     for (const connection of all) {
-      if (connection.open === 0) this.#cut(connection);
-      else this.#limit(connection, limitMs);
+      if (connection.open === 0) this.#destroy(connection);
+      else this.#setTimeout(connection, limitMs);
     }
     await Promise.all(all.map(({ closed }) => closed.promise));
   }
 
-  /** One that asks nothing, else one whose answer takes longest; a stream of events, of which there are few, at last. */
-  #makeRoom(): void {
+  /** Evicts an idle connection, or else the oldest request. Event streams are evicted last. */
+  #evict(): void {
     const all = [...this.#all.values()];
-    const worst = all.find(({ open }) => open === 0) ?? all.find(({ stream }) => !stream) ?? all[0];
-    if (worst !== undefined) this.#cut(worst);
+    const victim = all.find(({ open }) => open === 0) ?? all.find(({ stream }) => !stream) ?? all[0];
+    if (victim !== undefined) this.#destroy(victim);
   }
 
-  #limit(connection: Connection, ms: number): void {
+  #setTimeout(connection: Connection, ms: number): void {
     this.#clock.clearTimeout(connection.timer);
-    connection.timer = this.#clock.setTimeout(() => this.#cut(connection), ms);
+    connection.timer = this.#clock.setTimeout(() => this.#destroy(connection), ms);
   }
 
-  #cut(connection: Connection): void {
-    this.#forget(connection);
+  #destroy(connection: Connection): void {
+    this.#remove(connection);
     connection.socket.destroy();
   }
 
-  #forget(connection: Connection): void {
+  #remove(connection: Connection): void {
     this.#clock.clearTimeout(connection.timer);
     if (this.#all.get(connection.key) === connection) this.#all.delete(connection.key);
     connection.closed.resolve();
   }
 }
 
-/** The client's end: the same for a socket and for the TLS over it. */
+/** Identifies a connection by its peer, which is the same for a TCP socket and its TLS wrapper. */
 function keyOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

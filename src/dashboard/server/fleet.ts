@@ -1,16 +1,16 @@
 /**
- * What the page and `/api/databases` show of each CR, and how a request selects from it.
+ * Row types for resources and orphans, and the filtering and paging of `/api/databases`.
  *
  * @module
  */
-import { sayingMost } from "../../statechart/attention.ts";
+import { primaryCondition } from "../../statechart/attention.ts";
 
-/** One CR as people see it. Times are RFC 3339. */
+/** A summary of one resource. Timestamps use RFC 3339. */
 export interface FleetRow {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** Wanted engine, version and size in GiB. */
+  /** The engine, version and size from the spec. */
   readonly engine: string;
   readonly version: string;
   readonly sizeGb: number;
@@ -20,10 +20,14 @@ export interface FleetRow {
   readonly detail?: string | undefined;
   /** `spec.className`. */
   readonly className?: string | undefined;
-  /** It waits for a person: its reason is not one that passes by itself. */
+  /** Whether the resource needs manual intervention. */
   readonly attention?: boolean | undefined;
-  /** Status and reason of the condition `Synced`. */
-  readonly synced?: { readonly status: "True" | "False" | "Unknown"; readonly reason: string } | undefined;
+  /** The `Synced` condition. Its message is omitted while it is True, to keep rows small. */
+  readonly synced?: {
+    readonly status: "True" | "False" | "Unknown";
+    readonly reason: string;
+    readonly message?: string;
+  } | undefined;
   /** Status of the condition `Ready`, with its reason and message. */
   readonly ready: "True" | "False" | "Unknown";
   readonly reason: string;
@@ -34,14 +38,14 @@ export interface FleetRow {
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
   /** `metadata.creationTimestamp`. */
   readonly createdAt?: string | undefined;
-  /** When the actor does something by itself next (L4); absent when nothing is planned. */
+  /** Time of the actor's next scheduled action, if any. */
   readonly nextTryAt?: string | undefined;
 }
 
-/** A database whose CR is gone (S2). */
+/** A database whose resource no longer exists. */
 export interface OrphanRow {
   readonly providerId: string;
-  /** Of the CR that it was made for, as its tags have them. */
+  /** The namespace, name and UID of the former resource, from the database's tags. */
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -49,40 +53,38 @@ export interface OrphanRow {
   readonly version: string;
   readonly sizeGb: number;
   readonly state: string;
-  /** RFC 3339. */
   readonly createdAt?: string | undefined;
 }
 
-/** Rows on one page, when the request does not say. */
+/** Default page size. */
 export const DEFAULT_LIMIT = 200;
-/** Rows on one page at most. */
+/** Maximum page size. */
 export const MAX_LIMIT = 1_000;
 
-/** What a request asks for. */
+/** The query parameters of `/api/databases`. */
 export interface FleetQuery {
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
   readonly ready?: string | undefined;
-  /** Of the condition that says most: {@linkcode saysMost}. */
+  /** Matches the reason of {@linkcode rowCondition}. */
   readonly reason?: string | undefined;
-  /** `spec.className`; `""` selects those without. */
+  /** The class name. `""` matches resources without a class. */
   readonly className?: string | undefined;
-  /** Text that namespace, name, endpoint, provider id or message must hold, whatever its case. */
+  /** Case-insensitive text to find in the namespace, name, endpoint, provider ID or messages. */
   readonly q?: string | undefined;
   /** Rows to skip. */
   readonly offset: number;
   readonly limit: number;
 }
 
-/** A part of the fleet. */
+/** One page of query results. */
 export interface FleetPage {
   readonly items: readonly FleetRow[];
-  /** Rows that match, on all pages. */
+  /** Number of matching rows across all pages. */
   readonly total: number;
-  readonly query: FleetQuery;
 }
 
-/** The query of a URL; what makes no sense falls back to its default. */
+/** Parses query parameters, using defaults for invalid values. */
 export function parseFleetQuery(parameters: URLSearchParams): FleetQuery {
   const number = (name: string, fallback: number, max: number) => {
     const text = parameters.get(name) ?? "";
@@ -101,35 +103,41 @@ export function parseFleetQuery(parameters: URLSearchParams): FleetQuery {
   };
 }
 
-/** The rows that `query` selects, by namespace and name. */
+/** Returns a page of matching rows, sorted by namespace and name. */
 export function selectFleet(rows: Iterable<FleetRow>, query: FleetQuery): FleetPage {
-  const words = query.q?.toLowerCase();
+  const search = query.q?.toLowerCase();
   const matching: FleetRow[] = [];
   for (const row of rows) {
     if (
       (query.namespace === undefined || row.namespace === query.namespace) &&
       (query.state === undefined || row.state === query.state) &&
       (query.ready === undefined || row.ready === query.ready) &&
-      (query.reason === undefined || saysMost(row) === query.reason) &&
+      (query.reason === undefined || rowCondition(row).reason === query.reason) &&
       (query.className === undefined || (row.className ?? "") === query.className) &&
-      (words === undefined || holds(row, words))
+      (search === undefined || containsText(row, search))
     ) matching.push(row);
   }
   matching.sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
-  return { items: matching.slice(query.offset, query.offset + query.limit), total: matching.length, query };
+  return { items: matching.slice(query.offset, query.offset + query.limit), total: matching.length };
 }
 
-/** The reason that says most of a row. */
-export function saysMost({ ready, reason, synced }: FleetRow): string {
-  return sayingMost({ status: ready, reason }, synced).reason;
+/** Returns the condition to display: `Synced` if the database is ready but out of sync, otherwise `Ready`. */
+export function rowCondition(
+  { ready, reason, message, synced }: FleetRow,
+): { readonly reason: string; readonly message?: string } {
+  return primaryCondition({ status: ready, reason, message }, synced);
 }
 
-function holds({ namespace, name, endpoint, providerId, message }: FleetRow, words: string): boolean {
-  return [`${namespace}/${name}`, endpoint, providerId, message].some((text) =>
-    text?.toLowerCase().includes(words)
+function containsText(
+  { namespace, name, endpoint, providerId, message, synced }: FleetRow,
+  search: string,
+): boolean {
+  return [`${namespace}/${name}`, endpoint, providerId, message, synced?.message].some((text) =>
+    text?.toLowerCase().includes(search)
   );
 }
 
-function compare(a: string, b: string): number {
+/** Compares strings by code unit, independent of the locale. */
+export function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,83 +1,34 @@
 /**
- * The operator's own HTTP server: health, metrics, the page, and a read-only view of the fleet.
- *
- * Promises: it answers GET and HEAD alone, changes nothing, holds no secret, escapes all it shows, makes at most
- * {@linkcode MAX_ANSWERS} large answers at once, and ends within {@linkcode CLOSE_LIMIT_MS}.
+ * The operator's read-only HTTP server: probes, metrics, the dashboard and its API.
  *
  * Without authentication, only local peers (including `kubectl port-forward`) can read the dashboard and its API.
  * They must use a loopback host name, which prevents DNS rebinding.
  *
  * @module
  */
+import { Hono, type MiddlewareHandler } from "hono";
+import type { ListenAddress } from "../../util/address.ts";
 import type { Clock } from "../../util/clock.ts";
-import type { ListenAddress } from "../../cli/values.ts";
-import { Api } from "./api/handler.ts";
-import type { ChartAnswer } from "./api/types.ts";
-import type { FleetView } from "./api/view.ts";
 import type { AccessGate } from "./access.ts";
+import { apiRoutes } from "./api/routes.ts";
+import { FleetStream } from "./api/stream.ts";
+import type { ChartResponse } from "./api/types.ts";
+import type { FleetView } from "./api/view.ts";
 import { Assets } from "./assets.ts";
-import { textBody } from "./body.ts";
-import type { Pair } from "./certificate.ts";
+import type { KeyPair } from "./certificate.ts";
 import { openListener } from "./listener.ts";
-import { parseFleetQuery, selectFleet } from "./fleet.ts";
-import { PAGE_CSP, renderPage } from "./page.ts";
-import { Share } from "./share.ts";
+import { CpuThrottle } from "./cpu_throttle.ts";
 
-/** How long open requests may take when the server closes, in milliseconds. */
-export const CLOSE_LIMIT_MS = 2_000;
+/** How long active requests may continue after shutdown begins, in milliseconds. */
+export const SHUTDOWN_GRACE_MS = 2_000;
 
-/** Answers under way at once, beside those of {@linkcode UNCOUNTED}; more are refused before anything is made for them. */
-export const MAX_ANSWERS = 32;
-/** Paths that are answered at any time: probes and the scrape are small, and streams have a limit of their own. */
-const UNCOUNTED: ReadonlySet<string> = new Set(["/healthz", "/readyz", "/metrics", "/api/stream"]);
+/** Maximum number of dashboard and API responses in progress. Event streams have a separate limit. */
+export const MAX_CONCURRENT_RESPONSES = 32;
 
-/** Whether the process should be restarted. An outage of the API or the cloud is no reason to be. */
-export interface HealthReport {
-  readonly healthy: boolean;
-  /** Why not, or what is worth knowing; one line each. */
-  readonly reasons: readonly string[];
-}
+/** The source addresses of `kubectl port-forward`. Service mesh proxies use other loopback addresses. */
+const LOCAL_PEERS: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
 
-/** Whether the operator does its work, or stands by for the one that does. */
-export interface ReadyReport {
-  readonly ready: boolean;
-  readonly reasons: readonly string[];
-}
-
-/** What {@linkcode serveOperator} takes. */
-export interface ServeOperatorOptions {
-  readonly listen: ListenAddress;
-  readonly clock: Clock;
-  readonly health: () => HealthReport;
-  readonly ready: () => ReadyReport;
-  readonly metrics: { render(): Promise<string>; readonly contentType: string };
-  readonly view: FleetView;
-  /** The statechart as it is drawn. @default there is no such path */
-  readonly chart?: (() => Promise<ChartAnswer>) | undefined;
-  /** Folder of the built page; where nothing was built there the plain table stands in for it. @default none */
-  readonly pageFolder?: string | undefined;
-  /** Authenticates and authorizes requests. @default remote peers can read only probes and metrics */
-  readonly gate?: Pick<AccessGate, "guard"> | undefined;
-  /** Certificate and key; absent: plain HTTP. */
-  readonly pair?: Pair | undefined;
-  /** Told of requests that failed inside. */
-  readonly onError?: ((error: unknown) => void) | undefined;
-}
-
-/** A running server. */
-export interface OperatorServer {
-  readonly address: { readonly hostname: string; readonly port: number };
-  /** Open streams of server-sent events. */
-  readonly streams: number;
-  /** Open connections. */
-  readonly connections: number;
-  /** New connections get this certificate; throws, and keeps the one before, when it is refused. */
-  replace(pair: Pair): void;
-  /** Stops taking requests, lets open ones end for a moment, then cuts them. */
-  close(): Promise<void>;
-}
-
-const SAFE_HEADERS = {
+const SECURITY_HEADERS = {
   "x-content-type-options": "nosniff",
   "referrer-policy": "no-referrer",
   "cross-origin-resource-policy": "same-origin",
@@ -85,167 +36,195 @@ const SAFE_HEADERS = {
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
 } as const;
 
-/** Listens on `options.listen`. Rejects when the address cannot be had. */
+/** The result of the liveness probe. An API server or provider outage does not make the operator unhealthy. */
+export interface HealthReport {
+  readonly healthy: boolean;
+  /** Details to include in the response, one per line. */
+  readonly reasons: readonly string[];
+}
+
+/** The result of the readiness probe. A standby replica counts as ready. */
+export interface ReadyReport {
+  readonly ready: boolean;
+  readonly reasons: readonly string[];
+}
+
+/** Options for {@linkcode serveOperator}. */
+export interface ServeOperatorOptions {
+  readonly listen: ListenAddress;
+  readonly clock: Clock;
+  readonly health: () => HealthReport;
+  readonly ready: () => ReadyReport;
+  readonly metrics: { render(): Promise<string>; readonly contentType: string };
+  readonly view: FleetView;
+  /** Computes the response of `/api/chart`. If unset, that path returns 404. */
+  readonly chart?: (() => Promise<ChartResponse>) | undefined;
+  /** The folder that contains the built dashboard. */
+  readonly dashboardDir?: string | undefined;
+  /** Authenticates and authorizes requests. If unset, remote peers can read only probes and metrics. */
+  readonly gate?: Pick<AccessGate, "guard"> | undefined;
+  /** Enables TLS. */
+  readonly keyPair?: KeyPair | undefined;
+  /** Receives internal errors, which are not revealed to clients. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** A running server. */
+export interface OperatorServer {
+  readonly address: { readonly hostname: string; readonly port: number };
+  /** Number of open event streams. */
+  readonly streams: number;
+  /** Number of open connections. */
+  readonly connections: number;
+  /** Sets the certificate for new connections. Throws and keeps the current one if it is invalid. */
+  setCertificate(keyPair: KeyPair): void;
+  /** Stops the server, waiting up to {@linkcode SHUTDOWN_GRACE_MS} for active requests. */
+  close(): Promise<void>;
+}
+
+/** Starts the server. Rejects if the address is unavailable. */
 export async function serveOperator(options: ServeOperatorOptions): Promise<OperatorServer> {
-  const { onError, gate } = options;
-  const api = new Api(options);
-  const assets = options.pageFolder === undefined ? undefined : new Assets(options.pageFolder);
-  const { clock } = options;
-  const shares = { views: new Share(clock), metrics: new Share(clock) };
-  const served = { ...options, api, assets, answering: { count: 0 }, shares };
-  const guarded = (request: Request, local: boolean) => {
-    const open = (request: Request) => handle(request, local, served);
-    return gate === undefined ? open(request) : gate.guard(open)(request);
-  };
+  const stream = new FleetStream(options);
+  const router = createRouter(options, stream);
+
+  async function respond(request: Request | undefined, peer: string): Promise<Response> {
+    if (request === undefined) return text(400, "Bad request", { connection: "close" });
+    if (!isHostAllowed(new URL(request.url).hostname, peer, options)) {
+      return text(421, "Host not allowed. Use localhost or a loopback address.");
+    }
+    const route = async (request: Request) => await router.fetch(request, { local: LOCAL_PEERS.has(peer) });
+    return await (options.gate?.guard(route) ?? route)(request);
+  }
+
   const listener = await openListener({
     ...options,
-    handle: async (request, remote) =>
-      safe(
-        request === undefined
-          ? answer(400, "text/plain; charset=utf-8", "Bad request\n", { connection: "close" })
-          : isMisdirected(request, remote, options)
-          ? answer(421, "text/plain; charset=utf-8", "This address answers to loopback names only\n")
-          : await guarded(request, LOCAL_PEERS.has(remote)),
-      ),
-    failed(error) {
-      onError?.(error);
-      return safe(answer(500, "text/plain; charset=utf-8", "Internal error\n"));
+    handle: async (request, peer) => withSecurityHeaders(await respond(request, peer)),
+    handleError(error) {
+      options.onError?.(error);
+      return withSecurityHeaders(text(500, "Internal error"));
     },
   });
   return {
     address: listener.address,
     get streams() {
-      return api.clients;
+      return stream.clients;
     },
     get connections() {
       return listener.connections;
     },
-    replace: (pair) => listener.replace(pair),
+    setCertificate: (keyPair) => listener.setCertificate(keyPair),
     async close() {
-      api.close();
-      await listener.close(CLOSE_LIMIT_MS);
+      stream.close();
+      await listener.close(SHUTDOWN_GRACE_MS);
     },
   };
 }
 
-interface Served extends ServeOperatorOptions {
-  readonly api: Api;
-  readonly assets: Assets | undefined;
-  readonly answering: { count: number };
-  /** Of the event loop: the scrape has one of its own, so that it waits for no page. */
-  readonly shares: Readonly<Record<"views" | "metrics", Share>>;
+function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
+  const { clock, metrics, dashboardDir } = options;
+  // Route on the exact path that was authorized. By default Hono would decode "/%6detrics" to "/metrics".
+  const app = new Hono<{ Bindings: { local: boolean } }>({ getPath: ({ url }) => new URL(url).pathname });
+  app.notFound(() => text(404, "Not found"));
+  app.onError((error) => {
+    throw error; // The listener reports the error and responds with 500.
+  });
+  app.use(async (c, next) => {
+    if (c.req.method === "GET" || c.req.method === "HEAD") return await next();
+    return text(405, "Method not allowed", { allow: "GET, HEAD" });
+  });
+
+  // Only local peers get the reasons, because probes are unauthenticated and reasons can contain endpoints.
+  app.get("/healthz", (c) => {
+    const { healthy, reasons } = options.health();
+    return probeResponse(healthy, c.env.local ? reasons : []);
+  });
+  app.get("/readyz", (c) => {
+    const { ready, reasons } = options.ready();
+    return probeResponse(ready, c.env.local ? reasons : []);
+  });
+  // Scrapes have their own queue, so that dashboard traffic cannot delay them.
+  const scrapes = new CpuThrottle(clock);
+  app.get("/metrics", async (c) => {
+    return c.body(await scrapes.run(() => metrics.render()), 200, { "content-type": metrics.contentType });
+  });
+
+  // Middleware applies only to the routes registered after it.
+  app.use(async (c, next) => {
+    if (c.env.local || options.gate !== undefined) return await next();
+    return text(
+      403,
+      "The dashboard accepts only local connections. Use kubectl port-forward or --http-auth=kubernetes.",
+    );
+  });
+  app.use(limitLoad(clock));
+  app.route("/", apiRoutes(options.view, stream, options.chart));
+  if (dashboardDir !== undefined) {
+    const assets = new Assets(dashboardDir);
+    app.get("*", async (c, next) => await assets.serve(c.req.raw, new URL(c.req.url)) ?? await next());
+  }
+  app.get(
+    "/",
+    () => text(404, "The dashboard is not built. Start the operator with `deno task start` to build it."),
+  );
+  return app;
+}
+
+/** Limits the number of responses in progress and the CPU time spent on them. */
+function limitLoad(clock: Clock): MiddlewareHandler {
+  const throttle = new CpuThrottle(clock);
+  let active = 0;
+  return async (c, next) => {
+    if (c.req.path !== "/api/stream") {
+      if (active >= MAX_CONCURRENT_RESPONSES) {
+        return text(503, "Too many requests in progress. Try again.", { "retry-after": "1" });
+      }
+      const { signal } = c.req.raw;
+      if (!signal.aborted) {
+        active++;
+        signal.addEventListener("abort", () => active--, { once: true });
+      }
+    }
+    // Wrapping the promise throttles only the handler's synchronous work, not the time it spends waiting.
+    const { done } = await throttle.run(() => ({ done: next() }));
+    return await done;
+  };
 }
 
 /**
- * Whether it may be a browser's, sent here by a page that points its own name at this machine. Such requests come to a
- * loopback address; or, through `kubectl port-forward`, from one, and then nothing but the name tells them from others.
+ * Protects against DNS rebinding, where a malicious site points its own name at the user's machine. Such a request
+ * reaches a loopback listener or arrives through `kubectl port-forward`, and only its Host header gives it away.
  */
-function isMisdirected(
-  request: Request,
-  remote: string,
-  { listen, gate, pair }: ServeOperatorOptions,
+export function isHostAllowed(
+  hostname: string,
+  peer: string,
+  { listen, gate, keyPair }: Pick<ServeOperatorOptions, "listen" | "gate" | "pair">,
 ): boolean {
-  if (isLoopback(new URL(request.url).hostname)) return false;
-  return isLoopback(listen.hostname) || (gate === undefined && pair === undefined && LOCAL_PEERS.has(remote));
+  if (isLoopback(hostname)) return true;
+  if (isLoopback(listen.hostname)) return false;
+  return gate !== undefined || keyPair !== undefined || !LOCAL_PEERS.has(peer);
 }
 
-/** Where a port-forward comes from, in the pod; the proxies of a service mesh come from other loopback addresses. */
-const LOCAL_PEERS: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
-
-/** Answers one request. */
-async function handle(request: Request, local: boolean, options: Served): Promise<Response> {
-  const url = new URL(request.url);
-  if (request.method !== "GET" && request.method !== "HEAD") {
-    return answer(405, "text/plain; charset=utf-8", "Only GET and HEAD\n", { allow: "GET, HEAD" });
-  }
-  // Probes are unauthenticated, and their reasons can quote errors that contain endpoints.
-  switch (url.pathname) {
-    case "/healthz": {
-      const { healthy, reasons } = options.health();
-      return report(healthy, local ? reasons : []);
-    }
-    case "/readyz": {
-      const { ready, reasons } = options.ready();
-      return report(ready, local ? reasons : []);
-    }
-    case "/metrics":
-      return answer(
-        200,
-        options.metrics.contentType,
-        await options.shares.metrics.run(() => options.metrics.render()),
-      );
-  }
-  if (!local && options.gate === undefined) {
-    const message =
-      "The dashboard accepts only local connections. Use kubectl port-forward or --http-auth=kubernetes.\n";
-    return answer(403, "text/plain; charset=utf-8", message);
-  }
-  if (!UNCOUNTED.has(url.pathname)) {
-    const { answering } = options;
-    if (answering.count >= MAX_ANSWERS) {
-      return answer(503, "text/plain; charset=utf-8", "Too many answers are under way; try again\n", {
-        "retry-after": "1",
-      });
-    }
-    if (!request.signal.aborted) {
-      answering.count++;
-      request.signal.addEventListener("abort", () => answering.count--, { once: true });
-    }
-  }
-  // What an answer awaits, such as the chart's layout, is not of its turn.
-  const { found } = await options.shares.views.run(() => ({ found: view(request, url, options) }));
-  return await found ?? answer(404, "text/plain; charset=utf-8", "Not found\n");
+/** Whether a host name or IP address refers to the loopback interface. */
+export function isLoopback(hostname: string): boolean {
+  return hostname === "localhost" || hostname === "[::1]" || hostname === "::1" ||
+    /^127(\.\d{1,3}){3}$/.test(hostname);
 }
 
-/** Answers what shows the fleet; what is made of all rows is made at once, in its turn. */
-async function view(request: Request, url: URL, options: Served): Promise<Response | undefined> {
-  if (url.pathname === "/plain") return plain(request, url, options);
-  const found = url.pathname.startsWith("/api/")
-    ? await options.api.answer(request, url)
-    : await options.assets?.answer(request, url);
-  if (found !== undefined) return found;
-  return url.pathname === "/" ? plain(request, url, options) : undefined; // the page was not built
+function probeResponse(ok: boolean, reasons: readonly string[]): Response {
+  const lines = [ok ? "ok" : "not ok", ...reasons.map((reason) => `- ${reason.replace(/\s+/g, " ")}`)];
+  return text(ok ? 200 : 503, lines.join("\n"));
 }
 
-/** The table without script. */
-function plain(request: Request, url: URL, { view, clock }: ServeOperatorOptions): Response {
-  const rows = [...view.rows()];
-  const states = new Map<string, number>();
-  for (const row of rows) states.set(row.state, (states.get(row.state) ?? 0) + 1);
-  const html = renderPage({
-    page: selectFleet(rows, parseFleetQuery(url.searchParams)),
-    states,
-    orphans: view.orphans(),
-    now: clock.now(),
-  });
-  const { body, headers } = textBody(request, html);
-  return answer(200, "text/html; charset=utf-8", body, { ...headers, "content-security-policy": PAGE_CSP });
-}
-
-function report(good: boolean, reasons: readonly string[]): Response {
-  const lines = [good ? "ok" : "not ok", ...reasons.map((reason) => `- ${reason.replace(/\s+/g, " ")}`)];
-  return answer(good ? 200 : 503, "text/plain; charset=utf-8", `${lines.join("\n")}\n`);
-}
-
-/** Adds the headers that every answer has, where it has none of its own. */
-function safe(response: Response): Response {
-  for (const [name, value] of Object.entries(SAFE_HEADERS)) {
+function withSecurityHeaders(response: Response): Response {
+  for (const [name, value] of Object.entries(SECURITY_HEADERS)) {
     if (!response.headers.has(name)) response.headers.set(name, value);
   }
   return response;
 }
 
-function answer(
-  status: number,
-  type: string,
-  body: BodyInit,
-  headers: Record<string, string> = {},
-): Response {
-  return new Response(body, { status, headers: { "content-type": type, ...headers } });
-}
-
-/** Whether a host, of an address or of a URL, is this machine alone. */
-export function isLoopback(hostname: string): boolean {
-  return hostname === "localhost" || hostname === "[::1]" || hostname === "::1" ||
-    /^127(\.\d{1,3}){3}$/.test(hostname);
+function text(status: number, message: string, headers: Record<string, string> = {}): Response {
+  return new Response(`${message}\n`, {
+    status,
+    headers: { "content-type": "text/plain; charset=utf-8", ...headers },
+  });
 }

@@ -1,12 +1,9 @@
 /**
- * The socket under the HTTP server: plain, or TLS whose certificate can be replaced.
+ * An HTTP or HTTPS listener with connection limits and certificate reloading.
  *
- * Promised: what a client can make it hold is bounded (`connections.ts`); a new connection always finds room; a certificate
- * is replaced under the open socket, so that no connection is refused. TLS is 1.2 or 1.3.
- *
- * It is node's server and not `Deno.serve`, which bounds neither connections nor time, ends the process when that has no
- * file descriptors left, and keeps the certificate that it began with. What node's server does not do either: it listens no
- * more once the process had none left. The liveness probe then fails.
+ * It uses Node's server because `Deno.serve` has no connection limits or timeouts, cannot reload
+ * certificates, and crashes when file descriptors run out. In that case Node's server stops listening, which
+ * fails the liveness probe.
  *
  * @module
  */
@@ -18,85 +15,84 @@ import {
 } from "node:http";
 import { createServer as createTls, type Server as TlsServer } from "node:https";
 import type { Socket } from "node:net";
-import { hostOf } from "../../cli/listening.ts";
-import type { ListenAddress } from "../../cli/values.ts";
+import { hostOf, type ListenAddress } from "../../util/address.ts";
 import type { Clock } from "../../util/clock.ts";
-import type { Pair } from "./certificate.ts";
-import { Connections, IDLE_MS } from "./connections.ts";
-import { hasBody, requestOf, send } from "./exchange.ts";
+import type { KeyPair } from "./certificate.ts";
+import { Connections, IDLE_TIMEOUT_MS } from "./connections.ts";
+import { hasBody, toRequest, writeResponse } from "./node_adapter.ts";
 
-/** Requests over one connection: so that all find their way to a new certificate. */
+/** Maximum requests per connection, so that every client eventually receives a reloaded certificate. */
 const MAX_REQUESTS = 1_000;
-/** Longest head of a request, in bytes: it has a token, of at most 16,384. */
-const MAX_HEAD = 32_768;
+/** Maximum size of the request headers in bytes. This leaves room for a 16 KiB token. */
+const MAX_HEADER_BYTES = 32_768;
 
-/** What {@linkcode openListener} takes. */
+/** Options for {@linkcode openListener}. */
 export interface ListenerOptions {
   readonly listen: ListenAddress;
   readonly clock: Clock;
-  /** Absent: plain HTTP. */
-  readonly pair?: Pair | undefined;
+  /** Enables TLS. */
+  readonly keyPair?: KeyPair | undefined;
   /**
-   * The request's signal aborts once its answer was read, or never will be. `undefined`: what came is no request. `remote`:
-   * the address of the client's end of the connection.
+   * Handles a request from the peer address `remote`. `request` is undefined if it was malformed. Its signal
+   * aborts when the response has been delivered or abandoned.
    */
   readonly handle: (request: Request | undefined, remote: string) => Promise<Response>;
-  /** Answers for what `handle` threw. */
-  readonly failed: (error: unknown) => Response;
+  /** Reports an error and returns the response to send for it. */
+  readonly handleError: (error: unknown) => Response;
 }
 
-/** An open socket. */
+/** A listening socket. */
 export interface Listener {
   readonly address: { readonly hostname: string; readonly port: number };
-  /** Connections now. */
+  /** Number of open connections. */
   readonly connections: number;
-  /** From now on new connections get this certificate. Throws when it is refused: then the one before stays. */
-  replace(pair: Pair): void;
-  /** Takes no more connections, lets open requests end for `limitMs`, then cuts them. */
+  /** Sets the certificate for new connections. Throws and keeps the current one if it is invalid. */
+  setCertificate(keyPair: KeyPair): void;
+  /** Stops listening, gives active requests `limitMs` to finish, then closes every connection. */
   close(limitMs: number): Promise<void>;
 }
 
-/** Listens. Rejects, as `Deno.listen` does, when the address cannot be had, and when the pair is refused. */
+/** Starts listening. Rejects if the address is unavailable or the key pair is invalid. */
 export async function openListener(options: ListenerOptions): Promise<Listener> {
-  const { listen, pair, clock, handle, failed } = options;
-  const scheme = pair === undefined ? "http" : "https";
+  const { listen, keyPair, clock, handle, handleError } = options;
+  const scheme = keyPair === undefined ? "http" : "https";
   const connections = new Connections(clock);
-  const limits = { keepAliveTimeout: IDLE_MS, maxHeaderSize: MAX_HEAD };
-  const server: Server = pair === undefined
+  const limits = { keepAliveTimeout: IDLE_TIMEOUT_MS, maxHeaderSize: MAX_HEADER_BYTES };
+  const server: Server = keyPair === undefined
     ? createPlain(limits)
-    : createTls({ ...limits, ...contextOf(pair) });
+    : createTls({ ...limits, ...secureContext(keyPair) });
   server.maxRequestsPerSocket = MAX_REQUESTS;
   server.on("connection", (socket: Socket) => connections.add(socket));
-  const answer = async (message: IncomingMessage, response: ServerResponse) => {
-    const exchange = connections.begin(message.socket, hasBody(message));
-    if (exchange === undefined) return;
+  const serve = async (message: IncomingMessage, response: ServerResponse) => {
+    const active = connections.begin(message.socket, hasBody(message));
+    if (active === undefined) return;
     const remote = message.socket.remoteAddress ?? "";
-    const over = new AbortController();
+    const closed = new AbortController();
     response.once("close", () => {
-      exchange.ended();
-      over.abort();
+      active.finish();
+      closed.abort();
     });
-    response.on("error", () => {}); // the client went; it closes
-    const made = await handle(requestOf(message, scheme, over.signal), remote).catch(failed);
-    if (made.headers.get("content-type")?.startsWith("text/event-stream")) exchange.streams();
-    await send(made, message, response, over.signal);
+    response.on("error", () => {}); // The client disconnected, and a close event follows.
+    const result = await handle(toRequest(message, scheme, closed.signal), remote).catch(handleError);
+    if (result.headers.get("content-type")?.startsWith("text/event-stream")) active.markStreaming();
+    await writeResponse(result, message, response, closed.signal);
   };
   server.on("request", (message: IncomingMessage, response: ServerResponse) => {
-    answer(message, response).catch((error: unknown) => {
-      failed(error);
+    serve(message, response).catch((error: unknown) => {
+      handleError(error);
       response.destroy();
     });
   });
   await bind(server, listen);
-  server.on("error", (error) => void failed(error)); // of a connection that could not be taken
+  server.on("error", (error) => void handleError(error)); // A connection could not be accepted.
   const { address, port } = server.address() as { address: string; port: number };
   return {
     address: { hostname: address, port },
     get connections() {
       return connections.size;
     },
-    replace(next) {
-      (server as TlsServer).setSecureContext(contextOf(next));
+    setCertificate(next) {
+      (server as TlsServer).setSecureContext(secureContext(next));
     },
     async close(limitMs) {
       const closed = new Promise((resolve) => server.close(resolve));
@@ -106,24 +102,25 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
   };
 }
 
-/** Throws what TLS has against the pair, which would come up no sooner than at a client's hello. */
-function contextOf({ cert, key }: Pair): { cert: string; key: string; minVersion: "TLSv1.2" } {
-  // A client takes a pair as a server does, and needs no port for it, which the process may not be allowed to listen on.
+/** Validates a key pair now. The server would otherwise fail only at the first handshake. */
+function secureContext({ cert, key }: KeyPair): { cert: string; key: string; minVersion: "TLSv1.2" } {
+  // A client validates the pair like a server does, but needs no permission to listen on another port.
   Deno.createHttpClient({ cert, key }).close();
   return { cert, key, minVersion: "TLSv1.2" };
 }
 
 async function bind(server: Server, { hostname, port }: ListenAddress): Promise<void> {
-  // Node's server throws where nobody can catch it what Deno says here: of a name, of an address, of a permission.
-  const tried = Deno.listen({ hostname, port });
-  const found = { hostname: tried.addr.hostname, port };
-  tried.close();
-  const host = hostOf(found);
+  // Probe with Deno.listen first, because Node's server raises DNS, address and permission errors as
+  // uncatchable exceptions.
+  const probe = Deno.listen({ hostname, port });
+  const resolved = { hostname: probe.addr.hostname, port };
+  probe.close();
+  const host = hostOf(resolved);
   const { state } = await Deno.permissions.query({ name: "net", host });
   if (state !== "granted") throw new Deno.errors.NotCapable(`--allow-net=${host} is needed`);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ host: found.hostname, port }, () => {
+    server.listen({ host: resolved.hostname, port }, () => {
       server.off("error", reject);
       resolve();
     });

@@ -1,4 +1,4 @@
-/** The frame around every view: where one is, where one can go, and whether what is shown is up to date. @module */
+/** The dashboard's layout: navigation, connection status and the current view. @module */
 import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
 import { ChartView } from "./chart/view.tsx";
@@ -9,114 +9,116 @@ import { Link } from "./link.tsx";
 import { announcement, connection, now, route, summary } from "./live/model.ts";
 import { ReasonsView } from "./reasons/view.tsx";
 import type { Route } from "./route.ts";
-import { coarse } from "./text/time.ts";
+import { roundedDuration } from "./text/format.ts";
 import { nextTheme, theme } from "./theme.ts";
 
-/** The whole page. */
+/** The root component. */
 export function App(): JSX.Element {
-  const here = route.value;
-  const title = titleOf(here);
+  const current = route.value;
+  const title = titleOf(current);
   useEffect(() => {
     document.title = title;
   }, [title]);
   return (
     <>
-      <a class="skip" href="#view">Skip to the content</a>
+      <a class="skip" href="#view">Skip to content</a>
       <header class="bar">
-        <Link href="/" class="brand" label="External databases, the fleet">
-          <Icon name="mark" />
+        <Link href="/" class="brand" label="External databases home">
+          <Icon name="logo" />
           <span>External databases</span>
         </Link>
         <nav aria-label="Views">
-          <Link href="/" current={here.view === "fleet"}>Fleet</Link>
-          <Link href="/chart" current={here.view === "chart"}>Chart</Link>
-          <Link href="/reasons" current={here.view === "reasons"}>Reasons</Link>
+          <Link href="/" current={current.view === "fleet"}>Databases</Link>
+          <Link href="/chart" current={current.view === "chart"}>Chart</Link>
+          <Link href="/reasons" current={current.view === "reasons"}>Reasons</Link>
         </nav>
-        <Connected />
+        <ConnectionStatus />
         <button
           type="button"
           class="quiet"
           onClick={nextTheme}
-          aria-label={`Colours: ${theme.value}. Change`}
-          title={`Colours: ${theme.value}`}
+          aria-label={`Change theme (current: ${theme.value})`}
+          title={`Theme: ${theme.value}`}
         >
           <Icon name="theme" />
         </button>
       </header>
-      <main id="view" tabIndex={-1} class={`view ${here.view}`}>
-        <View here={here} />
+      <main id="view" tabIndex={-1} class={`view ${current.view}`}>
+        <View current={current} />
       </main>
-      <p class="unseen" role="status" aria-live="polite">{announcement.value}</p>
+      <p class="sr-only" role="status" aria-live="polite">{announcement.value}</p>
     </>
   );
 }
 
-function View({ here }: { readonly here: Route }): JSX.Element {
-  switch (here.view) {
+function View({ current }: { readonly current: Route }): JSX.Element {
+  switch (current.view) {
     case "fleet":
       return <FleetView />;
     case "chart":
       return <ChartView />;
     case "reasons":
-      return <ReasonsView reason={here.reason} />;
+      return <ReasonsView reason={current.reason} />;
     case "database":
       return (
-        <DatabaseView key={`${here.namespace}/${here.name}`} namespace={here.namespace} name={here.name} />
+        <DatabaseView
+          key={`${current.namespace}/${current.name}`}
+          namespace={current.namespace}
+          name={current.name}
+        />
       );
-    case "nowhere":
+    case "notFound":
       return (
         <section class="empty">
-          <h1 tabIndex={-1}>Nothing is here</h1>
+          <h1 tabIndex={-1}>Page not found</h1>
           <p>
-            <Link href="/">To the fleet</Link>
+            <Link href="/">View all databases</Link>
           </p>
         </section>
       );
   }
 }
 
-/** Live, or since when not; what stands by says so. */
-function Connected(): JSX.Element {
+/** Shows whether the dashboard is connected and whether this replica is on standby. */
+function ConnectionStatus(): JSX.Element {
   const { value } = connection;
   const phase = summary.value?.phase;
   if (value.state === "lost") {
     return (
       <p class="connection lost" role="status">
-        <i class="lamp" aria-hidden="true" />
+        <i class="indicator" aria-hidden="true" />
         <span>
           Disconnected<span class="wide">
-            for {coarse(now.value - value.since)}; what is shown may be old
+            for {roundedDuration(now.value - value.since)}; data may be outdated
           </span>
         </span>
       </p>
     );
   }
-  const words = value.state === "connecting"
+  const label = value.state === "connecting"
     ? "Connecting"
     : phase === undefined || phase === "leading"
     ? "Live"
-    : phase === "standby"
-    ? "Live, standing by"
-    : `Live, ${phase}`;
+    : `Live (${phase})`;
   return (
     <p class={`connection ${value.state}`} role="status">
-      <i class="lamp" aria-hidden="true" />
-      <span>{words}</span>
+      <i class="indicator" aria-hidden="true" />
+      <span>{label}</span>
     </p>
   );
 }
 
-function titleOf(here: Route): string {
-  switch (here.view) {
+function titleOf(current: Route): string {
+  switch (current.view) {
     case "fleet":
       return "External databases";
     case "chart":
       return "Statechart · External databases";
     case "reasons":
-      return `${here.reason ?? "Reasons"} · External databases`;
+      return `${current.reason ?? "Reasons"} · External databases`;
     case "database":
-      return `${here.namespace}/${here.name} · External databases`;
-    case "nowhere":
+      return `${current.namespace}/${current.name} · External databases`;
+    case "notFound":
       return "Not found · External databases";
   }
 }

@@ -1,36 +1,36 @@
-/** Puts text on the clipboard. @module */
+/** A copy-to-clipboard button. @module */
 import { useState } from "preact/hooks";
 import type { JSX } from "preact";
 import { Icon } from "./icons.tsx";
 import { announcement } from "./live/model.ts";
 
-/** How long the button says that it worked, in milliseconds. */
-const THANKS_MS = 2_000;
+/** How long the button shows the result, in milliseconds. */
+const FEEDBACK_MS = 2_000;
 
-/** What {@linkcode CopyButton} takes. */
+/** Props of {@linkcode CopyButton}. */
 export interface CopyButtonProps {
   readonly text: () => string;
-  readonly what: string;
+  readonly label: string;
 }
 
-/** A button that copies. */
-export function CopyButton({ text, what }: CopyButtonProps): JSX.Element {
-  const [said, setSaid] = useState<string | undefined>(undefined);
+/** Copies the result of `text` to the clipboard when clicked. */
+export function CopyButton({ text, label }: CopyButtonProps): JSX.Element {
+  const [feedback, setFeedback] = useState<string | undefined>(undefined);
   const onClick = async () => {
-    const worked = await copy(text());
-    announcement.value = worked ? "Copied" : "The browser did not allow copying";
-    setSaid(worked ? "Copied" : "Not allowed");
-    setTimeout(() => setSaid(undefined), THANKS_MS);
+    const copied = await copy(text());
+    announcement.value = copied ? "Copied" : "The browser did not allow copying";
+    setFeedback(copied ? "Copied" : "Copy failed");
+    setTimeout(() => setFeedback(undefined), FEEDBACK_MS);
   };
   return (
     <button type="button" class="quiet copy" onClick={() => void onClick()}>
       <Icon name="copy" />
-      {said ?? what}
+      {feedback ?? label}
     </button>
   );
 }
 
-/** The clipboard's own interface needs a secure origin; a port-forward to another name is none. */
+/** Falls back to `execCommand`, because the Clipboard API requires HTTPS or localhost. */
 async function copy(text: string): Promise<boolean> {
   try {
     await navigator.clipboard.writeText(text);
@@ -38,11 +38,11 @@ async function copy(text: string): Promise<boolean> {
   } catch {
     const area = document.createElement("textarea");
     area.value = text;
-    area.className = "unseen";
+    area.className = "sr-only";
     document.body.append(area);
     area.select();
-    const worked = document.execCommand("copy");
+    const copied = document.execCommand("copy");
     area.remove();
-    return worked;
+    return copied;
   }
 }

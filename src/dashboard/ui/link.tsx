@@ -1,23 +1,23 @@
-/** A link within the page: a real one, which a plain click follows without loading anew. @module */
+/** Links that navigate without reloading the dashboard. @module */
 import type { ComponentChildren, JSX } from "preact";
-import { go } from "./live/browser.ts";
+import { navigate } from "./live/browser.ts";
 
-/** What {@linkcode Link} takes: an anchor's attributes. */
+/** Props of {@linkcode Link}. */
 export interface LinkProps {
   readonly href: string;
   readonly class?: string;
   readonly label?: string | undefined;
-  /** It leads to where one is. */
+  /** Whether the link points to the current view. */
   readonly current?: boolean;
   readonly children: ComponentChildren;
 }
 
-/** An anchor to a path of this page. */
-export function Link({ href, class: name = "", label, current, children }: LinkProps): JSX.Element {
+/** A link to a dashboard view. */
+export function Link({ href, class: className = "", label, current, children }: LinkProps): JSX.Element {
   return (
     <a
       href={href}
-      class={name}
+      class={className}
       aria-label={label}
       aria-current={current ? "page" : undefined}
       onClick={(event) => follow(event, href)}
@@ -27,9 +27,9 @@ export function Link({ href, class: name = "", label, current, children }: LinkP
   );
 }
 
-/** Follows `href` in the page unless the click asks for a tab or a window of its own. */
+/** Handles a plain click with client-side navigation, and leaves modified clicks to the browser. */
 export function follow(event: MouseEvent, href: string): void {
   if (event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
   event.preventDefault();
-  go(href);
+  navigate(href);
 }

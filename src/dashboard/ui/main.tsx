@@ -1,4 +1,4 @@
-/** Where the page begins. @module */
+/** The dashboard's entry point. @module */
 import { render } from "preact";
 import { App } from "./app.tsx";
 import { start } from "./live/browser.ts";

@@ -1,18 +1,18 @@
 /**
- * Where in the page somebody is, as a URL and back: every view can be linked to, and the browser's own buttons work.
+ * Converts between URL paths and dashboard views.
  *
  * @module
  */
 
-/** One view. */
+/** A view and its parameters. */
 export type Route =
   | { readonly view: "fleet" }
   | { readonly view: "chart" }
   | { readonly view: "reasons"; readonly reason?: string }
   | { readonly view: "database"; readonly namespace: string; readonly name: string }
-  | { readonly view: "nowhere" };
+  | { readonly view: "notFound" };
 
-/** The view of a URL's path. */
+/** Returns the route for a URL path. */
 export function parseRoute(pathname: string): Route {
   if (pathname === "/") return { view: "fleet" };
   if (/^\/chart\/?$/.test(pathname)) return { view: "chart" };
@@ -24,17 +24,17 @@ export function parseRoute(pathname: string): Route {
       return { view: "database", namespace: decodeURIComponent(namespace), name: decodeURIComponent(name) };
     }
   } catch {
-    return { view: "nowhere" }; // an escape that is none
+    return { view: "notFound" }; // Invalid percent-encoding.
   }
-  return { view: "nowhere" };
+  return { view: "notFound" };
 }
 
-/** The path of one database's view. */
+/** Returns the path of a database's view. */
 export function databasePath(namespace: string, name: string): string {
   return `/databases/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
 }
 
-/** The path of a reason's entry. */
+/** Returns the path of a reason's help entry. */
 export function reasonPath(reason: string): string {
   return `/reasons/${reason}`;
 }

@@ -1,24 +1,24 @@
-/** A table that scrolls by itself, with the keyboard too, where it is wider than its place. @module */
+/** A table that scrolls horizontally when it is wider than its container. @module */
 import type { ComponentChildren, JSX } from "preact";
 
-/** What {@linkcode ScrollTable} takes. */
+/** Props of {@linkcode ScrollTable}. */
 export interface ScrollTableProps {
-  /** What a screen reader calls it. */
+  /** The accessible name. */
   readonly label: string;
-  /** Heads of the columns. */
-  readonly heads: readonly ComponentChildren[];
-  /** Its rows. */
+  /** The column headers. */
+  readonly headers: readonly ComponentChildren[];
+  /** The table rows. */
   readonly children: ComponentChildren;
 }
 
-/** The table. */
-export function ScrollTable({ label, heads, children }: ScrollTableProps): JSX.Element {
+/** Renders a table in a focusable region, so that it can be scrolled with the keyboard. */
+export function ScrollTable({ label, headers, children }: ScrollTableProps): JSX.Element {
   return (
     <div class="scroll" role="region" aria-label={label} tabIndex={0}>
       <table>
         <thead>
           <tr>
-            {heads.map((head, index) => <th key={index} scope="col">{head}</th>)}
+            {headers.map((head, index) => <th key={index} scope="col">{head}</th>)}
           </tr>
         </thead>
         <tbody>{children}</tbody>

@@ -1,24 +1,24 @@
 /**
- * Light or dark: as the system has it, until the reader says otherwise; kept in this browser alone.
+ * The color theme. The user's choice is saved in local storage.
  *
  * @module
  */
 import { signal } from "@preact/signals";
 
-/** What the reader asked for. */
+/** A theme setting. `auto` follows the operating system. */
 export type Theme = "auto" | "light" | "dark";
 const THEMES: readonly Theme[] = ["auto", "light", "dark"];
 const KEY = "theme";
 
-/** The present choice. */
+/** The current theme. */
 export const theme = signal<Theme>("auto");
 
-/** Takes up the choice of the last visit. */
+/** Applies the saved theme. */
 export function restoreTheme(): void {
   choose(THEMES.find((each) => each === stored()) ?? "auto");
 }
 
-/** The next choice of the three. */
+/** Switches to the next theme. */
 export function nextTheme(): void {
   choose(THEMES[(THEMES.indexOf(theme.value) + 1) % THEMES.length] ?? "auto");
 }
@@ -29,7 +29,7 @@ function choose(next: Theme): void {
   try {
     localStorage.setItem(KEY, next);
   } catch {
-    // A browser that keeps nothing: the choice holds for this visit.
+    // Without local storage, the choice lasts until the page is reloaded.
   }
 }
 

@@ -1,30 +1,30 @@
 /**
- * Chromium, driven: each page that a test opens is watched for what it should never do.
+ * Drives Chromium and records page errors and requests.
  *
  * @module
  */
-import { type Browser, type Page, puppeteer } from "./vendor.ts";
+import { type Browser, type BrowserContext, type Page, puppeteer } from "./vendor.ts";
 
-/** Where Debian's package puts it; `CHROMIUM` names another. */
+/** Defaults to the path of Debian's package. */
 const EXECUTABLE = Deno.env.get("CHROMIUM") ?? "/usr/bin/chromium";
 
-/** What a page may look like. */
-export interface Look {
+/** A color scheme and viewport size. */
+export interface Display {
   readonly scheme?: "light" | "dark";
   readonly width?: number;
   readonly height?: number;
 }
 
-/** A page, and all that went wrong in it. */
-export interface Watched {
+/** A page with its recorded errors and requests. */
+export interface MonitoredPage {
   readonly page: Page;
-  /** Errors, refusals of the content security policy, and requests that left loopback. */
-  readonly faults: string[];
-  /** Every address that was asked for. */
+  /** Script errors, Content Security Policy violations and requests to other hosts. */
+  readonly errors: string[];
+  /** Every requested URL. */
   readonly requests: string[];
 }
 
-/** The browser, without a window. */
+/** Launches a headless browser. */
 export async function openBrowser(): Promise<Browser> {
   return await puppeteer.launch({
     executablePath: EXECUTABLE,
@@ -32,34 +32,37 @@ export async function openBrowser(): Promise<Browser> {
   });
 }
 
-/** A new page of `browser`. */
-export async function openPage(browser: Browser, look: Look = {}): Promise<Watched> {
+/** Opens a page and starts recording. */
+export async function openPage(
+  browser: Browser | BrowserContext,
+  display: Display = {},
+): Promise<MonitoredPage> {
   const page = await browser.newPage();
-  const faults: string[] = [];
+  const errors: string[] = [];
   const requests: string[] = [];
-  page.on("pageerror", (error) => faults.push(`error: ${error}`));
+  page.on("pageerror", (error) => errors.push(`error: ${error}`));
   page.on("console", (message) => {
-    // A stream that is cut while a page closes, or an operator that is away, is no fault of the page.
+    // Network errors are expected when a page or server closes.
     if (message.type() === "error" && !/net::ERR_|Failed to load resource/.test(message.text())) {
-      faults.push(`console: ${message.text()}`);
+      errors.push(`console: ${message.text()}`);
     }
   });
   page.on("request", (request) => {
     requests.push(request.url());
     const { protocol, hostname } = new URL(request.url());
-    if (protocol !== "data:" && hostname !== "127.0.0.1") faults.push(`request: ${request.url()}`);
+    if (protocol !== "data:" && hostname !== "127.0.0.1") errors.push(`request: ${request.url()}`);
   });
-  await page.setViewport({ width: look.width ?? 1_440, height: look.height ?? 900 });
-  await page.emulateMediaFeatures([{ name: "prefers-color-scheme", value: look.scheme ?? "light" }]);
-  return { page, faults, requests };
+  await page.setViewport({ width: display.width ?? 1_440, height: display.height ?? 900 });
+  await page.emulateMediaFeatures([{ name: "prefers-color-scheme", value: display.scheme ?? "light" }]);
+  return { page, errors, requests };
 }
 
-/** Text of the first element that `selector` selects, or nothing. */
+/** Returns the text of the first matching element, or `""`. */
 export async function textOf(page: Page, selector: string): Promise<string> {
   return await page.$eval(selector, (element) => element.textContent ?? "").catch(() => "");
 }
 
-/** Waits until the page holds `text`. */
+/** Waits until the matching element contains `text`. */
 export async function waitForText(page: Page, text: string, selector = "body"): Promise<void> {
   await page.waitForFunction(
     (selector: string, text: string) =>
@@ -70,7 +73,7 @@ export async function waitForText(page: Page, text: string, selector = "body"): 
   );
 }
 
-/** Waits until the focus is in a row of the fleet's list, by its place. */
+/** Waits until the table row with the given index has the focus. */
 export async function waitForFocus(page: Page, row: number): Promise<void> {
   await page.waitForFunction(
     (row: string) => document.activeElement?.closest("[data-row]")?.getAttribute("data-row") === row,

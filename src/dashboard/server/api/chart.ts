@@ -15,12 +15,12 @@ import type { SceneNode } from "../../chart/scene.ts";
 import { toScene } from "../../chart/scene.ts";
 import { topOf } from "../../../statechart/path.ts";
 import type {
-  ChartAnswer,
   ChartArrow,
   ChartDrawing,
   ChartGuard,
   ChartMove,
   ChartNode,
+  ChartResponse,
   ChartStep,
   ChartTop,
 } from "./types.ts";
@@ -33,7 +33,7 @@ export interface ChartMeanings {
 }
 
 /** The chart of `machine`. Rejects when elkjs cannot lay it out. */
-export async function chartAnswer(machine: AnyStateMachine, meanings: ChartMeanings): Promise<ChartAnswer> {
+export async function chartAnswer(machine: AnyStateMachine, meanings: ChartMeanings): Promise<ChartResponse> {
   const chart = toChart(machine);
   const drawing = await layOut(toScene(chart));
   return {

@@ -1,106 +1,106 @@
 /**
- * Those who read a stream of server-sent events: each is told by a queue of its own, and cut off when it does not read.
+ * Tracks event stream clients. Each has a bounded queue and is disconnected if it stops reading.
  *
  * @module
  */
 
-/** Bytes that may wait for one client, beside the last event; one that has more to read is cut off. */
-export const CLIENT_BYTES = 1_048_576;
+/** A client is disconnected when an event is due and this many bytes are still unread. */
+export const MAX_QUEUED_BYTES = 1_048_576;
 
-/** One client. */
+/** A connected event stream client. */
 export interface Client {
   readonly controller: ReadableStreamDefaultController<Uint8Array>;
-  /** `namespace/name` of the database that it looks at. */
+  /** The `namespace/name` of the resource whose detail the client subscribed to. */
   readonly database: string | undefined;
-  /** Bytes that it was given so far. */
-  given: number;
-  /** Bytes that it had read at the last sign of life, where it had more to read then. */
+  /** Total bytes queued for this client. */
+  sentBytes: number;
+  /** Total bytes read as of the previous heartbeat, or undefined if the queue was empty then. */
   readBefore: number | undefined;
 }
 
-/** A set of clients. */
+/** The connected event stream clients. */
 export class Clients {
   readonly #all = new Set<Client>();
-  readonly #onLast: () => void;
+  readonly #onEmpty: () => void;
 
-  /** `onLast` is told whenever the last of them went. */
-  constructor(onLast: () => void) {
-    this.#onLast = onLast;
+  /** `onEmpty` is called whenever the last client disconnects. */
+  constructor(onEmpty: () => void) {
+    this.#onEmpty = onEmpty;
   }
 
-  /** How many there are. */
+  /** Number of connected clients. */
   get size(): number {
     return this.#all.size;
   }
 
-  /** All of them; may be changed meanwhile. */
+  /** Returns a copy of the client list, so that clients can be removed during iteration. */
   all(): readonly Client[] {
     return [...this.#all];
   }
 
-  /** What a new client reads; `begin` tells it where things are. */
-  add(database: string | undefined, begin: (client: Client) => void): ReadableStream<Uint8Array> {
+  /** Adds a client and returns its response body. `sendInitial` sends the first events. */
+  add(database: string | undefined, sendInitial: (client: Client) => void): ReadableStream<Uint8Array> {
     let client: Client | undefined;
     return new ReadableStream<Uint8Array>({
       start: (controller) => {
-        client = { controller, database, given: 0, readBefore: undefined };
+        client = { controller, database, sentBytes: 0, readBefore: undefined };
         this.#all.add(client);
         try {
-          begin(client);
+          sendInitial(client);
         } catch (error) {
-          this.#drop(client); // nobody will ever read it
+          this.#remove(client); // The stream is never returned, so nothing else would remove the client.
           throw error;
         }
       },
       cancel: () => {
-        if (client !== undefined) this.#drop(client);
+        if (client !== undefined) this.#remove(client);
       },
-    }, new ByteLengthQueuingStrategy({ highWaterMark: CLIENT_BYTES }));
+    }, new ByteLengthQueuingStrategy({ highWaterMark: MAX_QUEUED_BYTES }));
   }
 
-  /** Tells one, or cuts it off. */
+  /** Queues an event, or disconnects the client if its queue is full. */
   send(client: Client, bytes: Uint8Array): void {
     if (!this.#all.has(client)) return;
-    if ((client.controller.desiredSize ?? 0) <= 0) this.#cut(client);
+    if ((client.controller.desiredSize ?? 0) <= 0) this.#disconnect(client);
     else {
-      client.given += bytes.length;
+      client.sentBytes += bytes.length;
       client.controller.enqueue(bytes);
     }
   }
 
-  /** Tells all. */
+  /** Queues an event for every client. */
   sendAll(bytes: Uint8Array): void {
     for (const client of this.all()) this.send(client, bytes);
   }
 
-  /** Gives a sign of life to all, and cuts off those that have read nothing since the last. */
-  beat(bytes: Uint8Array): void {
+  /** Sends a heartbeat, and disconnects clients that have read nothing since the previous one. */
+  heartbeat(bytes: Uint8Array): void {
     for (const client of this.all()) {
-      const waiting = CLIENT_BYTES - (client.controller.desiredSize ?? 0);
-      const read = client.given - waiting;
-      if (waiting > 0 && read === client.readBefore) this.#cut(client);
+      const unread = MAX_QUEUED_BYTES - (client.controller.desiredSize ?? 0);
+      const read = client.sentBytes - unread;
+      if (unread > 0 && read === client.readBefore) this.#disconnect(client);
       else {
-        client.readBefore = waiting > 0 ? read : undefined;
+        client.readBefore = unread > 0 ? read : undefined;
         this.send(client, bytes);
       }
     }
   }
 
-  /** Lets all go in order. */
+  /** Ends every client's stream gracefully. */
   close(): void {
     for (const client of this.all()) {
-      this.#drop(client);
+      this.#remove(client);
       client.controller.close();
     }
   }
 
-  /** What waits for it is thrown away: it would never be read. */
-  #cut(client: Client): void {
-    this.#drop(client);
-    client.controller.error(new Error("The client does not read"));
+  /** Disconnects a client and discards its queue. */
+  #disconnect(client: Client): void {
+    this.#remove(client);
+    client.controller.error(new Error("The client stopped reading the event stream"));
   }
 
-  #drop(client: Client): void {
-    if (this.#all.delete(client) && this.#all.size === 0) this.#onLast();
+  #remove(client: Client): void {
+    if (this.#all.delete(client) && this.#all.size === 0) this.#onEmpty();
   }
 }

@@ -1,12 +1,12 @@
 /**
- * The chart of the machine that runs, for whoever asks: elkjs is loaded by nobody who does not.
+ * Lays out the operator's statechart. The imports are dynamic because elkjs uses a lot of memory.
  *
  * @module
  */
-import type { ChartAnswer } from "./types.ts";
+import type { ChartResponse } from "./types.ts";
 
-/** Draws it, which takes a while each time. Rejects when it cannot be laid out. */
-export async function databaseChart(): Promise<ChartAnswer> {
+/** Computes the chart layout. This is slow, so callers should cache the result. */
+export async function databaseChart(): Promise<ChartResponse> {
   const [{ chartAnswer }, { databaseMachine }, { guardMeaning, stateMeaning, triggerMeaning }] = await Promise
     .all([
       import("./chart.ts"),

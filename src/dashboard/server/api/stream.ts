@@ -1,65 +1,66 @@
 /**
- * `/api/stream`: what changes, told to all who look on as server-sent events.
+ * Publishes changes as server-sent events on `/api/stream`.
  *
- * Promised: what changed is gathered for {@linkcode STREAM_INTERVAL_MS} at least and told once, in its newest form, made once
- * for all clients; a client that comes back gets what it missed while the bounded ring holds it, else `reset`; one that
- * does not read is cut off; at most {@linkcode MAX_CLIENTS} at once. While nobody looks on nothing is computed, and a minute
- * after the last did nothing is even noted.
+ * Changes are batched for at least {@linkcode STREAM_INTERVAL_MS} and serialized once for all clients. A
+ * reconnecting client receives the events it missed, or `reset` if they are no longer buffered. Nothing is
+ * serialized while no client is connected.
  *
  * @module
  */
 import type { Clock, TimerId } from "../../../util/clock.ts";
 import { safeJson } from "../../../util/text.ts";
-import { FleetBook } from "./book.ts";
-import { type Client, CLIENT_BYTES, Clients } from "./clients.ts";
-import { EventRing } from "./ring.ts";
+import { RowCache } from "./row_cache.ts";
+import { type Client, Clients, MAX_QUEUED_BYTES } from "./clients.ts";
+import { ReplayBuffer } from "./replay_buffer.ts";
 import { STREAM_INTERVAL_MS, type StreamEvents } from "./types.ts";
 import type { FleetView } from "./view.ts";
 
-/** Clients at once. */
+/** Maximum number of connected clients. */
 export const MAX_CLIENTS = 64;
-/** Rows in one event. */
+/** Maximum number of rows per event. */
 export const MAX_ROWS = 1_000;
-/** Time between two signs of life, in milliseconds. */
+/** Interval between heartbeats, in milliseconds. */
 export const HEARTBEAT_MS = 15_000;
-/** Time between two summaries, in milliseconds. */
+/** Minimum interval between summary events, in milliseconds. */
 export const SUMMARY_MS = 1_000;
-/** How long changes are noted after the last client went, in milliseconds. */
+/** How long changes are still tracked after the last client disconnects, in milliseconds. */
 export const LINGER_MS = 60_000;
-/** Bounds of the ring of events that a client which comes back is told of. */
-const RING = { events: 512, bytes: 4 * CLIENT_BYTES };
-/** Bytes a millisecond of rows that all clients together are sent; where there is more to tell it is told less often. */
+/** Limits of the buffer that reconnecting clients catch up from. */
+const REPLAY_LIMITS = { events: 512, bytes: 4 * MAX_QUEUED_BYTES };
+/** Bandwidth limit for row events across all clients. Above it, batches are sent less often. */
 const BYTES_PER_MS = 50_000;
 
-/** What {@linkcode FleetStream} takes. */
+/** Options for {@linkcode FleetStream}. */
 export interface FleetStreamOptions {
   readonly view: FleetView;
   readonly clock: Clock;
-  /** Told of what failed while it was told to all; they then begin anew. @default it is not told */
+  /**
+   * Called when publishing fails. All clients are then disconnected and must reload. @default it is not told
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-/** One run of the stream, from the first who looks on to a minute after the last. */
-interface Run {
-  /** Tells its ids from those of other runs. */
+/** State that lives from the first request until {@linkcode LINGER_MS} after the last client disconnects. */
+interface Session {
+  /** A random prefix for event IDs, so that IDs from an earlier session are not accepted. */
   readonly name: string;
-  readonly book: FleetBook;
-  readonly ring: EventRing;
-  /** Databases that are looked at, and what was told of each last. */
-  readonly looked: Map<string, { uid: string | undefined; told: string }>;
+  readonly cache: RowCache;
+  readonly replay: ReplayBuffer;
+  /** The detail last sent for each subscribed `namespace/name`. */
+  readonly details: Map<string, { uid: string | undefined; json: string }>;
 }
 
-/** The stream and its clients. */
+/** Serves snapshots of all resources and streams later changes. */
 export class FleetStream {
   readonly #view: FleetView;
   readonly #clock: Clock;
   readonly #clients: Clients;
   readonly #onError: (error: unknown) => void;
-  readonly #timers = new Map<"tick" | "second" | "linger", TimerId>();
-  #run: Run | undefined;
-  #beatAt = Number.NEGATIVE_INFINITY;
-  /** The earliest time of the next rows, monotonic milliseconds. */
-  #rowsAt = Number.NEGATIVE_INFINITY;
+  readonly #timers = new Map<"batch" | "summary" | "linger", TimerId>();
+  #session: Session | undefined;
+  #nextHeartbeatAt = Number.NEGATIVE_INFINITY;
+  /** Earliest monotonic time at which the next batch of rows may be sent. */
+  #nextRowsAt = Number.NEGATIVE_INFINITY;
   #lastSummary = "";
   #closed = false;
 
@@ -70,182 +71,188 @@ export class FleetStream {
     this.#clients = new Clients(() => this.#idle());
   }
 
-  /** Clients now. */
+  /** Number of connected clients. */
   get clients(): number {
     return this.#clients.size;
   }
 
-  /** The JSON of the whole fleet in pieces, for a client to begin with. */
+  /** Returns the body of `/api/fleet` as JSON fragments. */
   snapshot(): readonly string[] {
-    const run = this.#begun();
-    // While nobody listens nothing is told; what changed is taken in now, for those who come after.
-    while (this.#clients.size === 0 && run.book.dirty) this.#tellRows(run);
+    const session = this.#ensureSession();
+    // No timer runs without clients, so apply pending changes now to keep the summary current.
+    while (this.#clients.size === 0 && session.cache.dirty) this.#publishRows(session);
     const at = this.#now();
-    const head = JSON.stringify({ cursor: cursorOf(run), at }).slice(0, -1);
-    const pieces = [`${head},"summary":${safeJson(run.book.summary(at))},"rows":[`];
-    for (const json of run.book.rows()) pieces.push(pieces.length === 1 ? json : `,${json}`);
+    const head = JSON.stringify({ cursor: cursorOf(session), at }).slice(0, -1);
+    const pieces = [`${head},"summary":${safeJson(session.cache.summary(at))},"rows":[`];
+    for (const json of session.cache.rows()) pieces.push(pieces.length === 1 ? json : `,${json}`);
     pieces.push("]}\n");
     return pieces;
   }
 
   /**
-   * A new client's events: those since the event of the id `since`, or `reset` where they are not held any more.
-   * `undefined`: there are too many clients, or the stream was closed.
+   * Adds a client and replays the events after the ID `since`, or sends `reset` if they are not buffered.
+   * Returns undefined if the client limit is reached or the stream is closed.
    */
   connect(
     since: string | undefined,
     database?: { readonly namespace: string; readonly name: string },
   ): ReadableStream<Uint8Array> | undefined {
     if (this.#closed || this.#clients.size >= MAX_CLIENTS) return undefined;
-    const run = this.#begun();
+    const session = this.#ensureSession();
     const key = database && `${database.namespace}/${database.name}`;
     const events = this.#clients.add(key, (client) => {
       this.#clients.send(client, encode("retry: 2000\n\n"));
-      const missed = missedSince(run, since);
-      if (missed === undefined) this.#clients.send(client, eventOf(run, "reset", "{}"));
+      const missed = missedSince(session, since);
+      if (missed === undefined) this.#clients.send(client, eventOf(session, "reset", "{}"));
       else for (const bytes of missed) this.#clients.send(client, bytes);
-      this.#clients.send(client, eventOf(run, "summary", safeJson(run.book.summary(this.#now()))));
-      if (key !== undefined) this.#clients.send(client, this.#look(run, key));
+      this.#clients.send(client, eventOf(session, "summary", safeJson(session.cache.summary(this.#now()))));
+      if (key !== undefined) this.#clients.send(client, this.#detailEvent(session, key));
     });
     this.#schedule();
     return events;
   }
 
-  /** Ends every client's events; no more are taken. */
+  /** Ends all streams and rejects new clients. */
   close(): void {
     this.#closed = true;
     this.#clients.close();
-    this.#forget();
+    this.#endSession();
   }
 
-  #begun(): Run {
-    this.#stop("linger");
-    const run = this.#run ??= {
+  #ensureSession(): Session {
+    this.#clearTimers("linger");
+    const session = this.#session ??= {
       name: crypto.randomUUID().slice(0, 8),
-      book: new FleetBook(this.#view, () => this.#schedule()),
-      ring: new EventRing(RING),
-      looked: new Map(),
+      cache: new RowCache(this.#view, () => this.#schedule()),
+      replay: new ReplayBuffer(REPLAY_LIMITS),
+      details: new Map(),
     };
     if (this.#clients.size === 0) this.#idle();
-    return run;
+    return session;
   }
 
-  /** Nobody looks on: one who comes back soon is still told what was missed. */
+  /** Stops publishing, but keeps tracking changes for a while in case a client reconnects. */
   #idle(): void {
-    this.#stop("tick", "second", "linger");
-    if (this.#closed) return this.#forget();
-    this.#timers.set("linger", this.#clock.setTimeout(() => this.#forget(), LINGER_MS));
+    this.#clearTimers("batch", "summary", "linger");
+    if (this.#closed) return this.#endSession();
+    this.#timers.set("linger", this.#clock.setTimeout(() => this.#endSession(), LINGER_MS));
   }
 
-  #forget(): void {
-    this.#stop("tick", "second", "linger");
-    this.#run?.book.close();
-    this.#run = undefined;
+  #endSession(): void {
+    this.#clearTimers("batch", "summary", "linger");
+    this.#session?.cache.close();
+    this.#session = undefined;
     this.#lastSummary = "";
   }
 
-  /** Sets the timers that are due while somebody looks on. */
+  /** Starts the publishing timers if any client is connected. */
   #schedule(): void {
     if (this.#clients.size === 0) return;
-    this.#stop("linger");
-    if (this.#run?.book.dirty === true && !this.#timers.has("tick")) {
-      const wait = Math.max(STREAM_INTERVAL_MS, this.#rowsAt - this.#clock.monotonic());
-      this.#timers.set("tick", this.#clock.setTimeout(() => this.#guarded(() => this.#tick()), wait));
+    this.#clearTimers("linger");
+    if (this.#session?.cache.dirty === true && !this.#timers.has("batch")) {
+      const wait = Math.max(STREAM_INTERVAL_MS, this.#nextRowsAt - this.#clock.monotonic());
+      this.#timers.set(
+        "batch",
+        this.#clock.setTimeout(() => this.#guarded(() => this.#onBatchTimer()), wait),
+      );
     }
-    if (!this.#timers.has("second")) {
-      this.#beatAt = this.#clock.monotonic() + HEARTBEAT_MS;
-      this.#timeSecond();
+    if (!this.#timers.has("summary")) {
+      this.#nextHeartbeatAt = this.#clock.monotonic() + HEARTBEAT_MS;
+      this.#scheduleSummary();
     }
   }
 
-  #timeSecond(): void {
-    this.#timers.set("second", this.#clock.setTimeout(() => this.#guarded(() => this.#second()), SUMMARY_MS));
+  #scheduleSummary(): void {
+    this.#timers.set(
+      "summary",
+      this.#clock.setTimeout(() => this.#guarded(() => this.#onSummaryTimer()), SUMMARY_MS),
+    );
   }
 
-  /** An error in a timer would end the operator, because of one resource that cannot be shown. */
+  /** Catches errors in timer callbacks, so that one malformed resource cannot crash the operator. */
   #guarded(work: () => void): void {
     try {
       work();
     } catch (error) {
       this.#onError(error);
       this.#clients.close();
-      this.#forget();
+      this.#endSession();
     }
   }
 
-  #second(): void {
-    this.#timers.delete("second");
+  #onSummaryTimer(): void {
+    this.#timers.delete("summary");
     const now = this.#clock.monotonic();
-    if (this.#run !== undefined) this.#tellSummary(this.#run);
-    if (now >= this.#beatAt) {
-      this.#beatAt = now + HEARTBEAT_MS;
-      this.#clients.beat(encode(": still here\n\n"));
+    if (this.#session !== undefined) this.#publishSummary(this.#session);
+    if (now >= this.#nextHeartbeatAt) {
+      this.#nextHeartbeatAt = now + HEARTBEAT_MS;
+      this.#clients.heartbeat(encode(": heartbeat\n\n"));
     }
-    if (this.#clients.size > 0) this.#timeSecond();
+    if (this.#clients.size > 0) this.#scheduleSummary();
   }
 
-  #tick(): void {
-    this.#timers.delete("tick");
-    const run = this.#run;
-    if (run === undefined) return;
-    this.#tellDatabases(run, this.#tellRows(run));
+  #onBatchTimer(): void {
+    this.#timers.delete("batch");
+    const session = this.#session;
+    if (session === undefined) return;
+    this.#publishDetails(session, this.#publishRows(session));
     this.#schedule();
   }
 
-  /** Tells up to {@linkcode MAX_ROWS} rows that are another now; returns the UIDs that were looked at. */
-  #tellRows(run: Run): ReadonlySet<string> {
-    const { changed, gone, touched } = run.book.take(MAX_ROWS);
+  /** Publishes up to {@linkcode MAX_ROWS} changed rows and returns the UIDs that were checked. */
+  #publishRows(session: Session): ReadonlySet<string> {
+    const { changed, gone, touched } = session.cache.flush(MAX_ROWS);
     if (changed.length > 0 || gone.length > 0) {
       const data = `{"changed":[${changed.join()}],"gone":${JSON.stringify(gone)}}`;
-      const bytes = run.ring.add((seq) => encode(frame(`${run.name}-${seq}`, "rows", data)));
+      const bytes = session.replay.add((seq) => encode(frame(`${session.name}-${seq}`, "rows", data)));
       this.#clients.sendAll(bytes);
-      this.#rowsAt = this.#clock.monotonic() + bytes.length * this.#clients.size / BYTES_PER_MS;
+      this.#nextRowsAt = this.#clock.monotonic() + bytes.length * this.#clients.size / BYTES_PER_MS;
     }
     return touched;
   }
 
-  #tellSummary(run: Run): void {
-    const summary = run.book.summary("");
+  #publishSummary(session: Session): void {
+    const summary = session.cache.summary("");
     const text = safeJson(summary);
     if (text === this.#lastSummary) return;
     this.#lastSummary = text;
-    this.#clients.sendAll(eventOf(run, "summary", safeJson({ ...summary, at: this.#now() })));
+    this.#clients.sendAll(eventOf(session, "summary", safeJson({ ...summary, at: this.#now() })));
   }
 
-  /** Tells of the databases that are looked at, each made once for all who do. */
-  #tellDatabases(run: Run, touched: ReadonlySet<string>): void {
-    const readers = new Map<string, Client[]>();
+  /** Sends each changed resource detail to its subscribers. */
+  #publishDetails(session: Session, touched: ReadonlySet<string>): void {
+    const subscribers = new Map<string, Client[]>();
     for (const client of this.#clients.all()) {
       if (client.database === undefined) continue;
-      readers.set(client.database, [...readers.get(client.database) ?? [], client]);
+      subscribers.set(client.database, [...subscribers.get(client.database) ?? [], client]);
     }
-    for (const key of run.looked.keys()) if (!readers.has(key)) run.looked.delete(key);
-    for (const [key, clients] of readers) {
-      const before = run.looked.get(key);
+    for (const key of session.details.keys()) if (!subscribers.has(key)) session.details.delete(key);
+    for (const [key, clients] of subscribers) {
+      const before = session.details.get(key);
       if (before?.uid !== undefined && !touched.has(before.uid)) continue;
-      const bytes = this.#look(run, key);
-      if (run.looked.get(key)?.told === before?.told) continue;
+      const bytes = this.#detailEvent(session, key);
+      if (session.details.get(key)?.json === before?.json) continue;
       for (const client of clients) this.#clients.send(client, bytes);
     }
   }
 
-  /** The event that tells of one database as it is now. */
-  #look(run: Run, key: string): Uint8Array {
-    const before = run.looked.get(key)?.uid;
+  /** Builds the `database` event for `key` and remembers its content. */
+  #detailEvent(session: Session, key: string): Uint8Array {
+    const before = session.details.get(key)?.uid;
     const [namespace = "", name = ""] = key.split("/");
     const uid = before !== undefined && this.#view.row(before) !== undefined
       ? before
       : this.#view.find(namespace, name);
-    const told = safeJson((uid === undefined ? undefined : this.#view.detail(uid)) ?? null);
-    run.looked.set(key, { uid, told });
-    return eventOf(run, "database", told);
+    const json = safeJson((uid === undefined ? undefined : this.#view.detail(uid)) ?? null);
+    session.details.set(key, { uid, json });
+    return eventOf(session, "database", json);
   }
 
   #now(): string {
     return new Date(this.#clock.now()).toISOString();
   }
 
-  #stop(...names: ("tick" | "second" | "linger")[]): void {
+  #clearTimers(...names: ("batch" | "summary" | "linger")[]): void {
     for (const name of names) {
       if (this.#timers.has(name)) this.#clock.clearTimeout(this.#timers.get(name));
       this.#timers.delete(name);
@@ -253,20 +260,24 @@ export class FleetStream {
   }
 }
 
-/** An id: the run's name and the number of the last `rows` that came before. */
-function cursorOf({ name, ring }: Run): string {
-  return `${name}-${ring.last}`;
+/** Returns the current event ID: the session name and the sequence number of the latest `rows` event. */
+function cursorOf({ name, replay }: Session): string {
+  return `${name}-${replay.last}`;
 }
 
-function missedSince({ name, ring }: Run, since: string | undefined): readonly Uint8Array[] | undefined {
+function missedSince(
+  { name, replay }: Session,
+  since: string | undefined,
+): readonly Uint8Array[] | undefined {
   if (since === undefined || !since.startsWith(`${name}-`)) return undefined;
   const digits = since.slice(name.length + 1);
-  // Half, so that what follows finds room; where more was missed the whole fleet is no more to read.
-  return /^\d{1,15}$/.test(digits) ? ring.after(Number(digits), CLIENT_BYTES / 2) : undefined;
+  // Use only half of the client's queue, to leave room for new events. For a larger gap, a snapshot is
+  // cheaper.
+  return /^\d{1,15}$/.test(digits) ? replay.after(Number(digits), MAX_QUEUED_BYTES / 2) : undefined;
 }
 
-function eventOf(run: Run, name: keyof StreamEvents, data: string): Uint8Array {
-  return encode(frame(cursorOf(run), name, data));
+function eventOf(session: Session, name: keyof StreamEvents, data: string): Uint8Array {
+  return encode(frame(cursorOf(session), name, data));
 }
 
 function frame(id: string, event: keyof StreamEvents, data: string): string {

@@ -11,7 +11,7 @@ import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { FleetRow, OrphanRow } from "../fleet.ts";
 
 /** Response of `/api/databases`: one page of rows, sorted by namespace and name. */
-export interface FleetAnswer {
+export interface DatabaseList {
   readonly total: number;
   readonly offset: number;
   readonly limit: number;
@@ -82,10 +82,10 @@ export interface AccountSummary {
 export interface FieldComparison {
   /** The field name, such as `sizeGb`. */
   readonly field: string;
-  readonly wanted?: string | undefined;
+  readonly desired?: string | undefined;
   readonly observed?: string | undefined;
   /** `unknown` means that the field has not been observed. */
-  readonly verdict: "same" | "differs" | "unknown";
+  readonly result: "same" | "differs" | "unknown";
 }
 
 /** A status condition. */
@@ -104,7 +104,7 @@ export interface DatabaseDetail {
   readonly row: FleetRow;
   /** Active states of the statechart as dotted paths, outermost first: `["Available", "Available.idle"]`. */
   readonly configuration: readonly string[];
-  readonly asleep: boolean;
+  readonly suspended: boolean;
   readonly fields: readonly FieldComparison[];
   readonly conditions: readonly ConditionView[];
   readonly generation: number;
@@ -116,11 +116,11 @@ export interface DatabaseDetail {
   readonly nextTryAt?: string | undefined;
   /** Failed operations that will be retried. */
   readonly failures: readonly {
-    readonly effect: string;
+    readonly operation: string;
     readonly errorClass: string;
     readonly message: string;
     readonly attempts: number;
-    readonly tryAt: string;
+    readonly retryAt: string;
   }[];
   readonly cache: {
     readonly kind: "present" | "absent" | "none";
@@ -134,7 +134,7 @@ export interface DatabaseDetail {
 export type { CallRecord, HistoryAnswer, HistoryEntry } from "../../../actor/history/types.ts";
 
 /** Response of `/api/chart`: the statechart and its layout. */
-export interface ChartAnswer {
+export interface ChartResponse {
   /** Name of the machine. */
   readonly id: string;
   /** The top-level states, in the machine's order. */

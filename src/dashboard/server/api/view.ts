@@ -1,28 +1,31 @@
 /**
- * What the HTTP API reads of the operator: plain data, made when it is asked for.
+ * The interface through which the HTTP API reads the operator's state.
  *
  * @module
  */
 import type { FleetRow, OrphanRow } from "../fleet.ts";
 import type { DatabaseDetail, FleetSummary, HistoryAnswer } from "./types.ts";
 
-/** What of a {@linkcode FleetSummary} is not counted from the rows. */
-export type FleetWhole = Pick<FleetSummary, "phase" | "orphans" | "accounts" | "configurations" | "flow">;
+/** The fields of {@linkcode FleetSummary} that are not computed from the rows. */
+export type OperatorSummary = Pick<
+  FleetSummary,
+  "phase" | "orphans" | "accounts" | "configurations" | "flow"
+>;
 
-/** The fleet as it is now. */
+/** A read-only view of the fleet, meaning all resources that the operator manages. */
 export interface FleetView {
-  /** One row for each live resource. */
+  /** Returns one row per resource. */
   rows(): Iterable<FleetRow>;
   row(uid: string): FleetRow | undefined;
-  /** UID of a live resource by its name. */
+  /** Returns the UID of the named resource. */
   find(namespace: string, name: string): string | undefined;
   detail(uid: string): DatabaseDetail | undefined;
-  /** Also of one that went a while ago. */
+  /** Returns the history of an existing or recently deleted resource. */
   history(uid: string): HistoryAnswer | undefined;
-  /** History of the resource of this name that went last. */
-  lastGone(namespace: string, name: string): HistoryAnswer | undefined;
-  whole(): FleetWhole;
+  /** Returns the history of the most recently deleted resource with this name. */
+  lastDeleted(namespace: string, name: string): HistoryAnswer | undefined;
+  summary(): OperatorSummary;
   orphans(): readonly OrphanRow[];
-  /** Tells of every resource that may show otherwise now, and of those that went; returns what ends that. */
+  /** Subscribes to resource changes and deletions. Returns a function that unsubscribes. */
   listen(listener: { changed(uid: string): void; gone(uid: string): void }): () => void;
 }

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { ChartAnswer, ChartMove, ChartStep, ChartTop } from "../../server/api/types.ts";
+import type { ChartMove, ChartResponse, ChartStep, ChartTop } from "../../server/api/types.ts";
 import { wayKey } from "./flow.ts";
 
 /** A placed state. */
@@ -66,7 +66,7 @@ const COMPACT_HEIGHT = 92;
 const ROOMY = 208;
 
 /** The overview of `chart` in `width` pixels; `terse` cards leave their meaning out. */
-export function overview(chart: ChartAnswer, width: number, terse = false): Overview {
+export function overview(chart: ChartResponse, width: number, terse = false): Overview {
   const head = terse ? HEAD : TALL_HEAD;
   const columns = width >= 780 ? 3 : 2;
   const gapX = width >= 1_080 ? 112 : width >= 780 ? 72 : 44;
@@ -155,7 +155,7 @@ function sides(a: Card, b: Card): readonly [Side, Side] {
   return a.y < b.y ? ["bottom", "top"] : ["top", "bottom"];
 }
 
-function waysOf(chart: ChartAnswer, cards: readonly Card[], bow: number, shoulder: number): Way[] {
+function waysOf(chart: ChartResponse, cards: readonly Card[], bow: number, shoulder: number): Way[] {
   const find = (path: string) => cards.findIndex((card) => card.state.path === path);
   const rows = [...new Set(cards.map((card) => card.y))].sort((a, b) => a - b);
   const ends: End[] = [];

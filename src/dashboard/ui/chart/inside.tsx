@@ -1,8 +1,8 @@
 /** The inside of one top-level state, as elkjs laid it out: boxes, arrows, guards on hovering. @module */
 import type { JSX } from "preact";
 import type { ChartArrow, ChartDrawing, ChartNode } from "../../server/api/types.ts";
-import { familyClass } from "../families.ts";
-import { count } from "../text/time.ts";
+import { stateColorClass } from "../state_color.ts";
+import { count } from "../text/format.ts";
 import { arrowHead, px } from "./geometry.ts";
 import { measure, squeezed } from "./wrap.ts";
 import { Zoom } from "./zoom.tsx";
@@ -28,7 +28,7 @@ export function Inside({ path, drawing, counts, active, near, onNear }: InsidePr
         label={`Inside ${path}`}
         wide
         svg={{
-          class: familyClass(path),
+          class: stateColorClass(path),
           role: "img",
           label: `What ${path} is made of: ${namesOf(drawing).join(", ")}`,
         }}

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 /** The three kinds of steps. */
 export function Legend(): JSX.Element {
   return (
-    <ul class="legend soft" aria-label="Signs">
+    <ul class="legend muted" aria-label="Signs">
       <li>
         <svg viewBox="0 0 14 14" aria-hidden="true">
           <circle class="mark" cx="7" cy="7" r="2.5" />

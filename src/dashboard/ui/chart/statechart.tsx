@@ -7,13 +7,13 @@
  */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { ChartAnswer } from "../../server/api/types.ts";
+import type { ChartResponse } from "../../server/api/types.ts";
 import { stepOf } from "../../../statechart/path.ts";
 import type { Frame } from "../database/steps.ts";
-import { familyClass } from "../families.ts";
+import { stateColorClass } from "../state_color.ts";
 import { follow } from "../link.tsx";
-import { shown } from "../text/safe.ts";
-import { brief, count, plural } from "../text/time.ts";
+import { displayText } from "../text/safe.ts";
+import { compactCount, count, plural } from "../text/format.ts";
 import { type Flows, strength, wayKey } from "./flow.ts";
 import { type Card, CHIP, type Chip, type Overview, overview, type Way } from "./geometry.ts";
 import { Legend } from "./legend.tsx";
@@ -22,7 +22,7 @@ import { Zoom } from "./zoom.tsx";
 
 /** What {@linkcode Statechart} takes. */
 export interface StatechartProps {
-  readonly chart: ChartAnswer;
+  readonly chart: ChartResponse;
   /** How many actors are in a state, by its path. */
   readonly counts?: ((path: string) => number) | undefined;
   readonly flows?: Flows | undefined;
@@ -64,7 +64,7 @@ export function Statechart(props: StatechartProps): JSX.Element {
         svg={{
           class: frame ? "one" : "all",
           role: "group",
-          label: frame ? `Statechart, ${shown(frame.active)} is active` : "Statechart of all databases",
+          label: frame ? `Statechart, ${displayText(frame.active)} is active` : "Statechart of all databases",
         }}
         under={<Legend />}
       >
@@ -89,7 +89,7 @@ function WayLine({ way, flows, frame, near, onNear }: StatechartProps & { readon
     "way",
     way.main ? "main" : "side",
     `s${strength(flows?.get(key))}`,
-    familyClass(to),
+    stateColorClass(to),
     lit ? "lit" : "",
     touched ? "near" : "",
   ];
@@ -111,11 +111,11 @@ function FlowLabel(
 ): JSX.Element | null {
   const recent = flows?.get(wayKey(way.move))?.lastMinute ?? 0;
   if (recent === 0) return null;
-  const text = brief(recent);
+  const text = compactCount(recent);
   const [x, y] = way.at;
   const width = 12 + text.length * 7;
   return (
-    <g class={`flow ${familyClass(way.move.to)}`}>
+    <g class={`flow ${stateColorClass(way.move.to)}`}>
       <rect x={x - width / 2} y={y - 9} width={width} height="18" rx="9" />
       <text x={x} y={y + 4} text-anchor="middle">{text}</text>
     </g>
@@ -136,7 +136,7 @@ function CardBox(props: CardProps): JSX.Element {
   const href = hrefOf?.(state.path);
   const classes = [
     "card",
-    familyClass(state.path),
+    stateColorClass(state.path),
     lit ? "lit" : "",
     passed ? "passed" : "",
     number === 0 ? "none" : "",

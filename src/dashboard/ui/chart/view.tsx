@@ -1,14 +1,14 @@
 /** The statechart with the whole fleet in it. @module */
 import { useMemo, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { ChartAnswer, ChartArrow, ChartGuard, ChartMove, ChartTop } from "../../server/api/types.ts";
+import type { ChartArrow, ChartGuard, ChartMove, ChartResponse, ChartTop } from "../../server/api/types.ts";
 import { topOf } from "../../../statechart/path.ts";
-import { familyClass } from "../families.ts";
+import { stateColorClass } from "../state_color.ts";
 import { formatFilter } from "../fleet/query.ts";
 import { Link } from "../link.tsx";
 import { chart, summary } from "../live/model.ts";
 import { ScrollTable } from "../scroll_table.tsx";
-import { count, plural } from "../text/time.ts";
+import { count, plural } from "../text/format.ts";
 import { type Flows, topFlows, wayKey } from "./flow.ts";
 import { Inside } from "./inside.tsx";
 import { Statechart } from "./statechart.tsx";
@@ -16,12 +16,12 @@ import { Statechart } from "./statechart.tsx";
 /** The view at `/chart`. */
 export function ChartView(): JSX.Element {
   const { value } = chart;
-  if (value.state === "here") return <Drawn chart={value.value} />;
+  if (value.state === "loaded") return <Drawn chart={value.value} />;
   return (
     <section class="empty" aria-busy={value.state === "loading"}>
       <h1 tabIndex={-1}>Statechart</h1>
-      <p class="soft">
-        {value.state === "loading" ? "The chart is being drawn …" : `No chart: ${value.why}`}
+      <p class="muted">
+        {value.state === "loading" ? "The chart is being drawn …" : `No chart: ${value.error}`}
       </p>
     </section>
   );
@@ -32,7 +32,7 @@ function fleetPath(path: string): string {
   return `/${formatFilter(path.includes(".") ? { state: topOf(path), detail: path } : { state: path })}`;
 }
 
-function Drawn({ chart }: { readonly chart: ChartAnswer }): JSX.Element {
+function Drawn({ chart }: { readonly chart: ChartResponse }): JSX.Element {
   const known = summary.value;
   const [near, setNear] = useState<string | undefined>(undefined);
   const [open, setOpen] = useState<string | undefined>(undefined);
@@ -42,9 +42,9 @@ function Drawn({ chart }: { readonly chart: ChartAnswer }): JSX.Element {
   const opened = chart.states.find((state) => state.path === open);
   return (
     <>
-      <div class="lead">
+      <div class="view-header">
         <h1 tabIndex={-1}>Statechart</h1>
-        <p class="soft">
+        <p class="muted">
           Every database runs this machine. {known ? plural(known.total, "database") : ""}{" "}
           stand where the numbers say; numbers on the ways count the last minute.
         </p>
@@ -65,7 +65,7 @@ function Drawn({ chart }: { readonly chart: ChartAnswer }): JSX.Element {
             <button
               key={state.path}
               type="button"
-              class={`tab ${familyClass(state.path)}`}
+              class={`tab ${stateColorClass(state.path)}`}
               aria-pressed={open === state.path}
               onClick={() => setOpen(open === state.path ? undefined : state.path)}
             >
@@ -83,7 +83,7 @@ function Drawn({ chart }: { readonly chart: ChartAnswer }): JSX.Element {
 
 /** What the pointer or the focus is on, in words. It keeps its room while there is nothing. */
 function Near({ chart, near, counts, flows }: {
-  readonly chart: ChartAnswer;
+  readonly chart: ChartResponse;
   readonly near: string | undefined;
   readonly counts: (path: string) => number;
   readonly flows: Flows;
@@ -95,13 +95,17 @@ function Near({ chart, near, counts, flows }: {
       {state
         ? (
           <p>
-            <b class={familyClass(state.path)}>{state.path}</b> {state.description}{" "}
-            <span class="soft">{plural(counts(state.path), "database")}</span>
+            <b class={stateColorClass(state.path)}>{state.path}</b> {state.description}{" "}
+            <span class="muted">{plural(counts(state.path), "database")}</span>
           </p>
         )
         : move
         ? <MoveWords move={move} flows={flows} />
-        : <p class="soft">Point at a state or a way to read what it means; a click shows those databases.</p>}
+        : (
+          <p class="muted">
+            Point at a state or a way to read what it means; a click shows those databases.
+          </p>
+        )}
     </aside>
   );
 }
@@ -110,9 +114,9 @@ function MoveWords({ move, flows }: { readonly move: ChartMove; readonly flows: 
   const flow = flows.get(wayKey(move));
   return (
     <p>
-      <b class={familyClass(move.from)}>{move.from}</b> → <b class={familyClass(move.to)}>{move.to}</b>{" "}
-      {move.guards.map(guardText).join("; ")}{" "}
-      <span class="soft">
+      <b class={stateColorClass(move.from)}>{move.from}</b> →{" "}
+      <b class={stateColorClass(move.to)}>{move.to}</b> {move.guards.map(guardText).join("; ")}{" "}
+      <span class="muted">
         {count(flow?.lastMinute ?? 0)} in the last minute, {count(flow?.total ?? 0)} since the start
       </span>
     </p>
@@ -132,7 +136,7 @@ function Opened({ state, counts }: {
 }): JSX.Element {
   const [arrow, setArrow] = useState<ChartArrow | undefined>(undefined);
   return (
-    <div class={`opened ${familyClass(state.path)}`}>
+    <div class={`opened ${stateColorClass(state.path)}`}>
       <p>{state.description}</p>
       {state.inside && (
         <Inside path={state.path} drawing={state.inside} counts={counts} near={arrow} onNear={setArrow} />
@@ -143,13 +147,13 @@ function Opened({ state, counts }: {
             <Link href={fleetPath(step.path)}>{step.title}</Link>
             {counts(step.path) > 0 && <span class="number">{count(counts(step.path))}</span>}
             {step.mutating && <span class="flag">changes the cloud</span>}
-            <p class="soft">{step.description}</p>
+            <p class="muted">{step.description}</p>
           </li>
         ))}
       </ul>
       <details>
         <summary>Transitions inside, with guards</summary>
-        <ScrollTable label={`Transitions inside ${state.path}`} heads={["From", "To", "When"]}>
+        <ScrollTable label={`Transitions inside ${state.path}`} headers={["From", "To", "When"]}>
           {(state.inside?.arrows ?? []).filter((each) => each.guards.length > 0).map((each, index) => (
             <tr key={index} class={arrow === each ? "near" : ""}>
               <td>{names(each.from)}</td>
@@ -171,7 +175,7 @@ function names(paths: string): string {
 
 /** The ways as a table: the same for who does not point. */
 function Ways({ chart, flows, onNear }: {
-  readonly chart: ChartAnswer;
+  readonly chart: ChartResponse;
   readonly flows: Flows;
   readonly onNear: (what: string | undefined) => void;
 }): JSX.Element {
@@ -180,7 +184,7 @@ function Ways({ chart, flows, onNear }: {
       <summary>All ways between the states</summary>
       <ScrollTable
         label="Ways between the states"
-        heads={["From", "To", "When", "Last minute", "Since the start"]}
+        headers={["From", "To", "When", "Last minute", "Since the start"]}
       >
         {chart.moves.map((move) => {
           const key = wayKey(move);

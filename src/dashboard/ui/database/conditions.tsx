@@ -1,41 +1,41 @@
-/** What the status says, or is about to say, what it means, and what to do about it. @module */
+/** The panel that shows a resource's conditions. @module */
 import type { JSX } from "preact";
 import type { ConditionView } from "../../server/api/types.ts";
-import { Meaning, meaningOf, ReasonLink, type Whose } from "../reasons/meaning.tsx";
-import { shown } from "../text/safe.ts";
-import { When } from "../when.tsx";
+import { helpFor, ReasonHelpText, ReasonLink, type ResourceName } from "../reasons/help.tsx";
+import { displayText } from "../text/safe.ts";
+import { RelativeTime } from "../timestamps.tsx";
 
-/** What {@linkcode Conditions} takes. */
+/** Props of {@linkcode Conditions}. */
 export interface ConditionsProps {
   readonly conditions: readonly ConditionView[];
-  /** The resource that they are of. */
-  readonly whose: Whose;
+  /** The resource to name in suggested commands. */
+  readonly resource: ResourceName;
 }
 
-/** The conditions; what to do stands open where it is a person's turn, once for each reason. */
-export function Conditions({ conditions, whose }: ConditionsProps): JSX.Element {
+/** Lists conditions with help for each reason. The help is expanded if the user must act. */
+export function Conditions({ conditions, resource }: ConditionsProps): JSX.Element {
   return (
     <section class="panel conditions" aria-labelledby="conditions-heading">
       <h2 id="conditions-heading">Conditions</h2>
-      {conditions.length === 0 && <p class="soft">None was written yet.</p>}
+      {conditions.length === 0 && <p class="muted">No conditions yet.</p>}
       <ul>
         {conditions.map(({ type, status, reason, message, since, unwritten }, index) => (
           <li key={type} class={status}>
-            <p class="what">
-              <b>{shown(type)}</b>
-              <span class="verdict">{status}</span>
+            <p class="condition-heading">
+              <b>{displayText(type)}</b>
+              <span class="result">{status}</span>
               <ReasonLink reason={reason} />
               {since && (
-                <span class="soft">
-                  <When at={since} />
+                <span class="muted">
+                  <RelativeTime at={since} />
                 </span>
               )}
-              {unwritten && <span class="flag">not written yet</span>}
+              {unwritten && <span class="flag">status update pending</span>}
             </p>
-            {message !== "" && <p>{shown(message)}</p>}
+            {message !== "" && <p>{displayText(message)}</p>}
             {conditions.findIndex((each) =>
                   each.reason === reason
-                ) === index && <WhatToDo key={reason} reason={reason} whose={whose} />}
+                ) === index && <WhatToDo key={reason} reason={reason} resource={resource} />}
           </li>
         ))}
       </ul>
@@ -43,13 +43,15 @@ export function Conditions({ conditions, whose }: ConditionsProps): JSX.Element 
   );
 }
 
-function WhatToDo({ reason, whose }: { readonly reason: string; readonly whose: Whose }): JSX.Element | null {
-  const meaning = meaningOf(reason);
+function WhatToDo(
+  { reason, resource }: { readonly reason: string; readonly resource: ResourceName },
+): JSX.Element | null {
+  const meaning = helpFor(reason);
   if (meaning === undefined || meaning.turn === "nobody") return null;
   return (
     <details open={meaning.turn === "person"}>
-      <summary>What it means, what to do</summary>
-      <Meaning meaning={meaning} whose={whose} />
+      <summary>Explanation and next steps</summary>
+      <ReasonHelpText help={meaning} resource={resource} />
     </details>
   );
 }

@@ -1,41 +1,41 @@
-/** The spec against what was observed, field by field. @module */
+/** The panel that compares the spec with the observed database. @module */
 import type { JSX } from "preact";
 import type { FieldComparison } from "../../server/api/types.ts";
 import { ScrollTable } from "../scroll_table.tsx";
-import { shown } from "../text/safe.ts";
+import { displayText } from "../text/safe.ts";
 
-const WORDS = { same: "in step", differs: "differs", unknown: "not known" } as const;
+const LABELS = { same: "in sync", differs: "differs", unknown: "unknown" } as const;
 
-/** What {@linkcode Fields} takes. */
+/** Props of {@linkcode Fields}. */
 export interface FieldsProps {
   readonly fields: readonly FieldComparison[];
   readonly generation: number;
-  readonly acted: number | undefined;
+  readonly observedGeneration: number | undefined;
 }
 
-/** The table. */
-export function Fields({ fields, generation, acted }: FieldsProps): JSX.Element {
+/** Shows the desired and observed value of each field. */
+export function Fields({ fields, generation, observedGeneration }: FieldsProps): JSX.Element {
   return (
     <section class="panel fields" aria-labelledby="fields-heading">
-      <h2 id="fields-heading">Wanted and observed</h2>
-      <p class="soft">
+      <h2 id="fields-heading">Desired and observed</h2>
+      <p class="muted">
         Generation {generation}
-        {acted === generation
-          ? ", acted on"
-          : acted === undefined
-          ? ", not acted on yet"
-          : `; ${acted} was acted on`}
+        {observedGeneration === generation
+          ? " (reconciled)"
+          : observedGeneration === undefined
+          ? " (not reconciled yet)"
+          : ` (last reconciled: ${observedGeneration})`}
       </p>
       <ScrollTable
-        label="Wanted and observed, field by field"
-        heads={["Field", "Wanted", "Observed", <span key="verdict" class="unseen">Verdict</span>]}
+        label="Desired and observed values"
+        headers={["Field", "Desired", "Observed", <span key="result" class="sr-only">Comparison</span>]}
       >
-        {fields.map(({ field, wanted, observed, verdict }) => (
+        {fields.map(({ field, desired: wanted, observed, result: verdict }) => (
           <tr key={field} class={verdict}>
-            <th scope="row">{shown(field)}</th>
-            <Value text={shown(wanted)} />
-            <Value text={shown(observed)} />
-            <td class="verdict">{WORDS[verdict]}</td>
+            <th scope="row">{displayText(field)}</th>
+            <Value text={displayText(wanted)} />
+            <Value text={displayText(observed)} />
+            <td class="result">{LABELS[verdict]}</td>
           </tr>
         ))}
       </ScrollTable>
@@ -43,7 +43,7 @@ export function Fields({ fields, generation, acted }: FieldsProps): JSX.Element 
   );
 }
 
-/** A word stays whole; what is longer may break where it must. */
+/** A table cell in which only long values may wrap mid-word. */
 function Value({ text }: { readonly text: string }): JSX.Element {
   return <td class={text.length > 14 ? "long" : undefined}>{text || "–"}</td>;
 }

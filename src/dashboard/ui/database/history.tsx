@@ -1,75 +1,75 @@
-/** The history as a list: what came, why, where it led, how long it took, and what was called. @module */
+/** The panel that lists an actor's events, transitions and API calls. @module */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../server/api/types.ts";
 import { stepOf, topOf } from "../../../statechart/path.ts";
-import { familyClass } from "../families.ts";
-import { shown } from "../text/safe.ts";
-import { count, duration, plural, timeOfDay } from "../text/time.ts";
-import { At } from "../when.tsx";
+import { stateColorClass } from "../state_color.ts";
+import { displayText } from "../text/safe.ts";
+import { count, duration, plural, timeOfDay } from "../text/format.ts";
+import { TimeOfDay } from "../timestamps.tsx";
 import { CopyButton } from "../copy.tsx";
-import { chapters, historyText, isMove, wayOf } from "./steps.ts";
+import { groupByGeneration, hasEffect, historyText, visitedStates } from "./steps.ts";
 
-/** What {@linkcode History} takes. */
+/** Props of {@linkcode History}. */
 export interface HistoryProps {
   readonly history: HistoryAnswer;
   readonly at: number | undefined;
-  readonly onGo: (at: number | undefined) => void;
+  readonly onSelect: (at: number | undefined) => void;
 }
 
-/** The list, the newest first, by generation of the resource. */
-export function History({ history, at, onGo }: HistoryProps): JSX.Element {
+/** Lists history entries grouped by resource generation, newest first. */
+export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
-  const [quiet, setQuiet] = useState(false);
+  const [showAll, setShowAll] = useState(false);
   const list = useRef<HTMLElement>(null);
   useEffect(() => {
     const step = at === undefined
       ? undefined
       : list.current?.querySelector<HTMLElement>(`[data-step="${at}"]`);
-    const frame = step?.closest<HTMLElement>(".chapters");
+    const frame = step?.closest<HTMLElement>(".generations");
     if (!step || !frame) return;
-    // Only the list itself moves: the chart stays where it is looked at.
+    // scrollIntoView would also scroll the window and move the chart out of view.
     const top = step.offsetTop - frame.offsetTop;
     const bottom = top + step.offsetHeight;
     if (top < frame.scrollTop) frame.scrollTop = top - 40;
     else if (bottom > frame.scrollTop + frame.clientHeight) frame.scrollTop = bottom - frame.clientHeight + 8;
   }, [at]);
-  const moves = entries.filter(isMove);
+  const moves = entries.filter(hasEffect);
   const hidden = entries.length - moves.length;
   return (
     <section class="panel history" aria-labelledby="history-heading" ref={list}>
       <div class="heading">
         <h2 id="history-heading">History</h2>
-        <span class="soft">
+        <span class="muted">
           {plural(entries.length, "step")}
-          {dropped > 0 && `, ${count(dropped)} older ones dropped`}
+          {dropped > 0 && ` (${count(dropped)} older steps discarded)`}
         </span>
         {hidden > 0 && (
-          <label class="only">
+          <label class="checkbox">
             <input
               type="checkbox"
-              checked={quiet}
-              onChange={(event) => setQuiet(event.currentTarget.checked)}
+              checked={showAll}
+              onChange={(event) => setShowAll(event.currentTarget.checked)}
             />
-            {`${hidden} that changed nothing`}
+            {`Show ${plural(hidden, "step")} without changes`}
           </label>
         )}
-        <CopyButton text={() => historyText(history)} what="Copy history" />
+        <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
-      {entries.length === 0 && <p class="soft">Nothing happened since this operator started.</p>}
-      <div class="chapters" tabIndex={0} role="region" aria-label="Steps, the newest first">
-        {chapters(quiet ? entries : moves).map((chapter) => (
+      {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
+      <div class="generations" tabIndex={0} role="region" aria-label="Steps, newest first">
+        {groupByGeneration(showAll ? entries : moves).map((group) => (
           <section
-            key={chapter.generation}
-            id={`generation-${chapter.generation}`}
+            key={group.generation}
+            id={`generation-${group.generation}`}
           >
             <h3>
-              Generation {chapter.generation}
-              <span class="soft">{plural(chapter.entries.length, "step")}</span>
+              Generation {group.generation}
+              <span class="muted">{plural(group.entries.length, "step")}</span>
             </h3>
             <ol reversed>
-              {chapter.entries.map((entry) => (
-                <Step key={entry.n} entry={entry} shownNow={entry.n === at} onGo={onGo} />
+              {group.entries.map((entry) => (
+                <Step key={entry.n} entry={entry} selected={entry.n === at} onSelect={onSelect} />
               ))}
             </ol>
           </section>
@@ -79,38 +79,37 @@ export function History({ history, at, onGo }: HistoryProps): JSX.Element {
   );
 }
 
-function Step({ entry, shownNow, onGo }: {
+function Step({ entry, selected, onSelect }: {
   readonly entry: HistoryEntry;
-  readonly shownNow: boolean;
-  readonly onGo: (at: number | undefined) => void;
+  readonly selected: boolean;
+  readonly onSelect: (at: number | undefined) => void;
 }): JSX.Element {
-  const { n, at, event, cause, from, to, durationMs, calls, repeated = 0, lastAt } = entry;
-  const way = wayOf(entry);
-  const moved = topOf(from) !== topOf(to);
+  const { n, at, event, cause, to, durationMs, calls, repeated = 0, lastAt } = entry;
+  const states = visitedStates(entry);
   return (
-    <li data-step={n} class={shownNow ? "step here" : "step"}>
+    <li data-step={n} class={selected ? "step selected" : "step"}>
       <button
         type="button"
-        class="pick"
-        aria-pressed={shownNow}
-        onClick={() => onGo(shownNow ? undefined : n)}
+        class="step-button"
+        aria-pressed={selected}
+        onClick={() => onSelect(selected ? undefined : n)}
       >
-        <span class="unseen">Show step {n} in the chart:</span>
-        <At at={at} />
-        <code>{shown(event)}</code>
+        <span class="sr-only">Show step {n} in the chart:</span>
+        <TimeOfDay at={at} />
+        <code>{displayText(event)}</code>
         {repeated > 0 && (
           <span class="flag">×{count(repeated + 1)}{lastAt && `, last ${timeOfDay(lastAt)}`}</span>
         )}
       </button>
-      <p class="cause">{shown(cause)}</p>
-      <p class={moved ? "trail moved" : "trail"}>
-        {way.length === 1 ? <Place path={to} /> : way.map((path, index) => (
+      <p class="cause">{displayText(cause)}</p>
+      <p class="state-path">
+        {states.length === 1 ? <StateName path={to} /> : states.map((path, index) => (
           <span key={index}>
-            {index > 0 && <span class="soft" aria-label="to">→</span>}
-            <Place path={path} short={index > 0 && topOf(way[index - 1] ?? "") === topOf(path)} />
+            {index > 0 && <span class="muted" aria-label="to">→</span>}
+            <StateName path={path} short={index > 0 && topOf(states[index - 1] ?? "") === topOf(path)} />
           </span>
         ))}
-        <span class="soft">after {duration(durationMs)}</span>
+        <span class="muted">after {duration(durationMs)}</span>
       </p>
       {calls.length > 0 && (
         <ul class="calls" aria-label="Calls">
@@ -121,14 +120,16 @@ function Step({ entry, shownNow, onGo }: {
   );
 }
 
-function Place({ path, short = false }: { readonly path: string; readonly short?: boolean }): JSX.Element {
-  if (path === "") return <span class="place f5">start</span>;
-  const step = shown(stepOf(path));
+function StateName(
+  { path, short = false }: { readonly path: string; readonly short?: boolean },
+): JSX.Element {
+  if (path === "") return <span class="state-name f5">start</span>;
+  const step = displayText(stepOf(path));
   return (
-    <span class={`place ${familyClass(path)}`}>
+    <span class={`state-name ${stateColorClass(path)}`}>
       {short && step !== "" ? step : (
         <>
-          <b>{shown(topOf(path))}</b>
+          <b>{displayText(topOf(path))}</b>
           {step !== "" && `.${step}`}
         </>
       )}
@@ -140,12 +141,12 @@ function Call({ call }: { readonly call: CallRecord }): JSX.Element {
   const { to, verb, outcome, detail, durationMs } = call;
   const good = outcome === "ok";
   return (
-    <li class={good ? "good" : "bad"}>
-      <span class="to">{shown(to)}</span>
-      <code>{shown(verb)}</code>
-      <b>{shown(outcome)}</b>
-      <span class="soft">{duration(durationMs)}</span>
-      {detail && <span class="detail">{shown(detail)}</span>}
+    <li class={good ? "success" : "danger"}>
+      <span class="to">{displayText(to)}</span>
+      <code>{displayText(verb)}</code>
+      <b>{displayText(outcome)}</b>
+      <span class="muted">{duration(durationMs)}</span>
+      {detail && <span class="detail">{displayText(detail)}</span>}
     </li>
   );
 }

@@ -1,40 +1,40 @@
 /**
- * The history of one actor as steps that can be walked through: what the chart shows at each, and the same as text.
+ * Functions for navigating an actor's history and formatting it as text.
  *
  * @module
  */
 import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../../server/api/types.ts";
 import { topOf } from "../../../statechart/path.ts";
-import { coarse, duration } from "../text/time.ts";
-import { shown } from "../text/safe.ts";
+import { duration, roundedDuration } from "../text/format.ts";
+import { displayText } from "../text/safe.ts";
 
-/** What the chart shows at one moment. */
+/** The states to highlight in the chart. */
 export interface Frame {
   /** The active state as a dotted path. */
   readonly active: string;
-  /** Its top-level state. */
+  /** The active top-level state. */
   readonly top: string;
-  /** Where the step came from; absent: it is the present. */
+  /** The source state of the selected step. Undefined when the current state is shown. */
   readonly from?: string | undefined;
   readonly via: readonly string[];
-  /** The top-level states that the step led between, in order, where it left one. */
+  /** The top-level states that the step visited, in order. Empty if it stayed in one. */
   readonly passed: readonly string[];
 }
 
-/** The innermost state that is active, as a dotted path. */
+/** Returns the path of the innermost active state. */
 export function activeOf({ configuration, row }: DatabaseDetail): string {
   return configuration.at(-1) ?? row.state;
 }
 
-/** The present. */
+/** Returns the chart highlight for the current state. */
 export function presentFrame(detail: DatabaseDetail): Frame {
   const active = activeOf(detail);
   return { active, top: topOf(active), via: [], passed: [] };
 }
 
-/** One step of the history. */
+/** Returns the chart highlight for a history entry. */
 export function stepFrame(entry: HistoryEntry): Frame {
-  const passed = withoutRepeats(wayOf(entry).map(topOf).filter((top) => top !== ""));
+  const passed = withoutRepeats(visitedStates(entry).map(topOf).filter((top) => top !== ""));
   return {
     active: entry.to,
     top: topOf(entry.to),
@@ -44,8 +44,8 @@ export function stepFrame(entry: HistoryEntry): Frame {
   };
 }
 
-/** The states that a step led through, from the one it left to the one it entered; one alone where it stayed. */
-export function wayOf({ from, via, to }: HistoryEntry): string[] {
+/** Returns the states that a step visited, from source to target. */
+export function visitedStates({ from, via, to }: HistoryEntry): string[] {
   return withoutRepeats([from, ...via, to]);
 }
 
@@ -53,14 +53,14 @@ function withoutRepeats(paths: readonly string[]): string[] {
   return paths.filter((path, index) => path !== paths[index - 1]);
 }
 
-/** Entries of one generation of the resource, the newest first. */
-export interface Chapter {
+/** The history entries of one resource generation, newest first. */
+export interface GenerationGroup {
   readonly generation: number;
   readonly entries: readonly HistoryEntry[];
 }
 
-/** The history by generation, the newest first. */
-export function chapters(entries: readonly HistoryEntry[]): Chapter[] {
+/** Groups history entries by generation, newest first. */
+export function groupByGeneration(entries: readonly HistoryEntry[]): GenerationGroup[] {
   const all: { generation: number; entries: HistoryEntry[] }[] = [];
   for (const entry of entries.toReversed()) {
     const last = all.at(-1);
@@ -70,80 +70,83 @@ export function chapters(entries: readonly HistoryEntry[]): Chapter[] {
   return all;
 }
 
-/** `n` of the entry `by` steps from the one numbered `at` (absent: the present); absent: the present. */
-export function walk(
+/**
+ * Returns the number of the entry that is `by` steps from entry `at`. Undefined stands for the current state,
+ * after the newest entry.
+ */
+export function moveSelection(
   entries: readonly HistoryEntry[],
   at: number | undefined,
   by: number,
 ): number | undefined {
-  const here = at === undefined ? entries.length : indexAt(entries, at);
-  const there = Math.max(0, here + by);
-  return there >= entries.length ? undefined : entries[there]?.n;
+  const current = at === undefined ? entries.length : indexAt(entries, at);
+  const target = Math.max(0, current + by);
+  return target >= entries.length ? undefined : entries[target]?.n;
 }
 
-/** Place of the entry numbered `at`, or of the oldest where it was dropped meanwhile. */
+/** Returns the index of entry number `at`, or of the oldest entry if that one was discarded. */
 export function indexAt(entries: readonly HistoryEntry[], at: number): number {
   const index = entries.findIndex((entry) => entry.n >= at);
   return index < 0 ? entries.length - 1 : index;
 }
 
-/** Whether it led elsewhere or ended calls; else the actor took something in, decided anew, and stayed. */
-export function isMove(entry: HistoryEntry): boolean {
+/** Whether a step changed the state or completed an API call. */
+export function hasEffect(entry: HistoryEntry): boolean {
   return entry.from !== entry.to || entry.calls.length > 0;
 }
 
-/** One call in words: `cloud modify: ok after 0.2 s – sizeGb 20`. */
+/** Formats a call, for example `cloud modify: ok after 200 ms – sizeGb 20`. */
 function callText(call: CallRecord): string {
-  const detail = call.detail ? ` – ${shown(call.detail)}` : "";
-  return `${call.to} ${call.verb}: ${shown(call.outcome)} after ${duration(call.durationMs)}${detail}`;
+  const detail = call.detail ? ` – ${displayText(call.detail)}` : "";
+  return `${call.to} ${call.verb}: ${displayText(call.outcome)} after ${duration(call.durationMs)}${detail}`;
 }
 
-/** The history as plain text, the oldest first. */
+/** Formats the history as plain text, oldest first. */
 export function historyText(history: HistoryAnswer): string {
   const { namespace, name, uid, dropped, entries } = history;
   const lines = [`History of ${namespace}/${name} (uid ${uid}), oldest first`];
-  if (dropped > 0) lines.push(`(${dropped} earlier steps are no longer held)`);
+  if (dropped > 0) lines.push(`(${dropped} older steps discarded)`);
   let generation: number | undefined;
   for (const entry of entries) {
     if (entry.generation !== generation) lines.push("", `generation ${entry.generation}`);
     generation = entry.generation;
-    const way = wayOf(entry).join(" > ");
-    const again = entry.repeated ? ` (and ${entry.repeated} more like it)` : "";
-    lines.push(`${entry.at}  #${entry.n}  ${entry.event}${again}: ${shown(entry.cause)}`);
+    const states = visitedStates(entry).join(" > ");
+    const repeats = entry.repeated ? ` (×${entry.repeated + 1})` : "";
+    lines.push(`${entry.at}  #${entry.n}  ${entry.event}${repeats}: ${displayText(entry.cause)}`);
     lines.push(
-      `    ${way} after ${duration(entry.durationMs)}; Ready ${entry.ready}, Synced ${entry.synced}`,
+      `    ${states} after ${duration(entry.durationMs)}; Ready ${entry.ready}, Synced ${entry.synced}`,
     );
     for (const call of entry.calls) lines.push(`    ${callText(call)}`);
   }
   return `${lines.join("\n")}\n`;
 }
 
-/** All that is known of one database as plain text, to be pasted into a ticket. */
+/** Formats a resource's detail as plain text, for pasting into a ticket. */
 export function detailText(detail: DatabaseDetail, now: number): string {
   const { row, fields, conditions, cache, policies } = detail;
   const next = detail.nextTryAt === undefined
-    ? "none planned"
-    : `${detail.nextTryAt} (in ${coarse(Date.parse(detail.nextTryAt) - now)})`;
+    ? "none scheduled"
+    : `${detail.nextTryAt} (in ${roundedDuration(Date.parse(detail.nextTryAt) - now)})`;
   return [
     `${row.namespace}/${row.name} (uid ${row.uid})`,
     `State        ${activeOf(detail)}`,
-    `Endpoint     ${shown(row.endpoint) || "none"}`,
-    `Provider id  ${shown(row.providerId) || "none"}`,
-    `Generation   ${detail.generation}, acted on ${detail.observedGeneration ?? "none"}`,
-    `Next try     ${next}`,
+    `Endpoint     ${displayText(row.endpoint) || "none"}`,
+    `Provider ID  ${displayText(row.providerId) || "none"}`,
+    `Generation   ${detail.generation}, observed ${detail.observedGeneration ?? "none"}`,
+    `Next action  ${next}`,
     `Last read    ${cache.readAt ?? "none"} (${cache.kind})`,
-    ...Object.entries(policies).map(([name, value]) => `${name.padEnd(12)} ${shown(value)}`),
+    ...Object.entries(policies).map(([name, value]) => `${name.padEnd(12)} ${displayText(value)}`),
     "",
     ...conditions.map((each) =>
-      `${each.type}=${each.status} ${each.reason}: ${shown(each.message)}${
+      `${each.type}=${each.status} ${each.reason}: ${displayText(each.message)}${
         each.since ? ` (since ${each.since})` : ""
       }`
     ),
     "",
     ...fields.map((each) =>
-      `${each.field}: wanted ${shown(each.wanted) || "–"}, observed ${
-        shown(each.observed) || "–"
-      } (${each.verdict})`
+      `${each.field}: desired ${displayText(each.desired) || "–"}, observed ${
+        displayText(each.observed) || "–"
+      } (${each.result})`
     ),
     "",
     historyText(detail.history),

@@ -1,90 +1,91 @@
-/** What waits for a person: resources by reason, and databases that nobody owns any more. @module */
+/** The panel that lists resources needing attention, replaced databases and orphans. @module */
 import type { JSX } from "preact";
 import type { FleetRow, FleetSummary, OrphanRow } from "../../server/api/types.ts";
-import { familyClass } from "../families.ts";
+import { rowCondition } from "../../server/fleet.ts";
+import { stateColorClass } from "../state_color.ts";
 import { Icon } from "../icons.tsx";
 import { Link } from "../link.tsx";
-import { meaningOf } from "../reasons/meaning.tsx";
+import { helpFor } from "../reasons/help.tsx";
 import { databasePath, reasonPath } from "../route.ts";
-import { shown } from "../text/safe.ts";
-import { plural } from "../text/time.ts";
-import { When } from "../when.tsx";
-import { formatFilter, tellingReason } from "./query.ts";
+import { displayText } from "../text/safe.ts";
+import { plural } from "../text/format.ts";
+import { RelativeTime } from "../timestamps.tsx";
+import { displayedReason, formatFilter } from "./query.ts";
 
-/** Resources shown of each reason, and reasons. */
-const MOST = 2;
-const REASONS = 6;
+/** Maximum number of resources listed per reason. */
+const MAX_ROWS_PER_REASON = 2;
+const MAX_REASONS = 6;
 
-/** What {@linkcode Attention} takes. */
+/** Props of {@linkcode Attention}. */
 export interface AttentionProps {
   readonly rows: readonly FleetRow[];
   readonly orphans: readonly OrphanRow[];
-  readonly known: FleetSummary;
+  readonly summary: FleetSummary;
 }
 
-/** The panel: one calm line when nothing waits. */
-export function Attention({ rows, orphans, known }: AttentionProps): JSX.Element {
+/** Groups the resources that need manual intervention by reason. */
+export function Attention({ rows, orphans, summary }: AttentionProps): JSX.Element {
   const waiting = rows.filter((row) => row.attention);
-  const reasons = [...Map.groupBy(waiting, tellingReason)].sort(([, a], [, b]) => b.length - a.length);
+  const reasons = [...Map.groupBy(waiting, displayedReason)].sort(([, a], [, b]) => b.length - a.length);
   const total = waiting.length;
-  const lost = Math.max(orphans.length, known.orphans);
+  const orphanCount = Math.max(orphans.length, summary.orphans);
   const replaced = rows.filter((row) => row.replaced);
-  if (total === 0 && lost === 0 && replaced.length === 0) {
+  if (total === 0 && orphanCount === 0 && replaced.length === 0) {
     return (
-      <section class="panel attention calm" aria-labelledby="attention-heading">
+      <section class="panel attention healthy" aria-labelledby="attention-heading">
         <h2 id="attention-heading">
-          <Icon name="calm" />
-          Nothing needs a person
+          <Icon name="check" />
+          No action needed
         </h2>
-        <p class="soft">What is not in step now is being worked on.</p>
+        <p class="muted">No database requires manual intervention.</p>
       </section>
     );
   }
   return (
     <section class="panel attention" aria-labelledby="attention-heading">
       <h2 id="attention-heading">
-        <Icon name="hand" />
+        <Icon name="warning" />
         {total > 0
-          ? `${plural(total, "database")} ${total === 1 ? "needs" : "need"} a person`
+          ? `${plural(total, "database")} ${total === 1 ? "needs" : "need"} attention`
           : replaced.length > 0
           ? `${plural(replaced.length, "database")} replaced`
-          : "Orphans need a person"}
+          : "Orphaned databases need attention"}
       </h2>
-      <div class="causes">
+      <div class="reason-groups">
         {replaced.length > 0 && <Replaced rows={replaced} />}
-        {reasons.slice(0, REASONS).map(([reason, of]) => (
+        {reasons.slice(0, MAX_REASONS).map(([reason, group]) => (
           <article key={reason}>
             <h3>
-              <Link href={`/${formatFilter({ reason, attention: true })}`}>{shown(reason)}</Link>
-              <span class="number">{of.length}</span>
+              <Link href={`/${formatFilter({ reason, attention: true })}`}>{displayText(reason)}</Link>
+              <span class="number">{group.length}</span>
             </h3>
             <ul>
-              {of.slice(0, MOST).map((row) => (
+              {group.slice(0, MAX_ROWS_PER_REASON).map((row) => (
                 <li key={row.uid}>
                   <Link
                     href={databasePath(row.namespace, row.name)}
-                    class={`named ${familyClass(row.state)}`}
+                    class={`resource-link ${stateColorClass(row.state)}`}
                   >
                     <i class="dot" aria-hidden="true" />
-                    {shown(row.namespace)}/{shown(row.name)}
+                    {displayText(row.namespace)}/{displayText(row.name)}
                   </Link>
-                  <p class="soft clip">{shown(row.message || row.synced?.reason)}</p>
+                  <p class="muted clip">{displayText(rowCondition(row).message)}</p>
                 </li>
               ))}
             </ul>
-            <p class="further">
-              {meaningOf(reason) && (
+            <p class="more-links">
+              {helpFor(reason) && (
                 <Link href={reasonPath(reason)} label={`${reason}: what to do`}>What to do</Link>
               )}
-              {of.length > MOST && (
+              {group.length > MAX_ROWS_PER_REASON && (
                 <Link href={`/${formatFilter({ reason, attention: true })}`}>
-                  and {of.length - MOST} more
+                  and {group.length - MAX_ROWS_PER_REASON} more
                 </Link>
               )}
             </p>
           </article>
         ))}
-        {lost > 0 && <Orphans orphans={orphans} total={lost} />}
+        {orphanCount > 0 && <Orphans orphans={orphans} total={orphanCount} />}
       </div>
     </section>
   );
@@ -95,18 +96,18 @@ function Replaced({ rows }: Pick<AttentionProps, "rows">): JSX.Element {
   return (
     <article>
       <h3>
-        <span class="titled">Replaced</span>
+        <span class="group-title">Replaced</span>
         <span class="number">{rows.length}</span>
       </h3>
-      <p class="soft">These databases went missing and were replaced by empty ones.</p>
-      <details open={rows.length <= MOST}>
+      <p class="muted">These databases went missing and were replaced by empty ones.</p>
+      <details open={rows.length <= MAX_ROWS_PER_REASON}>
         <summary>Resources</summary>
         <ul>
           {newestFirst.slice(0, 200).map(({ uid, namespace, name, replaced }) => (
             <li key={uid}>
-              <Link href={databasePath(namespace, name)}>{shown(namespace)}/{shown(name)}</Link>
-              <p class="soft">
-                <When at={replaced!.at} />
+              <Link href={databasePath(namespace, name)}>{displayText(namespace)}/{displayText(name)}</Link>
+              <p class="muted">
+                <RelativeTime at={replaced!.at} />
               </p>
             </li>
           ))}
@@ -122,26 +123,26 @@ function Orphans(
   return (
     <article>
       <h3>
-        <span class="titled">
-          <Icon name="lone" />
+        <span class="group-title">
+          <Icon name="database" />
           Orphans
         </span>
         <span class="number">{total}</span>
       </h3>
-      <p class="soft">
-        Databases whose resource is gone. They are never deleted: delete them at the provider, or adopt them
-        by <code>spec.providerId</code>.
+      <p class="muted">
+        These databases no longer have a resource, and the operator never deletes them. Delete them at the
+        provider, or adopt them with <code>spec.providerId</code>.
       </p>
       <details>
-        <summary>Which</summary>
+        <summary>Databases</summary>
         <ul>
           {orphans.slice(0, 200).map((each) => (
             <li key={each.providerId}>
-              <code>{shown(each.providerId)}</code>
-              <p class="soft">
-                {`${shown(each.engine)} ${shown(each.version)}, ${each.sizeGb} GiB, ${
-                  shown(each.state)
-                }; made for ${shown(each.namespace)}/${shown(each.name)}`}
+              <code>{displayText(each.providerId)}</code>
+              <p class="muted">
+                {`${displayText(each.engine)} ${displayText(each.version)}, ${each.sizeGb} GiB, ${
+                  displayText(each.state)
+                }; created for ${displayText(each.namespace)}/${displayText(each.name)}`}
               </p>
             </li>
           ))}

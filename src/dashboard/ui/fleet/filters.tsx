@@ -1,22 +1,22 @@
-/** Search and the choices that narrow the list; all of them are in the URL. @module */
+/** Search, filter and sort controls. Their values are stored in the URL. @module */
 import type { JSX } from "preact";
 import { Icon } from "../icons.tsx";
-import { refine } from "../live/browser.ts";
+import { setFilter } from "../live/browser.ts";
 import { classes, namespaces, reasons } from "../live/model.ts";
-import { shown } from "../text/safe.ts";
-import { type FleetFilter, isNarrow, type Sort, SORTS } from "./query.ts";
+import { displayText } from "../text/safe.ts";
+import { type FleetFilter, isFiltered, type Sort, SORTS } from "./query.ts";
 
-const SORT_WORDS: Readonly<Record<Sort, string>> = {
-  attention: "Needs a person first",
+const SORT_LABELS: Readonly<Record<Sort, string>> = {
+  attention: "Problems first",
   name: "Name",
   state: "State",
-  next: "Next try",
+  next: "Next action",
   age: "Newest first",
 };
 
 /** The row of controls above the list. */
 export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Element {
-  const set = (change: Partial<FleetFilter>) => refine({ ...filter, ...change });
+  const set = (change: Partial<FleetFilter>) => setFilter({ ...filter, ...change });
   return (
     <form
       class="filters"
@@ -25,52 +25,52 @@ export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Eleme
       onSubmit={(event) => event.preventDefault()}
     >
       <label class="search">
-        <span class="unseen">Search by name, message, endpoint or id</span>
+        <span class="sr-only">Search by name, message, endpoint or ID</span>
         <Icon name="search" />
         <input
           type="search"
-          placeholder="Search name, message, endpoint, id"
+          placeholder="Search by name, message, endpoint or ID"
           value={filter.q ?? ""}
-          onInput={(event) => refine({ ...filter, q: event.currentTarget.value || undefined }, false)}
+          onInput={(event) => setFilter({ ...filter, q: event.currentTarget.value || undefined }, false)}
         />
       </label>
-      <Choice
+      <FilterSelect
         name="Namespace"
         all="All namespaces"
         value={filter.namespace}
         options={namespaces.value}
-        choose={(namespace) => set({ namespace })}
+        onChange={(namespace) => set({ namespace })}
       />
-      <Choice
+      <FilterSelect
         name="Reason"
         all="All reasons"
         value={filter.reason}
         options={reasons.value}
-        choose={(reason) => set({ reason })}
+        onChange={(reason) => set({ reason })}
       />
-      <Choice
+      <FilterSelect
         name="Class"
         all="All classes"
         value={filter.class}
         options={classes.value}
-        choose={(chosen) => set({ class: chosen })}
+        onChange={(chosen) => set({ class: chosen })}
       />
       <label class="choice">
-        <span class="unseen">Order</span>
+        <span class="sr-only">Sort by</span>
         <select
           value={filter.sort ?? "attention"}
           onChange={(event) => set({ sort: SORTS.find((each) => each === event.currentTarget.value) })}
         >
-          {SORTS.map((sort) => <option key={sort} value={sort}>{SORT_WORDS[sort]}</option>)}
+          {SORTS.map((sort) => <option key={sort} value={sort}>{SORT_LABELS[sort]}</option>)}
         </select>
       </label>
-      <label class="only">
+      <label class="checkbox">
         <input
           type="checkbox"
           checked={filter.attention === true}
           onChange={(event) => set({ attention: event.currentTarget.checked || undefined })}
         />
-        Needs a person
+        Needs attention
       </label>
       {filter.detail !== undefined && (
         <button
@@ -78,43 +78,49 @@ export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Eleme
           class="tag"
           onClick={() => set({ detail: undefined })}
         >
-          {shown(filter.detail)}
+          {displayText(filter.detail)}
           <Icon name="cross" />
-          <span class="unseen">: remove this filter</span>
+          <span class="sr-only">: remove this filter</span>
         </button>
       )}
-      {isNarrow(filter) && (
-        <button type="button" class="quiet" onClick={() => refine({ sort: filter.sort })}>Show all</button>
+      {isFiltered(filter) && (
+        <button
+          type="button"
+          class="quiet"
+          onClick={() => setFilter({ sort: filter.sort })}
+        >
+          Clear filters
+        </button>
       )}
     </form>
   );
 }
 
-/** Marks the choice of everything: no name is like it. */
+/** Value of the "All" option. The control character prevents a collision with a real name. */
 const ALL = "\u0001all";
 
-function Choice({ name, all, value, options, choose }: {
+function FilterSelect({ name, all, value, options, onChange }: {
   readonly name: string;
   readonly all: string;
   readonly value: string | undefined;
   readonly options: readonly (readonly [string, number])[];
-  readonly choose: (value: string | undefined) => void;
+  readonly onChange: (value: string | undefined) => void;
 }): JSX.Element {
-  // What the URL asks for can be chosen though no row has it now.
-  const known = value === undefined || options.some(([option]) => option === value)
+  // Keep the value from the URL selectable even if no row currently has it.
+  const choices = value === undefined || options.some(([option]) => option === value)
     ? options
     : [...options, [value, 0] as const];
   return (
-    <label class={value === undefined ? "choice" : "choice chosen"}>
-      <span class="unseen">{name}</span>
+    <label class={value === undefined ? "choice" : "choice active"}>
+      <span class="sr-only">{name}</span>
       <select
         value={value ?? ALL}
         onChange={(event) =>
-          choose(event.currentTarget.value === ALL ? undefined : event.currentTarget.value)}
+          onChange(event.currentTarget.value === ALL ? undefined : event.currentTarget.value)}
       >
         <option value={ALL}>{all}</option>
-        {known.map(([option, number]) => (
-          <option key={option} value={option}>{`${shown(option) || "(none)"} · ${number}`}</option>
+        {choices.map(([option, number]) => (
+          <option key={option} value={option}>{`${displayText(option) || "(none)"} · ${number}`}</option>
         ))}
       </select>
     </label>

@@ -1,16 +1,16 @@
 /**
- * What of the fleet is shown, and in which order: a pure function of the rows and of the URL's query.
+ * Filters and sorts the database list according to the URL's query string.
  *
  * @module
  */
-import type { FleetRow } from "../../server/api/types.ts";
+import { compare, type FleetRow, rowCondition } from "../../server/fleet.ts";
 
-/** Orders that the fleet can be shown in. */
+/** The available sort orders. */
 export const SORTS = ["attention", "name", "state", "next", "age"] as const;
-/** One of them. */
+/** A sort order. */
 export type Sort = (typeof SORTS)[number];
 
-/** What a reader asked for; an absent field asks for nothing. */
+/** The user's filters. An unset field matches every row. */
 export interface FleetFilter {
   readonly q?: string | undefined;
   readonly namespace?: string | undefined;
@@ -18,19 +18,19 @@ export interface FleetFilter {
   /** Full path of the statechart, such as `Available.idle`. */
   readonly detail?: string | undefined;
   readonly reason?: string | undefined;
-  /** `""`: none. */
+  /** The class name. `""` matches resources without a class. */
   readonly class?: string | undefined;
   readonly attention?: boolean | undefined;
   readonly sort?: Sort | undefined;
 }
 
-const TEXTS = ["q", "namespace", "state", "detail", "reason"] as const;
+const TEXT_FILTERS = ["q", "namespace", "state", "detail", "reason"] as const;
 
-/** The filter of a URL's query. */
+/** Parses a query string, ignoring invalid values. */
 export function parseFilter(search: string): FleetFilter {
   const parameters = new URLSearchParams(search);
   const filter: Record<string, unknown> = {};
-  for (const name of TEXTS) {
+  for (const name of TEXT_FILTERS) {
     const value = parameters.get(name)?.slice(0, 253);
     if (value) filter[name] = value;
   }
@@ -42,10 +42,10 @@ export function parseFilter(search: string): FleetFilter {
   return filter;
 }
 
-/** The query of a filter, with its question mark; empty for one that asks for nothing. */
+/** Formats a filter as a query string with a leading `?`, or `""` for the default filter. */
 export function formatFilter(filter: FleetFilter): string {
   const parameters = new URLSearchParams();
-  for (const name of TEXTS) if (filter[name]) parameters.set(name, filter[name]);
+  for (const name of TEXT_FILTERS) if (filter[name]) parameters.set(name, filter[name]);
   if (filter.class !== undefined) parameters.set("class", filter.class);
   if (filter.attention) parameters.set("attention", "true");
   if (filter.sort !== undefined && filter.sort !== "attention") parameters.set("sort", filter.sort);
@@ -53,31 +53,29 @@ export function formatFilter(filter: FleetFilter): string {
   return text === "" ? "" : `?${text}`;
 }
 
-/** The reason that says most of a row: that of `Ready`, or of `Synced` where the database is ready and out of step. */
-export function tellingReason(row: FleetRow): string {
-  return row.ready === "True" && row.synced !== undefined && row.synced.status !== "True"
-    ? row.synced.reason
-    : row.reason;
+/** Returns the reason that the dashboard shows for a row. */
+export function displayedReason(row: FleetRow): string {
+  return rowCondition(row).reason;
 }
 
-/** Whether a filter narrows anything. */
-export function isNarrow(filter: FleetFilter): boolean {
+/** Whether any filter other than the sort order is set. */
+export function isFiltered(filter: FleetFilter): boolean {
   return formatFilter({ ...filter, sort: undefined }) !== "";
 }
 
-/** `rows` by namespace and name: the order that {@linkcode selectRows} assumes. */
+/** Returns the rows sorted by namespace and name. */
 export function byName(rows: readonly FleetRow[]): FleetRow[] {
   return rows.toSorted((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
 }
 
-/** The rows that `filter` selects, in its order; `rows` are by namespace and name, and are left as they are. */
+/** Returns the matching rows in the requested order. `rows` must already be sorted by name. */
 export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): FleetRow[] {
   const words = (filter.q ?? "").toLowerCase().split(/\s+/).filter((word) => word !== "");
   const selected = rows.filter((row) =>
     (filter.namespace === undefined || row.namespace === filter.namespace) &&
     (filter.state === undefined || row.state === filter.state) &&
     (filter.detail === undefined || row.detail === filter.detail) &&
-    (filter.reason === undefined || tellingReason(row) === filter.reason) &&
+    (filter.reason === undefined || displayedReason(row) === filter.reason) &&
     (filter.class === undefined || (row.className ?? "") === filter.class) &&
     (!filter.attention || row.attention === true) &&
     words.every((word) => matches(row, word))
@@ -93,7 +91,7 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
     case "state":
       return selected.sort((a, b) => compare(a.state, b.state));
     case "next":
-      // RFC 3339 in UTC sorts as text; what has no time comes last.
+      // UTC timestamps sort correctly as strings. "~" puts rows without a timestamp last.
       return selected.sort((a, b) => compare(a.nextTryAt ?? "~", b.nextTryAt ?? "~"));
     case "age":
       return selected.sort((a, b) => compare(b.createdAt ?? "", a.createdAt ?? ""));
@@ -101,24 +99,21 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
 }
 
 function matches(row: FleetRow, word: string): boolean {
-  const { namespace, name, engine, version, message, endpoint = "", providerId = "", uid } = row;
+  const { namespace, name, engine, version, endpoint = "", providerId = "", uid } = row;
+  const message = `${row.message}\n${row.synced?.message ?? ""}`;
   return `${namespace}/${name}\n${engine} ${version}\n${message}\n${endpoint}\n${providerId}\n${uid}`
     .toLowerCase()
     .includes(word);
 }
 
-/** What needs a person comes first, then what is not usable, then what is not known. */
+/** Ranks a row by urgency: needs attention, not ready, unknown, then ready. */
 function rank(row: FleetRow): number {
   if (row.attention) return 0;
   return row.ready === "False" ? 1 : row.ready === "Unknown" ? 2 : 3;
 }
 
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
-/** How many rows have each value of `key`, the most frequent first. */
-export function tally(
+/** Counts rows by `key`, most frequent first. */
+export function countBy(
   rows: readonly FleetRow[],
   key: (row: FleetRow) => string,
 ): readonly (readonly [string, number])[] {

@@ -1,72 +1,72 @@
 /**
- * The list: a table of which only the rows in sight exist, so that ten thousand cost no more than thirty.
+ * The database table. It renders only the visible rows, so that it stays fast with thousands of resources.
  *
- * The window's own scroll moves it. A screen reader is told how many rows there are and which each one is; the arrow
- * keys, Page Up and Down, Home and End go from row to row, Enter opens one.
+ * ARIA attributes give screen readers the full row count. The arrow keys, Page Up, Page Down, Home and End
+ * move between rows.
  *
  * @module
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { FleetRow } from "../../server/api/types.ts";
-import { familyClass } from "../families.ts";
+import { stateColorClass } from "../state_color.ts";
 import { follow } from "../link.tsx";
 import { databasePath } from "../route.ts";
-import { shown } from "../text/safe.ts";
-import { Age, Next } from "../when.tsx";
-import { tellingReason } from "./query.ts";
+import { displayText } from "../text/safe.ts";
+import { Age, Countdown } from "../timestamps.tsx";
+import { rowCondition } from "../../server/fleet.ts";
 import { type RowWindow, rowWindow, Slots } from "./window.ts";
 
-/** Heights of a row in pixels, as the style sheet has them: on a narrow screen it has two lines. */
-const ROW = 48;
-const TALL_ROW = 76;
+/** Row heights in pixels for wide and narrow screens. They must match fleet.css. */
+const ROW_HEIGHT = 48;
+const TALL_ROW_HEIGHT = 76;
 const NARROW = "(max-width: 760px)";
 const PAGE_ROWS = 12;
 
-/** What {@linkcode Table} takes. */
+/** Props of {@linkcode Table}. */
 export interface TableProps {
   readonly rows: readonly FleetRow[];
 }
 
-/** The table of `rows`. */
+/** A virtualized table that scrolls with the window. */
 export function Table({ rows }: TableProps): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
   const [tall, setTall] = useState(() => globalThis.matchMedia?.(NARROW).matches ?? false);
-  const height = tall ? TALL_ROW : ROW;
-  const [sight, setSight] = useState<RowWindow>({ first: 0, end: 40 });
+  const height = tall ? TALL_ROW_HEIGHT : ROW_HEIGHT;
+  const [range, setRange] = useState<RowWindow>({ first: 0, end: 40 });
   const [focused, setFocused] = useState(0);
-  const wanted = useRef<number | undefined>(undefined);
+  const pendingFocus = useRef<number | undefined>(undefined);
   const count = rows.length;
   const slots = useMemo(() => new Slots(), []);
   useLayoutEffect(() => {
     const element = body.current;
     if (!element) return;
     element.style.height = `${Math.max(1, count) * height}px`;
-    let framed = 0;
-    const look = () => {
-      framed = 0;
-      const next = inSight(element, count, height);
-      setSight((old) => old.first === next.first && old.end === next.end ? old : next);
+    let frameId = 0;
+    const updateRange = () => {
+      frameId = 0;
+      const next = visibleRange(element, count, height);
+      setRange((old) => old.first === next.first && old.end === next.end ? old : next);
     };
-    const schedule = () => framed ||= requestAnimationFrame(look);
+    const schedule = () => frameId ||= requestAnimationFrame(updateRange);
     const query = matchMedia(NARROW);
-    const turn = () => setTall(query.matches);
-    look();
+    const updateLayout = () => setTall(query.matches);
+    updateRange();
     addEventListener("scroll", schedule, { passive: true });
     addEventListener("resize", schedule);
-    query.addEventListener("change", turn);
+    query.addEventListener("change", updateLayout);
     return () => {
-      cancelAnimationFrame(framed);
+      cancelAnimationFrame(frameId);
       removeEventListener("scroll", schedule);
       removeEventListener("resize", schedule);
-      query.removeEventListener("change", turn);
+      query.removeEventListener("change", updateLayout);
     };
   }, [count, height]);
   useEffect(() => {
-    if (wanted.current === undefined) return;
-    const link = body.current?.querySelector<HTMLElement>(`[data-row="${wanted.current}"] a`);
+    if (pendingFocus.current === undefined) return;
+    const link = body.current?.querySelector<HTMLElement>(`[data-row="${pendingFocus.current}"] a`);
     if (!link) return;
-    wanted.current = undefined;
+    pendingFocus.current = undefined;
     link.focus({ preventScroll: true });
   });
   const moveTo = (index: number) => {
@@ -74,12 +74,12 @@ export function Table({ rows }: TableProps): JSX.Element {
     if (!element || count === 0) return;
     const next = Math.max(0, Math.min(count - 1, index));
     const y = element.getBoundingClientRect().top + next * height;
-    // The head of the page and of the table stay above it.
+    // Keep the row below the sticky page and table headers.
     if (y < 130) scrollBy(0, y - 130);
     else if (y + height > innerHeight - 8) scrollBy(0, y + height - innerHeight + 8);
-    wanted.current = next;
+    pendingFocus.current = next;
     setFocused(next);
-    setSight(inSight(element, count, height));
+    setRange(visibleRange(element, count, height));
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const steps: Readonly<Record<string, number>> = {
@@ -95,29 +95,29 @@ export function Table({ rows }: TableProps): JSX.Element {
     event.preventDefault();
     moveTo(to);
   };
-  const first = Math.min(sight.first, count);
-  const end = Math.min(sight.end, count);
-  const drawn = rows.slice(first, end);
-  slots.keep(drawn.map(({ uid }) => uid));
+  const first = Math.min(range.first, count);
+  const end = Math.min(range.end, count);
+  const visibleRows = rows.slice(first, end);
+  slots.assign(visibleRows.map(({ uid }) => uid));
   const tabStop = focused >= first && focused < end ? focused : first;
-  if (count === 0) return <p class="table soft nothing">No database matches.</p>;
+  if (count === 0) return <p class="table muted no-results">No databases found.</p>;
   return (
     <div class="table" role="table" aria-label="Databases" aria-rowcount={count + 1}>
       <div role="rowgroup" class="thead">
         <div role="row" aria-rowindex={1} class="tr">
-          {["Name", "State", "Condition", "Wants", "Next try", "Age"].map((text) => (
+          {["Name", "State", "Condition", "Spec", "Next action", "Age"].map((text) => (
             <span key={text} role="columnheader">{text}</span>
           ))}
         </div>
       </div>
       <div role="rowgroup" class="tbody" ref={body} onKeyDown={onKeyDown}>
-        {drawn.map((row, index) => (
+        {visibleRows.map((row, index) => (
           <Row
             key={slots.of(row.uid)}
             row={row}
             index={first + index}
             height={height}
-            stop={first + index === tabStop}
+            isTabStop={first + index === tabStop}
             onFocus={() => setFocused(first + index)}
           />
         ))}
@@ -126,18 +126,17 @@ export function Table({ rows }: TableProps): JSX.Element {
   );
 }
 
-/** The rows to draw in `body`, as far as it is scrolled now. */
-function inSight(body: HTMLElement, count: number, height: number): RowWindow {
+/** Returns the range of rows to render at the current scroll position. */
+function visibleRange(body: HTMLElement, count: number, height: number): RowWindow {
   const { top } = body.getBoundingClientRect();
   return rowWindow(count, height, top, innerHeight - Math.max(0, top));
 }
 
-/** One row. */
-function Row({ row, index, height, stop, onFocus }: {
+function Row({ row, index, height, isTabStop, onFocus }: {
   readonly row: FleetRow;
   readonly index: number;
   readonly height: number;
-  readonly stop: boolean;
+  readonly isTabStop: boolean;
   readonly onFocus: () => void;
 }): JSX.Element {
   const element = useRef<HTMLDivElement>(null);
@@ -145,7 +144,7 @@ function Row({ row, index, height, stop, onFocus }: {
     if (element.current) element.current.style.transform = `translateY(${index * height}px)`;
   }, [index, height]);
   useLayoutEffect(() => () => {
-    // The element goes to another row: the focus was on this one.
+    // This element is about to be reused for another resource, which must not inherit the focus.
     const { activeElement } = document;
     if (activeElement instanceof HTMLElement && element.current?.contains(activeElement)) {
       activeElement.blur();
@@ -153,53 +152,59 @@ function Row({ row, index, height, stop, onFocus }: {
   }, [row.uid]);
   const path = databasePath(row.namespace, row.name);
   const inner = row.detail?.startsWith(`${row.state}.`) ? row.detail.slice(row.state.length + 1) : row.detail;
-  const telling = tellingReason(row);
+  const { reason, message } = rowCondition(row);
   const health = row.attention || row.replaced
-    ? "bad"
+    ? "danger"
     : row.ready === "True"
-    ? "good"
+    ? "success"
     : row.ready === "False"
-    ? "wait"
-    : "unsure";
+    ? "warning"
+    : "neutral";
   return (
     <div
       ref={element}
       role="row"
       aria-rowindex={index + 2}
       data-row={index}
-      class={`tr ${row.attention ? "person" : ""}`}
+      class={`tr ${row.attention ? "needs-attention" : ""}`}
       onClick={(event) => {
         if (!(event.target instanceof Element && event.target.closest("a"))) follow(event, path);
       }}
     >
       <span role="rowheader" class="c-name">
-        <a href={path} tabIndex={stop ? 0 : -1} onFocus={onFocus} onClick={(event) => follow(event, path)}>
-          <span class="soft">{shown(row.namespace)}/</span>
-          {shown(row.name)}
+        <a
+          href={path}
+          tabIndex={isTabStop ? 0 : -1}
+          onFocus={onFocus}
+          onClick={(event) => follow(event, path)}
+        >
+          <span class="muted">{displayText(row.namespace)}/</span>
+          {displayText(row.name)}
         </a>
       </span>
-      <span role="cell" class={`c-state ${familyClass(row.state)}`}>
+      <span role="cell" class={`c-state ${stateColorClass(row.state)}`}>
         <span class="badge">
           <i class="dot" aria-hidden="true" />
-          {shown(row.state)}
+          {displayText(row.state)}
         </span>
-        {inner && inner !== row.state && <code>{shown(inner)}</code>}
+        {inner && inner !== row.state && <code>{displayText(inner)}</code>}
       </span>
-      <span role="cell" class="c-why">
+      <span role="cell" class="c-condition">
         <b class={health}>
           {row.ready === "True" ? "Ready" : row.ready === "False" ? "Not ready" : "Unknown"}
-          {telling !== "Available" && ` · ${shown(telling)}`}
+          {reason !== "Available" && ` · ${displayText(reason)}`}
           {row.replaced && " · Replaced"}
         </b>
-        <span class="soft clip">{shown(row.message)}</span>
+        <span class="muted clip">{displayText(message)}</span>
       </span>
-      <span role="cell" class="c-wants">
-        {`${shown(row.engine)} ${shown(row.version)}`} <span class="soft">{`${row.sizeGb} GiB`}</span>
+      <span role="cell" class="c-spec">
+        {`${displayText(row.engine)} ${displayText(row.version)}`}{" "}
+        <span class="muted">{`${row.sizeGb} GiB`}</span>
       </span>
       <span role="cell" class="c-next">
-        <Next at={row.nextTryAt} />
+        <Countdown at={row.nextTryAt} />
       </span>
-      <span role="cell" class="c-age soft">
+      <span role="cell" class="c-age muted">
         <Age at={row.createdAt} />
       </span>
     </div>

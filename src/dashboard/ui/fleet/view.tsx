@@ -1,44 +1,44 @@
-/** The fleet: what needs a person first, then how all are, then each of them. @module */
+/** The overview: counts by state, problems, provider usage and the database list. @module */
 import type { JSX } from "preact";
 import { filter, orphans, rows, selected, summary } from "../live/model.ts";
-import { plural } from "../text/time.ts";
+import { plural } from "../text/format.ts";
 import { Attention } from "./attention.tsx";
-import { Budget } from "./budget.tsx";
+import { ProviderUsage } from "./provider_usage.tsx";
 import { Filters } from "./filters.tsx";
-import { isNarrow } from "./query.ts";
+import { isFiltered } from "./query.ts";
 import { States } from "./states.tsx";
 import { Table } from "./table.tsx";
 
 /** The view at `/`. */
 export function FleetView(): JSX.Element {
   const all = rows.value;
-  const known = summary.value;
-  if (all === undefined || known === undefined) {
+  const totals = summary.value;
+  if (all === undefined || totals === undefined) {
     return (
       <section class="empty" aria-busy="true">
-        <h1 tabIndex={-1}>Fleet</h1>
-        <p class="soft">Waiting for the operator …</p>
+        <h1 tabIndex={-1}>Databases</h1>
+        <p class="muted">Loading…</p>
       </section>
     );
   }
-  const shown = selected.value;
+  const matching = selected.value;
   return (
     <>
-      <div class="lead">
+      <div class="view-header">
         <h1 tabIndex={-1}>{plural(all.length, "database")}</h1>
         <States rows={all} filter={filter.value} />
       </div>
       <div class="panels">
-        <Attention rows={all} orphans={orphans.value} known={known} />
-        <Budget accounts={known.accounts} />
+        <Attention rows={all} orphans={orphans.value} summary={totals} />
+        <ProviderUsage accounts={totals.accounts} />
       </div>
       <section class="list" aria-labelledby="list-heading">
-        <h2 id="list-heading" class="unseen">All databases</h2>
+        <h2 id="list-heading" class="sr-only">All databases</h2>
         <Filters filter={filter.value} />
-        <p class="counted soft" role="status">
-          {isNarrow(filter.value) ? `${plural(shown.length, "database")} of ${all.length} match` : ""}
+        <p class="match-count muted" role="status">
+          {isFiltered(filter.value) ? `Showing ${matching.length} of ${plural(all.length, "database")}` : ""}
         </p>
-        <Table rows={shown} />
+        <Table rows={matching} />
       </section>
     </>
   );

@@ -1,38 +1,37 @@
 /**
- * Which rows of a long list are worth drawing: those in sight and a few around them.
+ * Helpers for rendering only the visible part of a long list.
  *
  * @module
  */
 
-/** Rows `first` to `end` (excluded). */
+/** A range of row indexes. `end` is exclusive. */
 export interface RowWindow {
   readonly first: number;
   readonly end: number;
 }
 
-/** Rows drawn above and below what is in sight. */
+/** Number of extra rows rendered above and below the viewport. */
 export const OVERSCAN = 8;
 
 /**
- * The rows to draw of `total` rows of `rowHeight` pixels in a list that begins `top` pixels below the upper edge of what
- * is in sight (negative: it is scrolled past) and of which `height` pixels are in sight.
+ * Returns the range of rows to render. `top` is the list's offset from the top of the viewport, negative when
+ * scrolled past. `height` is the list's visible height. Sizes are in pixels.
  */
 export function rowWindow(total: number, rowHeight: number, top: number, height: number): RowWindow {
   const above = Math.floor(Math.max(0, -top) / rowHeight);
   const first = Math.max(0, Math.min(above, total) - OVERSCAN);
-  const seen = Math.ceil(Math.max(0, height) / rowHeight) + 1;
-  return { first, end: Math.min(total, above + seen + OVERSCAN) };
+  const visible = Math.ceil(Math.max(0, height) / rowHeight) + 1;
+  return { first, end: Math.min(total, above + visible + OVERSCAN) };
 }
 
 /**
- * Which of a few elements draws which row: a row keeps its element while it is in sight, and the elements of those that
- * left go to those that came, so that scrolling makes none.
+ * Assigns reusable keys to visible rows, so that scrolling recycles DOM elements instead of creating them.
  */
 export class Slots {
   #taken = new Map<string, number>();
 
-  /** Gives each of `uids` an element, and takes those of all others back. */
-  keep(uids: readonly string[]): void {
+  /** Assigns a slot to each UID, keeping existing assignments and freeing all others. */
+  assign(uids: readonly string[]): void {
     const taken = new Map<string, number>();
     for (const uid of uids) {
       const slot = this.#taken.get(uid);
@@ -44,7 +43,7 @@ export class Slots {
     this.#taken = taken;
   }
 
-  /** The element of a row that is kept. */
+  /** Returns the slot assigned to a UID. */
   of(uid: string): number | undefined {
     return this.#taken.get(uid);
   }

@@ -1,5 +1,5 @@
 /**
- * The browser's side of the model: address, history, clock and the feed's ports.
+ * Connects the dashboard's state to the browser's URL, timers and network.
  *
  * @module
  */
@@ -7,39 +7,39 @@ import { messageOf } from "../../../util/text.ts";
 import { formatFilter } from "../fleet/query.ts";
 import type { FleetFilter } from "../fleet/query.ts";
 import { parseRoute } from "../route.ts";
-import type { ChartAnswer, OrphanRow } from "../../server/api/types.ts";
+import type { ChartResponse, OrphanRow } from "../../server/api/types.ts";
 import { Feed } from "./feed.ts";
 import * as model from "./model.ts";
 import { NameOrder } from "./order.ts";
-import { Repeat } from "./repeat.ts";
+import { PausableInterval } from "./interval.ts";
 
-/** How long a question may take, in milliseconds. */
-const LIMIT_MS = 20_000;
-/** How often the orphans are asked for, in milliseconds; nothing tells of them by itself. */
+/** Request timeout in milliseconds. */
+const REQUEST_TIMEOUT_MS = 20_000;
+/** Poll interval for orphans, which the event stream does not include. */
 const ORPHANS_MS = 30_000;
 
 const order = new NameOrder();
 let feed: Feed | undefined;
-let asking: Repeat | undefined;
+let orphanPoll: PausableInterval | undefined;
 
-/** Asks for `path` as JSON; rejects when the answer is none, or is not there in time. */
+/** Fetches JSON. Rejects on an error status or a timeout. */
 async function getJson(path: string, signal?: AbortSignal): Promise<unknown> {
-  const answer = await fetch(path, {
+  const response = await fetch(path, {
     headers: { accept: "application/json" },
-    signal: AbortSignal.any([AbortSignal.timeout(LIMIT_MS), ...(signal ? [signal] : [])]),
+    signal: AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...(signal ? [signal] : [])]),
   });
-  if (!answer.ok) throw new Error(`${path} answered ${answer.status}`);
-  return await answer.json();
+  if (!response.ok) throw new Error(`${path} returned HTTP ${response.status}`);
+  return await response.json();
 }
 
-/** Starts everything; once. */
+/** Starts routing and live updates. Call it once. */
 export function start(): void {
   model.now.value = Date.now();
   setInterval(() => model.now.value = Date.now(), 1_000);
-  addEventListener("popstate", arrive);
-  document.addEventListener("visibilitychange", look);
-  addEventListener("pagehide", rest);
-  addEventListener("pageshow", look);
+  addEventListener("popstate", syncRoute);
+  document.addEventListener("visibilitychange", syncVisibility);
+  addEventListener("pagehide", pause);
+  addEventListener("pageshow", syncVisibility);
   const ports = {
     now: () => Date.now(),
     later: (work: () => void, ms: number) => {
@@ -59,45 +59,45 @@ export function start(): void {
     database: (detail) => model.database.value = detail,
     connection: (connection) => model.connection.value = connection,
   });
-  asking = new Repeat(ports, () => void loadOrphans(), ORPHANS_MS);
-  look();
-  arrive();
+  orphanPoll = new PausableInterval(ports, () => void loadOrphans(), ORPHANS_MS);
+  syncVisibility();
+  syncRoute();
 }
 
-/** Goes to a path of this page, as a link does; the focus follows to the new view. */
-export function go(path: string): void {
+/** Navigates to a dashboard path and moves the focus to the new view's heading. */
+export function navigate(path: string): void {
   const url = new URL(path, location.href);
   if (url.pathname === location.pathname && url.search === location.search) return;
   const moved = url.pathname !== location.pathname;
   history.pushState(null, "", url);
-  arrive();
+  syncRoute();
   if (moved) {
     scrollTo({ top: 0 });
     requestAnimationFrame(() => document.querySelector<HTMLElement>("#view h1")?.focus());
   }
 }
 
-/** Another filter in the same view; typing leaves no trail in the browser's history. */
-export function refine(filter: FleetFilter, trail = true): void {
+/** Applies a filter. Pass `addToHistory = false` while typing, to avoid a history entry per keystroke. */
+export function setFilter(filter: FleetFilter, addToHistory = true): void {
   const url = `${location.pathname}${formatFilter(filter)}`;
-  if (trail) history.pushState(null, "", url);
+  if (addToHistory) history.pushState(null, "", url);
   else history.replaceState(null, "", url);
-  arrive();
+  syncRoute();
 }
 
-/** A page that nobody sees asks for nothing. */
-function look(): void {
-  if (document.visibilityState === "hidden") return rest();
+/** Pauses network activity while the tab is hidden, and resumes it otherwise. */
+function syncVisibility(): void {
+  if (document.visibilityState === "hidden") return pause();
   feed?.resume();
-  asking?.resume();
+  orphanPoll?.resume();
 }
 
-function rest(): void {
+function pause(): void {
   feed?.pause();
-  asking?.pause();
+  orphanPoll?.pause();
 }
 
-function arrive(): void {
+function syncRoute(): void {
   const route = parseRoute(location.pathname);
   const before = model.route.value;
   model.search.value = location.search;
@@ -105,22 +105,22 @@ function arrive(): void {
     model.database.value = undefined;
     model.route.value = route;
   }
-  // The operator lays the chart out at the first request for it, so only who looks at one asks.
-  if ((route.view === "chart" || route.view === "database") && !chartAsked) void loadChart();
+  // Computing the layout is expensive for the operator, so request it only for views that show it.
+  if ((route.view === "chart" || route.view === "database") && !chartRequested) void loadChart();
   feed?.follow(route.view === "database" ? `${route.namespace}/${route.name}` : undefined);
 }
 
-let chartAsked = false;
+let chartRequested = false;
 
 async function loadChart(): Promise<void> {
-  chartAsked = true;
+  chartRequested = true;
   model.chart.value = { state: "loading" };
   try {
-    const value = await getJson("/api/chart") as ChartAnswer;
-    model.chart.value = { state: "here", value };
+    const value = await getJson("/api/chart") as ChartResponse;
+    model.chart.value = { state: "loaded", value };
   } catch (error) {
-    model.chart.value = { state: "failed", why: messageOf(error) };
-    setTimeout(() => void loadChart(), LIMIT_MS);
+    model.chart.value = { state: "failed", error: messageOf(error) };
+    setTimeout(() => void loadChart(), REQUEST_TIMEOUT_MS);
   }
 }
 
@@ -129,6 +129,6 @@ async function loadOrphans(): Promise<void> {
     const { items } = await getJson("/api/orphans") as { items: OrphanRow[] };
     model.orphans.value = items;
   } catch {
-    // The connection says that the operator cannot be reached; what was known of orphans stays.
+    // Keep the previous list. The connection indicator already shows when the operator is unreachable.
   }
 }

@@ -1,9 +1,8 @@
 /**
- * The fleet as it is now: a snapshot, kept in step by server-sent events.
+ * Loads a snapshot of all resources and keeps it current with server-sent events.
  *
- * Promises: what arrives is gathered and applied once an animation frame, in its newest form, however much arrives; a
- * stream that breaks is taken up again where it was, and a gap that the server cannot fill leads to a new snapshot;
- * waits between tries back off. Assumes the answers of `src/dashboard/server/api/types.ts`.
+ * Updates are applied once per animation frame. An interrupted stream resumes from its last event. If that
+ * fails, the feed loads a new snapshot, with exponential backoff.
  *
  * @module
  */
@@ -15,32 +14,32 @@ import type {
   StreamEvents,
 } from "../../server/api/types.ts";
 
-/** What the feed takes from the browser, so that tests can give their own. */
-export interface FeedPorts {
-  /** Answers a GET with JSON; rejects when there is none, or none in time. */
+/** The browser APIs that the feed uses. Tests replace them. */
+export interface FeedEnvironment {
+  /** Fetches JSON. Rejects on failure or timeout. */
   readonly get: (path: string, signal: AbortSignal) => Promise<unknown>;
   readonly open: (path: string) => FeedSource;
-  /** Calls once before the next painting. */
+  /** Runs `work` before the next repaint. */
   readonly frame: (work: () => void) => void;
   readonly now: () => number;
   readonly later: (work: () => void, ms: number) => () => void;
   readonly random: () => number;
 }
 
-/** The part of an `EventSource` that is used. */
+/** The subset of `EventSource` that the feed uses. */
 export interface FeedSource {
   readonly readyState: number;
   addEventListener(type: string, listener: (event: MessageEvent) => void): void;
   close(): void;
 }
 
-/** Whether the page is in step with the operator. */
+/** The state of the connection to the operator. */
 export type Connection =
   | { readonly state: "connecting" | "live" }
-  /** Since when, in wall time. */
+  /** `since` is in Unix milliseconds. */
   | { readonly state: "lost"; readonly since: number };
 
-/** Told what changed; once an animation frame at most. */
+/** Receives updates from a {@linkcode Feed}. */
 export interface FeedListener {
   rows(rows: ReadonlyMap<string, FleetRow>): void;
   summary(summary: FleetSummary): void;
@@ -48,82 +47,82 @@ export interface FeedListener {
   connection(connection: Connection): void;
 }
 
-/** First and longest wait before another try, in milliseconds. */
-const FIRST_WAIT_MS = 1_000;
-const LONGEST_WAIT_MS = 20_000;
-/** How long a stream may be away before the reader is told, in milliseconds; the server asks for 2 s between tries. */
-const FORGIVEN_MS = 4_000;
-/** Within this time of a snapshot a reset counts as a failure, in milliseconds. */
+/** Initial and maximum retry delays, in milliseconds. */
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 20_000;
+/** How long to wait before reporting a lost connection. The browser retries every 2 seconds. */
+const RECONNECT_GRACE_MS = 4_000;
+/** A reset this soon after a snapshot is treated as a failure. */
 const RESET_MS = 5_000;
 const CLOSED = 2;
 
-/** One subscription to the operator. */
+/** A subscription to the operator's event stream. */
 export class Feed {
-  readonly #ports: FeedPorts;
+  readonly #env: FeedEnvironment;
   readonly #listener: FeedListener;
   readonly #rows = new Map<string, FleetRow>();
   #changed = new Map<string, FleetRow | null>();
   #summary: FleetSummary | undefined;
   #database: DatabaseDetail | null | undefined;
-  #framed = false;
+  #frameScheduled = false;
   #source: FeedSource | undefined;
   #cursor = "";
-  #wanted: string | undefined;
+  #selected: string | undefined;
   #paused = false;
-  #begunAt = Number.NEGATIVE_INFINITY;
+  #snapshotAt = Number.NEGATIVE_INFINITY;
   #connection: Connection = { state: "connecting" };
-  #waitMs = FIRST_WAIT_MS;
-  #cancel: (() => void) | undefined;
-  #away: (() => void) | undefined;
+  #backoffMs = MIN_BACKOFF_MS;
+  #cancelRetry: (() => void) | undefined;
+  #cancelGrace: (() => void) | undefined;
   #abort = new AbortController();
 
-  constructor(ports: FeedPorts, listener: FeedListener) {
-    this.#ports = ports;
+  constructor(env: FeedEnvironment, listener: FeedListener) {
+    this.#env = env;
     this.#listener = listener;
   }
 
-  /** Begins, or begins anew with another database to follow whole (`namespace/name`). */
+  /** Starts the feed, or switches the `namespace/name` whose detail it receives. */
   follow(database: string | undefined): void {
-    if (this.#source !== undefined && database === this.#wanted) return;
-    this.#wanted = database;
+    if (this.#source !== undefined && database === this.#selected) return;
+    this.#selected = database;
     this.#database = undefined;
-    if (!this.#paused) this.#go();
+    if (!this.#paused) this.#connect();
   }
 
   /**
-   * Ends it until {@linkcode Feed.resume}. Who does not look on holds no stream: over HTTP/1.1 a browser has six
-   * connections to a host, and as many forgotten tabs would leave none.
+   * Closes the stream until {@linkcode Feed.resume}. Browsers allow six HTTP/1.1 connections per host, so six
+   * background tabs would otherwise block all requests.
    */
   pause(): void {
     this.#paused = true;
-    this.#back();
+    this.#clearGraceTimer();
     this.#abort.abort();
-    this.#cancel?.();
+    this.#cancelRetry?.();
     this.#source?.close();
     this.#source = undefined;
   }
 
-  /** Goes on from where it was paused. */
+  /** Resumes from the last event received. */
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#go();
+    this.#connect();
   }
 
-  /** From the last event on, or from the beginning where there was none. */
-  #go(): void {
-    if (this.#cursor === "") void this.#begin();
-    else this.#listen();
+  /** Opens the stream, loading a snapshot first if there is no cursor. */
+  #connect(): void {
+    if (this.#cursor === "") void this.#loadSnapshot();
+    else this.#openStream();
   }
 
-  async #begin(): Promise<void> {
+  async #loadSnapshot(): Promise<void> {
     this.#abort.abort();
     this.#abort = new AbortController();
-    this.#cancel?.();
-    this.#begunAt = this.#ports.now();
+    this.#cancelRetry?.();
+    this.#snapshotAt = this.#env.now();
     const { signal } = this.#abort;
     try {
-      const snapshot = await this.#ports.get("/api/fleet", signal) as FleetSnapshot;
+      const snapshot = await this.#env.get("/api/fleet", signal) as FleetSnapshot;
       if (signal.aborted) return;
       this.#rows.clear();
       this.#changed = new Map();
@@ -132,39 +131,39 @@ export class Feed {
       this.#cursor = snapshot.cursor;
       this.#listener.rows(this.#rows);
       this.#listener.summary(snapshot.summary);
-      this.#listen();
+      this.#openStream();
     } catch {
-      // Whatever it was, the reader is told since when, and it is tried again; one that another took over from failed nobody.
-      if (!this.#paused && signal === this.#abort.signal) this.#lose();
+      // A request that was paused or replaced by a newer one is not a connection failure.
+      if (!this.#paused && signal === this.#abort.signal) this.#retryLater();
     }
   }
 
-  #listen(): void {
+  #openStream(): void {
     this.#source?.close();
     const query = new URLSearchParams({ cursor: this.#cursor });
-    if (this.#wanted !== undefined) query.set("database", this.#wanted);
-    const source = this.#ports.open(`/api/stream?${query}`);
+    if (this.#selected !== undefined) query.set("database", this.#selected);
+    const source = this.#env.open(`/api/stream?${query}`);
     this.#source = source;
-    const on = <E extends keyof StreamEvents>(name: E, take: (data: StreamEvents[E]) => void) =>
+    const on = <E extends keyof StreamEvents>(name: E, handle: (data: StreamEvents[E]) => void) =>
       source.addEventListener(name, (event) => {
         if (source !== this.#source) return;
         if (event.lastEventId) this.#cursor = event.lastEventId;
-        take(JSON.parse(event.data) as StreamEvents[E]);
+        handle(JSON.parse(event.data) as StreamEvents[E]);
         this.#schedule();
       });
     source.addEventListener("open", () => {
       if (source !== this.#source) return;
-      this.#waitMs = FIRST_WAIT_MS;
-      this.#back();
-      this.#tell({ state: "live" });
+      this.#backoffMs = MIN_BACKOFF_MS;
+      this.#clearGraceTimer();
+      this.#setConnection({ state: "live" });
     });
     source.addEventListener("error", () => {
       if (source !== this.#source) return;
-      // While it is CONNECTING the browser tries again by itself, with the last event's id. A stream that the server ended
-      // in order is back before anyone need be told.
-      if (source.readyState === CLOSED) return this.#lose();
-      const lost = this.#lost();
-      this.#away ??= this.#ports.later(() => this.#tell(lost), FORGIVEN_MS);
+      // Unless the source is closed, the browser reconnects automatically. Wait before reporting the loss, so
+      // that a routine reconnect goes unnoticed.
+      if (source.readyState === CLOSED) return this.#retryLater();
+      const lost = this.#lostState();
+      this.#cancelGrace ??= this.#env.later(() => this.#setConnection(lost), RECONNECT_GRACE_MS);
     });
     on("rows", ({ changed, gone }) => {
       for (const row of changed) this.#changed.set(row.uid, row);
@@ -177,44 +176,48 @@ export class Feed {
       this.#database = detail;
     });
     on("reset", () => {
-      // A reset right after a snapshot would come again at once: two operators may answer in turns behind one name.
-      const soon = this.#ports.now() - this.#begunAt < RESET_MS;
+      // Back off if a reset follows a snapshot. Requests may be alternating between two replicas, which would
+      // cause a tight loop.
+      const soon = this.#env.now() - this.#snapshotAt < RESET_MS;
       this.#cursor = "";
-      if (soon) this.#lose();
-      else void this.#begin();
+      if (soon) this.#retryLater();
+      else void this.#loadSnapshot();
     });
   }
 
-  #back(): void {
-    this.#away?.();
-    this.#away = undefined;
+  #clearGraceTimer(): void {
+    this.#cancelGrace?.();
+    this.#cancelGrace = undefined;
   }
 
-  #lose(): void {
-    this.#back();
+  #retryLater(): void {
+    this.#clearGraceTimer();
     this.#source?.close();
     this.#source = undefined;
-    this.#tell(this.#lost());
-    this.#cancel?.();
-    this.#cancel = this.#ports.later(() => void this.#begin(), this.#waitMs * (0.5 + this.#ports.random()));
-    this.#waitMs = Math.min(this.#waitMs * 2, LONGEST_WAIT_MS);
+    this.#setConnection(this.#lostState());
+    this.#cancelRetry?.();
+    this.#cancelRetry = this.#env.later(
+      () => void this.#loadSnapshot(),
+      this.#backoffMs * (0.5 + this.#env.random()),
+    );
+    this.#backoffMs = Math.min(this.#backoffMs * 2, MAX_BACKOFF_MS);
   }
 
-  #lost(): Connection {
-    return this.#connection.state === "lost" ? this.#connection : { state: "lost", since: this.#ports.now() };
+  #lostState(): Connection {
+    return this.#connection.state === "lost" ? this.#connection : { state: "lost", since: this.#env.now() };
   }
 
-  #tell(connection: Connection): void {
+  #setConnection(connection: Connection): void {
     if (connection === this.#connection) return;
     this.#connection = connection;
     this.#listener.connection(connection);
   }
 
   #schedule(): void {
-    if (this.#framed) return;
-    this.#framed = true;
-    this.#ports.frame(() => {
-      this.#framed = false;
+    if (this.#frameScheduled) return;
+    this.#frameScheduled = true;
+    this.#env.frame(() => {
+      this.#frameScheduled = false;
       this.#apply();
     });
   }

@@ -1,55 +1,55 @@
 /**
- * What the page knows, as signals: the views read them, the feed and the browser's address write them.
+ * The dashboard's state, as signals. Views read them, and `browser.ts` updates them.
  *
  * @module
  */
 import { computed, signal } from "@preact/signals";
 import type {
-  ChartAnswer,
+  ChartResponse,
   DatabaseDetail,
   FleetRow,
   FleetSummary,
   OrphanRow,
 } from "../../server/api/types.ts";
 import type { FleetFilter } from "../fleet/query.ts";
-import { parseFilter, selectRows, tally, tellingReason } from "../fleet/query.ts";
+import { countBy, displayedReason, parseFilter, selectRows } from "../fleet/query.ts";
 import type { Route } from "../route.ts";
 import type { Connection } from "./feed.ts";
 
-/** Something that is asked for once: not there yet, there, or why not. */
+/** The state of a one-time request. */
 export type Loaded<T> =
   | { readonly state: "loading" }
-  | { readonly state: "here"; readonly value: T }
-  | { readonly state: "failed"; readonly why: string };
+  | { readonly state: "loaded"; readonly value: T }
+  | { readonly state: "failed"; readonly error: string };
 
-/** Wall time in milliseconds, once a second. */
+/** The current time in Unix milliseconds, updated every second. */
 export const now = signal(0);
-/** Where the reader is. */
+/** The current route. */
 export const route = signal<Route>({ view: "fleet" });
-/** The URL's query, with its question mark. */
+/** The URL's query string, including the `?`. */
 export const search = signal("");
-/** Whether what is shown is up to date. */
+/** The state of the connection to the operator. */
 export const connection = signal<Connection>({ state: "connecting" });
-/** All rows, absent until the first snapshot is here; a new array at each change. */
+/** All rows, or undefined until the first snapshot arrives. */
 export const rows = signal<readonly FleetRow[] | undefined>(undefined);
-/** What is known of the fleet as a whole. */
+/** Aggregate counts for all resources. */
 export const summary = signal<FleetSummary | undefined>(undefined);
-/** The database of the view, whole; `null`: there is none. */
+/** The selected resource. Undefined while loading, and null if it does not exist. */
 export const database = signal<DatabaseDetail | null | undefined>(undefined);
 /** The statechart. */
-export const chart = signal<Loaded<ChartAnswer>>({ state: "loading" });
-/** Databases whose resource is gone. */
+export const chart = signal<Loaded<ChartResponse>>({ state: "loading" });
+/** Databases whose resource no longer exists. */
 export const orphans = signal<readonly OrphanRow[]>([]);
-/** What a screen reader is told next. */
+/** The text of the live region for screen readers. */
 export const announcement = signal("");
 
-/** What the URL asks of the fleet. */
+/** The filter parsed from the URL. */
 export const filter = computed<FleetFilter>(() => parseFilter(search.value));
-/** The rows that it selects. */
+/** The rows that match the filter. */
 export const selected = computed(() => selectRows(rows.value ?? [], filter.value));
-/** Values to choose from, with how many rows have them. */
-export const namespaces = computed(() => tally(rows.value ?? [], (row) => row.namespace));
-/** The same of reasons. */
-export const reasons = computed(() => tally(rows.value ?? [], tellingReason));
-/** The same of classes. */
-export const classes = computed(() => tally(rows.value ?? [], (row) => row.className ?? ""));
+/** Row counts by namespace. */
+export const namespaces = computed(() => countBy(rows.value ?? [], (row) => row.namespace));
+/** Row counts by reason. */
+export const reasons = computed(() => countBy(rows.value ?? [], displayedReason));
+/** Row counts by class. */
+export const classes = computed(() => countBy(rows.value ?? [], (row) => row.className ?? ""));

@@ -1,16 +1,16 @@
 /**
- * Rows in a lasting order: names never change, so only a row that comes or goes costs a sort.
+ * Keeps rows sorted by name without sorting on every update.
  *
  * @module
  */
 import type { FleetRow } from "../../server/api/types.ts";
 import { byName } from "../fleet/query.ts";
 
-/** Keeps the order from one call to the next. */
+/** Caches the sort order. Names are immutable, so only a new row requires sorting again. */
 export class NameOrder {
   #uids: readonly string[] = [];
 
-  /** The rows by namespace and name. */
+  /** Returns the rows sorted by namespace and name. */
   of(rows: ReadonlyMap<string, FleetRow>): FleetRow[] {
     const kept: FleetRow[] = [];
     for (const uid of this.#uids) {

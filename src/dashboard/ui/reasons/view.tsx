@@ -1,56 +1,57 @@
-/** Every reason that a condition, an Event or the page itself gives: what it means, and what to do. @module */
+/** The reference view that explains every condition and Event reason. @module */
 import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
-import { REASON_MEANINGS, type Turn } from "../../../statechart/reasons.ts";
+import { type ActionOwner, REASON_MEANINGS } from "../../../statechart/reasons.ts";
 import { type Reason, REASONS } from "../../../statechart/vocabulary.ts";
 import { formatFilter } from "../fleet/query.ts";
 import { Link } from "../link.tsx";
 import { reasons as counted } from "../live/model.ts";
 import { reasonPath } from "../route.ts";
-import { count, plural } from "../text/time.ts";
-import { Meaning, TURN_WORDS } from "./meaning.tsx";
+import { count, plural } from "../text/format.ts";
+import { ACTION_LABELS, ReasonHelpText } from "./help.tsx";
 
-/** The turns in the order in which they are told: what waits for somebody first. */
-const TURNS: readonly Turn[] = ["person", "operator", "nobody"];
+/** Group order. Reasons that need manual intervention come first. */
+const GROUPS: readonly ActionOwner[] = ["person", "operator", "nobody"];
 const ALL = Object.keys(REASONS) as Reason[];
 
-/** The view at `/reasons`, and at `/reasons/{reason}` scrolled to that one. */
+/** The view at `/reasons`. At `/reasons/{reason}` it scrolls to that entry. */
 export function ReasonsView({ reason }: { readonly reason: string | undefined }): JSX.Element {
-  const here = ALL.find((each) => each.toLowerCase() === reason?.toLowerCase());
+  const selected = ALL.find((each) => each.toLowerCase() === reason?.toLowerCase());
   useEffect(() => {
-    if (here === undefined) return;
-    // After the frame in which a new view takes the focus to its own heading.
+    if (selected === undefined) return;
+    // Wait two frames, because navigation focuses the view's heading in the first.
     const frame = requestAnimationFrame(() =>
       requestAnimationFrame(() => {
-        const heading = document.getElementById(headingOf(here));
+        const heading = document.getElementById(headingId(selected));
         heading?.closest("article")?.scrollIntoView({ block: "start" });
         heading?.focus({ preventScroll: true });
       })
     );
     return () => cancelAnimationFrame(frame);
-  }, [here]);
-  const numbers = new Map(counted.value);
+  }, [selected]);
+  const counts = new Map(counted.value);
   return (
     <>
-      <div class="lead">
+      <div class="view-header">
         <h1 tabIndex={-1}>Reasons</h1>
-        <p class="soft">
-          What the conditions <code>Ready</code>, <code>Synced</code> and{" "}
-          <code>WithinQuota</code>, the Events and this page say, what it means, and what to do. Whatever
-          failed is tried again, with growing waits; an edit of the spec has it tried at once.
+        <p class="muted">
+          These reasons appear in Events and in the <code>Ready</code>, <code>Synced</code> and{" "}
+          <code>WithinQuota</code>{" "}
+          conditions. Failed operations are retried with exponential backoff. Editing the spec triggers an
+          immediate retry.
         </p>
-        {reason !== undefined && here === undefined && (
-          <p class="bad">The operator knows no reason of the name in the address.</p>
+        {reason !== undefined && selected === undefined && (
+          <p class="danger">Unknown reason. Choose one from the list below.</p>
         )}
         <nav class="index" aria-label="All reasons">
-          {TURNS.map((turn) => (
+          {GROUPS.map((turn) => (
             <section key={turn}>
-              <h2>{TURN_WORDS[turn]}</h2>
+              <h2>{ACTION_LABELS[turn]}</h2>
               <ul>
-                {of(turn).map((each) => (
+                {reasonsIn(turn).map((each) => (
                   <li key={each}>
-                    <Link href={reasonPath(each)} current={each === here}>{each}</Link>
-                    {numbers.has(each) && <span class="number">{count(numbers.get(each) ?? 0)}</span>}
+                    <Link href={reasonPath(each)} current={each === selected}>{each}</Link>
+                    {counts.has(each) && <span class="number">{count(counts.get(each) ?? 0)}</span>}
                   </li>
                 ))}
               </ul>
@@ -59,25 +60,25 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
         </nav>
       </div>
       <div class="entries">
-        {TURNS.flatMap(of).map((each) => (
+        {GROUPS.flatMap(reasonsIn).map((each) => (
           <article
             key={each}
-            class={each === here ? "panel entry here" : "panel entry"}
-            aria-labelledby={headingOf(each)}
+            class={each === selected ? "panel entry selected" : "panel entry"}
+            aria-labelledby={headingId(each)}
           >
             <div class="heading">
-              <h2 id={headingOf(each)} tabIndex={-1}>{each}</h2>
-              <span class={REASON_MEANINGS[each].turn === "person" ? "flag bad" : "flag"}>
-                {TURN_WORDS[REASON_MEANINGS[each].turn]}
+              <h2 id={headingId(each)} tabIndex={-1}>{each}</h2>
+              <span class={REASON_MEANINGS[each].turn === "person" ? "flag danger" : "flag"}>
+                {ACTION_LABELS[REASON_MEANINGS[each].turn]}
               </span>
-              <span class="soft">on {REASONS[each].join(", ")}</span>
-              {numbers.has(each) && (
+              <span class="muted">on {REASONS[each].join(", ")}</span>
+              {counts.has(each) && (
                 <Link href={`/${formatFilter({ reason: each })}`}>
-                  {plural(numbers.get(each) ?? 0, "database")} now
+                  {plural(counts.get(each) ?? 0, "database")}
                 </Link>
               )}
             </div>
-            <Meaning meaning={REASON_MEANINGS[each]} />
+            <ReasonHelpText help={REASON_MEANINGS[each]} />
           </article>
         ))}
       </div>
@@ -85,10 +86,10 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
   );
 }
 
-function of(turn: Turn): Reason[] {
+function reasonsIn(turn: ActionOwner): Reason[] {
   return ALL.filter((each) => REASON_MEANINGS[each].turn === turn);
 }
 
-function headingOf(reason: Reason): string {
+function headingId(reason: Reason): string {
   return `reason-${reason}`;
 }

@@ -1,7 +1,7 @@
-/** Sentences with `code` in backticks, as the machine's own words have them. @module */
+/** Renders help text that contains inline code. @module */
 import type { JSX } from "preact";
 
-/** `text`, with what stands between backticks as code. */
+/** Renders `text`, turning spans in backticks into code elements. */
 export function Prose({ text }: { readonly text: string }): JSX.Element {
   return <>{text.split("`").map((part, index) => index % 2 === 0 ? part : <code key={index}>{part}</code>)}
   </>;

@@ -1,13 +1,11 @@
 /**
- * Text of resources and clouds, fit for eyes: what would hide it or turn it round is spelt out.
- *
- * Escaping for HTML is Preact's; nothing of the page ever sets HTML.
+ * Makes invisible and bidirectional characters in untrusted text visible. Preact handles HTML escaping.
  *
  * @module
  */
 import { escapeUnsafe } from "../../../util/text.ts";
 
-/** `text` with line ends kept as spaces and every other unsafe character written as `\uXXXX`. */
-export function shown(text: string | undefined): string {
+/** Replaces line breaks with spaces, and other unsafe characters with Unicode escapes. */
+export function displayText(text: string | undefined): string {
   return text === undefined ? "" : escapeUnsafe(text.replace(/[\r\n\t]+/g, " "));
 }

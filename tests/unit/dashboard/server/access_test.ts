@@ -1,64 +1,64 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import type { Identity, Reviews } from "../../../../src/kube/reviews.ts";
+import type { Identity, Reviews } from "../../../../src/kube/client/reviews.ts";
 import {
-  type Access,
   AccessGate,
-  ALLOWED_MS,
-  REFUSED_MS,
-  STREAM_MS,
-  tokenOf,
+  ALLOW_TTL_MS,
+  DENY_TTL_MS,
+  parseToken,
+  STREAM_LIFETIME_MS,
 } from "../../../../src/dashboard/server/access.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
+import { delay } from "@std/async";
 
 const PROMETHEUS: Identity = { username: "prometheus", groups: ["scrapers"], extra: {} };
 
-/** An API server that knows one token, and lets its owner get some paths. */
-class Cluster implements Reviews {
-  readonly asked: string[] = [];
+/** A fake review API with configurable tokens and permissions. */
+class FakeReviews implements Reviews {
+  readonly requests: string[] = [];
   allowed = new Set(["/metrics"]);
   tokens = new Map([["good", PROMETHEUS]]);
   down = false;
-  /** What stands before it repeats what it was sent. */
+  /** Simulates a proxy whose error response echoes the request. */
   echoes = false;
   hold: Promise<void> | undefined;
 
   async identify(token: string): Promise<Identity | undefined> {
-    this.asked.push(`token ${token}`);
+    this.requests.push(`token ${token}`);
     await this.hold;
-    if (this.echoes) throw new Error(`the API server answered 502: cannot forward {"token":"${token}"}`);
+    if (this.echoes) throw new Error(`HTTP 502: cannot forward {"token":"${token}"}`);
     if (this.down) throw new Error("no route to the API server");
     return this.tokens.get(token);
   }
 
   mayGet(identity: Identity, path: string): Promise<boolean> {
-    this.asked.push(`${identity.username} ${path}`);
+    this.requests.push(`${identity.username} ${path}`);
     if (this.down) return Promise.reject(new Error("no route to the API server"));
     return Promise.resolve(this.allowed.has(path));
   }
 }
 
-function rig() {
+function setup() {
   const clock = new ManualClock();
-  const cluster = new Cluster();
-  const ended: Access[] = [];
+  const cluster = new FakeReviews();
+  const outcomes: string[] = [];
   const lines: string[] = [];
-  const told: string[] = [];
+  const logEntries: string[] = [];
   const gate = new AccessGate({
     reviews: cluster,
     clock,
     log: {
       log: (level, message, fields) => {
-        lines.push(`${level} ${message}`);
-        told.push(JSON.stringify(fields));
+        lines.push(`${level} ${fields?.code}`);
+        logEntries.push(JSON.stringify([message, fields]));
       },
     },
     signal: new AbortController().signal,
-    onAccess: (access) => ended.push(access),
+    onAccess: (access) => outcomes.push(access),
   });
   let handled = 0;
   const handle = gate.guard(() => {
     handled++;
-    return Promise.resolve(new Response("the fleet"));
+    return Promise.resolve(new Response("ok"));
   });
   const get = async (path: string, authorization?: string) => {
     const headers: HeadersInit = authorization === undefined ? {} : { authorization };
@@ -67,100 +67,110 @@ function rig() {
     return response;
   };
   const status = async (path: string, authorization?: string) => (await get(path, authorization)).status;
-  return { clock, cluster, gate, get, status, ended, lines, told, handled: () => handled };
+  return {
+    clock,
+    cluster,
+    gate,
+    get,
+    status,
+    ended: outcomes,
+    lines,
+    told: logEntries,
+    handled: () => handled,
+  };
 }
 
-Deno.test("only a token whose owner may get the path is let in; health is open to all", async () => {
-  const { status, get, ended, handled, cluster } = rig();
+Deno.test("requires an authorized token for every path except the probes", async () => {
+  const { status, get, ended: outcomes, handled, cluster } = setup();
   assertEquals([await status("/healthz"), await status("/readyz")], [200, 200]);
-  assertEquals([handled(), cluster.asked], [2, []]);
+  assertEquals([handled(), cluster.requests], [2, []]);
   const unknown = await get("/metrics");
   assertEquals(unknown.status, 401);
   assertMatch(unknown.headers.get("www-authenticate") ?? "", /Bearer realm=.*Basic realm=/);
-  assertEquals(cluster.asked, [], "nobody is asked about nothing");
+  assertEquals(cluster.requests, [], "a request without a token needs no review");
   assertEquals(await status("/metrics", "Bearer bad"), 401);
   assertEquals(await status("/metrics", "Bearer good"), 200);
   assertEquals(await status("/", "Bearer good"), 403);
   assertEquals(await status("/api/databases", "Bearer good"), 403);
   assertEquals(handled(), 3);
-  assertEquals(ended, ["unauthenticated", "unauthenticated", "allowed", "denied", "denied"]);
+  assertEquals(outcomes, ["unauthenticated", "unauthenticated", "allowed", "denied", "denied"]);
 });
 
-Deno.test("paths of the page and the API are reviewed under a prefix of their own: /api/* is everybody's by default", async () => {
-  const { status, cluster } = rig();
+Deno.test("authorizes dashboard paths under a prefix, because all users can get /api/* by default", async () => {
+  const { status, cluster } = setup();
   cluster.allowed = new Set(["/api/databases", "/api/fleet", "/"]);
   assertEquals(await status("/api/databases", "Bearer good"), 403);
   cluster.allowed = new Set(["/externaldatabases/api/fleet", "/externaldatabases/"]);
   assertEquals([await status("/api/fleet", "Bearer good"), await status("/", "Bearer good")], [200, 200]);
-  assertEquals(await status("/x/../metrics", "Bearer good"), 403, "as the handler reads it");
+  assertEquals(await status("/x/../metrics", "Bearer good"), 403, "the normalized path is authorized");
 });
 
-Deno.test("a browser's login is taken: the password is the token", async () => {
-  const { status } = rig();
+Deno.test("accepts a token as a Basic password", async () => {
+  const { status } = setup();
   assertEquals(await status("/metrics", `Basic ${btoa("anybody:good")}`), 200);
   assertEquals(await status("/metrics", `Basic ${btoa("good:")}`), 401);
-  assertEquals([tokenOf("Basic !!!"), tokenOf("Basic"), tokenOf(`Basic ${btoa("good")}`)], [
+  assertEquals([parseToken("Basic !!!"), parseToken("Basic"), parseToken(`Basic ${btoa("good")}`)], [
     undefined,
     undefined,
     undefined,
   ]);
-  assertEquals(tokenOf(`Basic ${btoa("a:b:c")}`), "b:c");
-  assertEquals([tokenOf("bearer x"), tokenOf("Digest x"), tokenOf("Bearer x y"), tokenOf(null)], [
+  assertEquals(parseToken(`Basic ${btoa("a:b:c")}`), "b:c");
+  assertEquals([parseToken("bearer x"), parseToken("Digest x"), parseToken("Bearer x y"), parseToken(null)], [
     "x",
     undefined,
     undefined,
     undefined,
   ]);
-  assertEquals(tokenOf(`Bearer ${"x".repeat(20_000)}`), undefined);
+  assertEquals(parseToken(`Bearer ${"x".repeat(20_000)}`), undefined);
 });
 
-Deno.test("answers are kept for a bounded time: what is taken back is refused after it, what is granted let in soon", async () => {
-  const { status, cluster, clock } = rig();
+Deno.test("granted and revoked permissions take effect when the cache expires", async () => {
+  const { status, cluster, clock } = setup();
   assertEquals(await status("/metrics", "Bearer good"), 200);
-  const asked = cluster.asked.length;
+  const requests = cluster.requests.length;
   for (let i = 0; i < 20; i++) assertEquals(await status("/metrics", "Bearer good"), 200);
-  assertEquals(cluster.asked.length, asked, "kept");
+  assertEquals(cluster.requests.length, requests, "kept");
   cluster.allowed.clear();
-  await clock.advance(ALLOWED_MS + 1);
+  await clock.advance(ALLOW_TTL_MS + 1);
   assertEquals(await status("/metrics", "Bearer good"), 403);
   cluster.allowed.add("/metrics");
-  await clock.advance(REFUSED_MS + 1);
+  await clock.advance(DENY_TTL_MS + 1);
   assertEquals(await status("/metrics", "Bearer good"), 200);
   cluster.tokens.clear();
-  await clock.advance(ALLOWED_MS + 1);
+  await clock.advance(ALLOW_TTL_MS + 1);
   assertEquals(await status("/metrics", "Bearer good"), 401);
 });
 
-Deno.test("while the API server cannot be asked nobody new is let in, which is told once, and it is asked again", async () => {
-  const { status, cluster, clock, lines } = rig();
+Deno.test("during an API server outage, rejects uncached requests and logs once", async () => {
+  const { status, cluster, clock, lines } = setup();
   assertEquals(await status("/metrics", "Bearer good"), 200);
   cluster.down = true;
-  assertEquals(await status("/metrics", "Bearer good"), 200, "known for a minute");
-  await clock.advance(ALLOWED_MS + 1);
+  assertEquals(await status("/metrics", "Bearer good"), 200, "the review is still cached");
+  await clock.advance(ALLOW_TTL_MS + 1);
   for (let i = 0; i < 3; i++) assertEquals(await status("/metrics", "Bearer good"), 503);
-  assertEquals(lines, ["warn Access cannot be reviewed; nobody new is let in"]);
+  assertEquals(lines, ["warn AccessReviewFailed"]);
   cluster.down = false;
   assertEquals(await status("/metrics", "Bearer good"), 200);
 });
 
-Deno.test("many requests of one token share a review; too many that wait are refused", async () => {
-  const { status, cluster, gate } = rig();
+Deno.test("concurrent requests share a review, and the number waiting is limited", async () => {
+  const { status, cluster, gate } = setup();
   const held = Promise.withResolvers<void>();
   cluster.hold = held.promise;
   const same = Array.from({ length: 40 }, () => status("/metrics", "Bearer good"));
-  while (gate.waiting < same.length) await new Promise((resolve) => setTimeout(resolve)); // digests end in any order
+  while (gate.waiting < same.length) await delay(0); // Hashing is asynchronous.
   const others = Array.from({ length: 60 }, (_, i) => status("/metrics", `Bearer guess-${i}`));
   const first = await Promise.race(others);
   assertEquals(first, 429);
   held.resolve();
   cluster.hold = undefined;
   assertEquals(new Set(await Promise.all(same)), new Set([200]));
-  assertEquals(cluster.asked.filter((a) => a === "token good").length, 1);
+  assertEquals(cluster.requests.filter((a) => a === "token good").length, 1);
   await Promise.all(others);
 });
 
-Deno.test("however many tokens are tried, or are good for nothing, one that was let in is reviewed as rarely as ever", async () => {
-  const { status, cluster, clock, ended } = rig();
+Deno.test("a flood of unauthorized tokens is rate limited and does not evict a trusted caller", async () => {
+  const { status, cluster, clock, ended: outcomes } = setup();
   for (let i = 0; i < 100; i++) cluster.tokens.set(`useless-${i}`, { ...PROMETHEUS, username: "nobody" });
   const mayGet = cluster.mayGet.bind(cluster);
   cluster.mayGet = async (identity, path) => await mayGet(identity, path) && identity.username !== "nobody";
@@ -174,50 +184,50 @@ Deno.test("however many tokens are tried, or are good for nothing, one that was 
     assertEquals(await status("/metrics", "Bearer good"), 200);
     await clock.advance(1_000);
   }
-  const good = cluster.asked.filter((a) => a === "token good" || a === "prometheus /metrics").length;
-  assert(good <= 2 * (seconds * 1_000 / ALLOWED_MS + 1), `${good} reviews of one that was let in`);
-  const strange = cluster.asked.length - good;
-  assert(strange <= 40 + 10 * seconds, `${strange} reviews of strangers`);
-  assert(ended.includes("limited"));
+  const good = cluster.requests.filter((a) => a === "token good" || a === "prometheus /metrics").length;
+  assert(good <= 2 * (seconds * 1_000 / ALLOW_TTL_MS + 1), `${good} reviews of the trusted caller`);
+  const untrusted = cluster.requests.length - good;
+  assert(untrusted <= 40 + 10 * seconds, `${untrusted} reviews of untrusted callers`);
+  assert(outcomes.includes("limited"));
 });
 
-Deno.test("the paths that one who was let in asks for are reviewed at a bounded rate", async () => {
-  const { status, cluster } = rig();
+Deno.test("rate limits the reviews of a trusted caller", async () => {
+  const { status, cluster } = setup();
   assertEquals(await status("/metrics", "Bearer good"), 200);
   for (let i = 0; i < 1_000; i++) await status(`/api/${i}`, "Bearer good");
-  assert(cluster.asked.length <= 2 + 100, `${cluster.asked.length} reviews`);
+  assert(cluster.requests.length <= 2 + 100, `${cluster.requests.length} reviews`);
   cluster.tokens.set("other", { ...PROMETHEUS, username: "other" });
-  assertEquals(await status("/metrics", "Bearer other"), 200, "which is nobody else's loss");
+  assertEquals(await status("/metrics", "Bearer other"), 200, "other callers are unaffected");
 });
 
-Deno.test("no token is in the log, also where what answers for the API server repeats it", async () => {
-  const { status, cluster, told } = rig();
+Deno.test("redacts a token that a proxy echoes in an error", async () => {
+  const { status, cluster, told: logEntries } = setup();
   cluster.echoes = true;
   assertEquals(await status("/metrics", "Bearer s3cr3t-t0ken"), 503);
-  assertEquals([told.length, told.join().includes("s3cr3t")], [1, false]);
+  assertEquals([logEntries.length, logEntries.join().includes("s3cr3t")], [1, false]);
 });
 
-Deno.test("a path of any length is neither reviewed nor kept", async () => {
-  const { status, cluster } = rig();
+Deno.test("denies a very long path without an access review", async () => {
+  const { status, cluster } = setup();
   assertEquals(await status(`/api/${"x".repeat(60_000)}`, "Bearer good"), 403);
-  assertEquals(cluster.asked, ["token good"]);
+  assertEquals(cluster.requests, ["token good"]);
 });
 
-Deno.test("strangers who are being reviewed keep nobody out who is known", async () => {
-  const { status, cluster } = rig();
+Deno.test("pending reviews of untrusted callers do not block a trusted caller", async () => {
+  const { status, cluster } = setup();
   assertEquals(await status("/metrics", "Bearer good"), 200);
   const held = Promise.withResolvers<void>();
   cluster.hold = held.promise;
-  const strangers = Array.from({ length: 100 }, (_, i) => status("/metrics", `Bearer guess-${i}`));
-  assertEquals(await Promise.race(strangers), 429, "no more of them can wait");
+  const flood = Array.from({ length: 100 }, (_, i) => status("/metrics", `Bearer guess-${i}`));
+  assertEquals(await Promise.race(flood), 429, "the shared limit is reached");
   assertEquals(await status("/metrics", "Bearer good"), 200);
-  assertEquals(await status("/", "Bearer good"), 403, "that is asked for him all the same");
+  assertEquals(await status("/", "Bearer good"), 403, "the trusted caller still gets a review");
   held.resolve();
-  await Promise.all(strangers);
+  await Promise.all(flood);
 });
 
-Deno.test("a stream ends after a time, so that it is reviewed anew", async () => {
-  const { gate, clock } = rig();
+Deno.test("ends an event stream after its lifetime so that it is authorized again", async () => {
+  const { gate, clock } = setup();
   let cancelled = false;
   const handle = gate.guard(() =>
     Promise.resolve(
@@ -234,13 +244,13 @@ Deno.test("a stream ends after a time, so that it is reviewed anew", async () =>
     new Request("http://127.0.0.1/metrics", { headers: { authorization: "Bearer good" } }),
   );
   const text = response.text();
-  await clock.advance(STREAM_MS);
+  await clock.advance(STREAM_LIFETIME_MS);
   assertStringIncludes(await text, "data: 1");
   assertEquals([cancelled, clock.pending], [true, 0]);
 });
 
-Deno.test("a stream that is cut off before its time leaves no timer that fails later", async () => {
-  const { gate, clock } = rig();
+Deno.test("clears the lifetime timer when an event stream fails", async () => {
+  const { gate, clock } = setup();
   let source: ReadableStreamDefaultController<Uint8Array> | undefined;
   const handle = gate.guard(() =>
     Promise.resolve(
@@ -253,8 +263,19 @@ Deno.test("a stream that is cut off before its time leaves no timer that fails l
     new Request("http://127.0.0.1/metrics", { headers: { authorization: "Bearer good" } }),
   );
   const text = response.text();
-  source?.error(new Error("The client does not read"));
-  await assertRejects(() => text, Error, "The client does not read");
+  source?.error(new Error("stream failed"));
+  await assertRejects(() => text, Error, "stream failed");
   assertEquals(clock.pending, 0);
-  await clock.advance(STREAM_MS); // would throw, and an error in a timer ends the process
+  await clock.advance(STREAM_LIFETIME_MS); // A leftover timer would throw here.
+});
+
+Deno.test("a caller that has been inactive for long shares the untrusted rate limit again", async () => {
+  const { status, clock } = setup();
+  await clock.advance(1);
+  assertEquals(await status("/metrics", "Bearer good"), 200);
+  for (const [inactiveMs, expected] of [[300_000, 200], [900_000, 429]] as const) {
+    await clock.advance(inactiveMs);
+    for (let i = 0; i < 50; i++) await status("/metrics", `Bearer guess-${i}`);
+    assertEquals(await status("/metrics", "Bearer good"), expected);
+  }
 });

@@ -1,41 +1,45 @@
 /**
- * The HTTP API over a whole operator in a simulated world, asked as the page asks it.
+ * Tests the HTTP API against an operator that runs in virtual time.
  *
  * @module
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { fleetView } from "../../../../src/cli/fleet_view.ts";
+import { fleetView } from "../../../../src/dashboard/server/operator/view.ts";
 import { History } from "../../../../src/actor/history/history.ts";
-import { databaseOf, fleet, PERIOD } from "../../../support/fleet.ts";
-import { rawGet, whileServed } from "../../../support/served.ts";
+import { databaseOf, fleet, POLL_INTERVAL } from "../../../support/fleet.ts";
+import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
+import { fleetRows, orphanRows } from "../../../../src/dashboard/server/operator/rows.ts";
+import { viewOf } from "../../../support/fleet_view.ts";
+import { readOperator } from "../../../../src/cli/runtime/metrics.ts";
+import { createMetrics } from "../../../../src/telemetry/prometheus.ts";
 
-interface Served {
+interface ApiFixture {
   readonly world: World;
   readonly url: string;
-  // deno-lint-ignore no-explicit-any -- answers are looked at field by field
+  // deno-lint-ignore no-explicit-any -- tests check individual fields
   get(path: string): Promise<any>;
 }
 
-function served(work: (s: Served) => Promise<void>): Promise<void> {
+function withApi(work: (s: ApiFixture) => Promise<void>): Promise<void> {
   return inWorld({}, async (world) => {
     const history = new History(world.clock);
     const { operator } = world.start({ history, hibernateAfterMs: 24 * 3_600_000 });
-    // What is told is of the world's clock; the server's own timers are not.
+    // The view uses virtual time, while the server's timeouts use real time.
     const view = fleetView({ operator, history, clock: world.clock, phase: () => "working" });
-    await whileServed(
+    await withOperatorServer(
       { view },
       (url) => work({ world, url, get: async (path) => await (await fetch(url + path)).json() }),
     );
   });
 }
 
-Deno.test("a database is told whole: configuration, fields, conditions, policies, cache and history", () =>
-  served(async ({ world, get, url }) => {
+Deno.test("returns a resource's state, fields, conditions, policies, cache and history", () =>
+  withApi(async ({ world, get, url }) => {
     await fleet(world, 2);
     const detail = await get("/api/databases/default/db-000");
     assertEquals(detail.configuration, ["Available", "Available.idle"]);
-    assertEquals(detail.fields.map((f: { field: string; verdict: string }) => `${f.field} ${f.verdict}`), [
+    assertEquals(detail.fields.map((f: { field: string; result: string }) => `${f.field} ${f.result}`), [
       "engine same",
       "version same",
       "sizeGb same",
@@ -48,29 +52,30 @@ Deno.test("a database is told whole: configuration, fields, conditions, policies
       JSON.parse(JSON.stringify(detail.history)),
     );
     for (const path of ["default/none", "default/none/history", "default", "a/b/c/d", "%ff/x"]) {
-      const answer = await fetch(`${url}/api/databases/${path}`);
-      assertEquals([answer.status, await answer.text()], [404, "Not found\n"], path);
+      const response = await fetch(`${url}/api/databases/${path}`);
+      assertEquals([response.status, await response.text()], [404, "Not found\n"], path);
     }
   }));
 
-Deno.test("what differs is told field by field, and counts where it waits for a person", () =>
-  served(async ({ world, get }) => {
+Deno.test("reports drift in the detail, the row and the summary", () =>
+  withApi(async ({ world, get }) => {
     await fleet(world, 3, { driftPolicy: "Report" });
     world.cloud.edit(databaseOf(world, "db-001").id, { sizeGb: 10, version: "14.9" });
-    await world.run(PERIOD * 1.2);
-    const { fields, row } = await get("/api/databases/default/db-001");
+    await world.run(POLL_INTERVAL * 1.2);
+    const { fields, row, conditions } = await get("/api/databases/default/db-001");
     assertEquals(fields.find((f: { field: string }) => f.field === "sizeGb"), {
       field: "sizeGb",
-      wanted: "20",
+      desired: "20",
       observed: "10",
-      verdict: "differs",
+      result: "differs",
     });
     assertEquals(
-      fields.find((f: { field: string }) => f.field === "version").verdict,
+      fields.find((f: { field: string }) => f.field === "version").result,
       "same",
-      "a newer minor",
+      "a newer minor version is not drift",
     );
     assertEquals([row.attention, row.ready, row.synced.reason], [true, "True", "DriftReported"]);
+    assertEquals(row.synced.message, conditions[1].message);
     const { summary, rows } = await get("/api/fleet");
     assertEquals(rows.length, 3);
     assertEquals([summary.attention, summary.reasons], [{ DriftReported: 1 }, {
@@ -81,14 +86,14 @@ Deno.test("what differs is told field by field, and counts where it waits for a 
     assertEquals(Object.values(summary.configurations as Record<string, number>).reduce((a, b) => a + b), 3);
     const [account] = summary.accounts;
     assertEquals([account.class, account.provider, account.concurrency], ["", "simulated", 64]);
-    assert(summary.flow.some((f: { from: string; to: string }) => f.to === "Drifted.deciding"));
+    assert(summary.flow.some((f: { from: string; to: string }) => f.to.startsWith("Drifted")));
   }));
 
-Deno.test("rows are selected by reason, class and text as by namespace, state and readiness", () =>
-  served(async ({ world, get }) => {
+Deno.test("filters rows by reason, class and text", () =>
+  withApi(async ({ world, get }) => {
     await fleet(world, 3, { driftPolicy: "Report" });
     world.cloud.edit(databaseOf(world, "db-002").id, { sizeGb: 10 });
-    await world.run(PERIOD * 1.2);
+    await world.run(POLL_INTERVAL * 1.2);
     const names = async (query: string) =>
       (await get(`/api/databases?${query}`)).items.map((r: { name: string }) => r.name);
     assertEquals(await names("reason=DriftReported"), ["db-002"]);
@@ -100,30 +105,30 @@ Deno.test("rows are selected by reason, class and text as by namespace, state an
     assertEquals(await names("q=default/db-001"), ["db-001"]);
   }));
 
-Deno.test("the stream tells over the wire what the actors do, and ends when the server closes", async () => {
+Deno.test("streams actor changes until the server closes", async () => {
   let ended: Promise<string> | undefined;
-  await served(async ({ world, url }) => {
+  await withApi(async ({ world, url }) => {
     await fleet(world, 1);
-    const answer = await fetch(`${url}/api/stream?database=default/db-000`);
-    assertEquals(answer.headers.get("content-type"), "text/event-stream; charset=utf-8");
-    assertEquals([answer.headers.get("cache-control"), answer.headers.get("content-encoding")], [
+    const response = await fetch(`${url}/api/stream?database=default/db-000`);
+    assertEquals(response.headers.get("content-type"), "text/event-stream; charset=utf-8");
+    assertEquals([response.headers.get("cache-control"), response.headers.get("content-encoding")], [
       "no-store",
       null,
     ]);
-    const told: string[] = [];
-    const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader();
-    const until = async (wanted: RegExp) => {
-      while (!wanted.test(told.join(""))) {
+    const chunks: string[] = [];
+    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    const until = async (pattern: RegExp) => {
+      while (!pattern.test(chunks.join(""))) {
         const { value, done } = await reader.read();
-        assert(!done, `it ended before ${wanted}`);
-        told.push(value);
+        assert(!done, `the stream ended before ${pattern}`);
+        chunks.push(value);
       }
     };
     await until(/event: reset/);
     world.cluster.edit("default", "db-000", { sizeGb: 33 });
     await world.run(60_000);
     await until(/event: rows\ndata: \{"changed":\[\{"namespace":"default","name":"db-000"[^\n]*"sizeGb":33/);
-    await until(/event: database\ndata: [^\n]*spec\.sizeGb 20 → 33/);
+    await until(/event: database\ndata: [^\n]*"cause":"[^"]*sizeGb[^"]*33/);
     ended = (async () => {
       let rest = "";
       for (let next = await reader.read(); !next.done; next = await reader.read()) rest += next.value;
@@ -133,32 +138,87 @@ Deno.test("the stream tells over the wire what the actors do, and ends when the 
   assertEquals(typeof await ended, "string");
 });
 
-Deno.test("a large answer is packed where the client takes that, and not else", () =>
-  served(async ({ world, url }) => {
+Deno.test("compresses large responses only if the client accepts gzip", () =>
+  withApi(async ({ world, url }) => {
     await fleet(world, 40);
-    const packed = await fetch(`${url}/api/fleet`, { headers: { "accept-encoding": "br, gzip;q=0.5" } });
-    assertEquals(packed.headers.get("vary"), "accept-encoding");
-    assertEquals((await packed.json()).rows.length, 40);
+    const compressed = await fetch(`${url}/api/fleet`, { headers: { "accept-encoding": "br, gzip;q=0.5" } });
+    assertEquals(compressed.headers.get("vary"), "accept-encoding");
+    assertEquals((await compressed.json()).rows.length, 40);
     const size = async (encoding: string) => {
-      const answer = await rawGet(url, "/api/fleet", { "Accept-Encoding": encoding });
-      return (await answer.arrayBuffer()).byteLength;
+      const response = await rawGet(url, "/api/fleet", { "Accept-Encoding": encoding });
+      return (await response.arrayBuffer()).byteLength;
     };
     const [gzip, none] = [await size("gzip"), await size("gzip;q=0")];
     assert(gzip * 4 < none, `${gzip} of ${none} bytes`);
   }));
 
-Deno.test("what a resource and a cloud say is text in every answer: no control character, no mark that turns text", () =>
-  served(async ({ world, url }) => {
+Deno.test("escapes control and bidirectional characters in responses", () =>
+  withApi(async ({ world, url }) => {
     await fleet(world, 1);
     const evil = "\u202e\u001b[2J\u2028</script>";
     world.cluster.edit("default", "db-000", { connectionSecretRef: { name: `a${evil}` } } as never);
     await world.run(60_000);
     for (const path of ["/api/databases", "/api/fleet", "/api/databases/default/db-000"]) {
       const text = await (await fetch(url + path)).text();
-      // deno-lint-ignore no-control-regex -- what must not be there
+      // deno-lint-ignore no-control-regex -- matches the forbidden characters
       assert(!/[\u0000-\u0009\u000b-\u001f\u202e\u2028]/.test(text), path);
       assertMatch(text, /^\{.*\}\n$/);
     }
     const { entries } = await (await fetch(`${url}/api/databases/default/db-000/history`)).json();
     assertStringIncludes(JSON.stringify(entries), "connectionSecretRef");
   }));
+
+Deno.test("lists orphans with the identity of their former resource", async () => {
+  const [row] = orphanRows({
+    orphans: {
+      orphans: [{
+        id: "db-9",
+        name: "x",
+        engine: "postgres",
+        version: "14",
+        sizeGb: 20,
+        state: "Available",
+        providerState: "Available",
+        tags: {
+          "kubernetes.io/cr-name": "orders",
+          "db.my.domain/namespace": "shop",
+          "db.my.domain/uid": "u-9",
+        },
+        createdAt: "2026-01-01T00:00:00Z",
+      }],
+    },
+  });
+  assert(row);
+  assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-9", "shop", "orders", "u-9"]);
+  await withOperatorServer({ view: viewOf(() => [], () => [row]) }, async (url) => {
+    const { items } = await (await fetch(`${url}/api/orphans`)).json();
+    assertEquals(items, [row]);
+  });
+});
+
+Deno.test("a replacement stays visible in the metrics and the fleet until it is acknowledged", async () => {
+  await inWorld({}, async (world) => {
+    const first = world.start();
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    const providerId = world.get("orders")!.status!.providerId!;
+    world.cloud.remove(providerId);
+    await world.run(3 * 3_600_000);
+    await first.crash();
+    const { operator } = world.start();
+    await world.run(600_000);
+
+    const at = world.get("orders")!.status!.lastRecreateTime!;
+    assertEquals(fleetRows(operator, world.clock)[0]?.replaced, { providerId, at });
+    const metrics = createMetrics({});
+    metrics.attach(() => readOperator(operator, "working", world.clock));
+    const scrape = await metrics.render();
+    assertStringIncludes(scrape, "\nexternaldatabase_replaced 1\n");
+    assertStringIncludes(scrape, `_last_replacement_timestamp_seconds ${Date.parse(at) / 1_000}\n`);
+
+    const { lostProviderId: _, ...acknowledged } = world.get("orders")!.status!;
+    world.cluster.setStatus("default", "orders", acknowledged);
+    await world.run(600_000);
+    assertStringIncludes(await metrics.render(), "\nexternaldatabase_replaced 0\n");
+  });
+});

@@ -1,16 +1,16 @@
 /**
- * The files of the built page: what is served of a folder, with which headers, and that nothing else ever is.
+ * Tests how the built dashboard is served.
  *
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ASSETS_CSP } from "../../../../src/dashboard/server/assets.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { rawGet, whileServed } from "../../../support/served.ts";
+import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
 
 const HASHED = "assets/page.0a1b2c3d4e5f.js";
 
-async function withPage(
+async function withAssets(
   files: Readonly<Record<string, string>>,
   work: (url: string, folder: string) => Promise<void>,
 ): Promise<void> {
@@ -22,7 +22,7 @@ async function withPage(
     await Deno.writeTextFile(`${folder}/${path}`, text);
   }
   try {
-    await whileServed({ view: viewOf(() => []), pageFolder: folder }, (url) => work(url, folder));
+    await withOperatorServer({ view: viewOf(() => []), dashboardDir: folder }, (url) => work(url, folder));
   } finally {
     await Deno.remove(outer, { recursive: true });
   }
@@ -30,8 +30,8 @@ async function withPage(
 
 const PAGE = { "index.html": "<!doctype html><p>built", [HASHED]: "x".repeat(5_000), "icon.svg": "<svg/>" };
 
-Deno.test("the built page is served at its own paths, under a policy that lets nothing inline run", () =>
-  withPage(PAGE, async (url) => {
+Deno.test("serves index.html for client-side routes with a strict Content Security Policy", () =>
+  withAssets(PAGE, async (url) => {
     for (
       const path of [
         "/",
@@ -42,20 +42,18 @@ Deno.test("the built page is served at its own paths, under a policy that lets n
         "/?state=Drifted",
       ]
     ) {
-      const answer = await fetch(url + path);
-      assertStringIncludes(await answer.text(), "built", path);
-      assertEquals(answer.headers.get("content-security-policy"), ASSETS_CSP);
-      assertEquals(answer.headers.get("x-content-type-options"), "nosniff");
-      assertEquals(answer.headers.get("cache-control"), "no-cache");
-      assertEquals(answer.headers.get("content-type"), "text/html; charset=utf-8");
+      const response = await fetch(url + path);
+      assertStringIncludes(await response.text(), "built", path);
+      assertEquals(response.headers.get("content-security-policy"), ASSETS_CSP);
+      assertEquals(response.headers.get("x-content-type-options"), "nosniff");
+      assertEquals(response.headers.get("cache-control"), "no-cache");
+      assertEquals(response.headers.get("content-type"), "text/html; charset=utf-8");
     }
     assert(!/unsafe|data:|\*|http/.test(ASSETS_CSP));
-    const plain = await (await fetch(`${url}/plain`)).text();
-    assertStringIncludes(plain, "External databases");
   }));
 
-Deno.test("a file with a hash in its name is kept for ever and sent packed; others are asked for anew", () =>
-  withPage(PAGE, async (url) => {
+Deno.test("compresses assets and marks only content-hashed files as immutable", () =>
+  withAssets(PAGE, async (url) => {
     const hashed = await fetch(`${url}/${HASHED}`, { headers: { "accept-encoding": "gzip" } });
     assertEquals((await hashed.text()).length, 5_000);
     assertEquals(hashed.headers.get("cache-control"), "public, max-age=31536000, immutable");
@@ -67,8 +65,8 @@ Deno.test("a file with a hash in its name is kept for ever and sent packed; othe
     assertEquals([await icon.text(), icon.headers.get("cache-control")], ["<svg/>", "no-cache"]);
   }));
 
-Deno.test("nothing outside the folder is served, however its path is written", () =>
-  withPage(PAGE, async (url, folder) => {
+Deno.test("never serves a file outside the dashboard folder", () =>
+  withAssets(PAGE, async (url, folder) => {
     await Deno.symlink(`${folder}/../secret.js`, `${folder}/link.js`);
     for (
       const path of [
@@ -86,16 +84,16 @@ Deno.test("nothing outside the folder is served, however its path is written", (
         "/databases/a/b/c",
       ]
     ) {
-      const answer = await (await rawGet(url, path)).text();
-      assert(!answer.includes("outside"), path);
-      assert(/^HTTP\/1\.1 40[04] /.test(answer), `${path}: ${answer.slice(0, 40)}`);
+      const response = await (await rawGet(url, path)).text();
+      assert(!response.includes("outside"), path);
+      assert(/^HTTP\/1\.1 40[04] /.test(response), `${path}: ${response.slice(0, 40)}`);
     }
   }));
 
-Deno.test("where no page was built the plain table stands in for it, and its links lead back to it", () =>
-  withPage({}, async (url) => {
-    const answer = await (await fetch(url)).text();
-    assertStringIncludes(answer, "Nothing to show");
-    assertStringIncludes(answer, 'href="/plain?');
+Deno.test("returns 404 with build instructions if the dashboard is not built", () =>
+  withAssets({}, async (url) => {
+    const response = await fetch(url);
+    assertEquals(response.status, 404);
+    assertStringIncludes(await response.text(), "deno task start");
     assertEquals((await fetch(`${url}/chart`)).status, 404);
   }));

@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { systemClock } from "../../../../src/util/clock.ts";
 import {
-  followPair,
-  LOOK_MS,
-  type Pair,
-  PairError,
-  readPair,
+  type KeyPair,
+  KeyPairError,
+  readKeyPair,
+  RELOAD_INTERVAL_MS,
+  watchKeyPair,
 } from "../../../../src/dashboard/server/certificate.ts";
 import { type Listener, openListener } from "../../../../src/dashboard/server/listener.ts";
 import { ManualClock, settle } from "../../../support/manual_clock.ts";
@@ -36,9 +36,9 @@ async function inFolder(work: (folder: Folder) => Promise<void>): Promise<void> 
   }
 }
 
-/** What the server at `port` answers a client that trusts `trusted` alone; the error where it does not trust. */
-async function ask(port: number, trusted: string): Promise<string> {
-  using client = Deno.createHttpClient({ caCerts: [trusted] });
+/** Sends a request that trusts only the given certificates. Returns the body or the error text. */
+async function get(port: number, ...trusted: string[]): Promise<string> {
+  using client = Deno.createHttpClient({ caCerts: trusted, poolMaxIdlePerHost: 0 });
   try {
     return await (await fetch(`https://127.0.0.1:${port}/`, { client } as RequestInit)).text();
   } catch (error) {
@@ -47,7 +47,7 @@ async function ask(port: number, trusted: string): Promise<string> {
 }
 
 async function withListener(
-  pair: Pair,
+  pair: KeyPair,
   work: (listener: Listener, port: number) => Promise<void>,
   handle = () => Promise.resolve(new Response("hello")),
   port = 0,
@@ -55,9 +55,9 @@ async function withListener(
   const listener = await openListener({
     listen: { hostname: "127.0.0.1", port },
     clock: systemClock,
-    pair,
+    keyPair: pair,
     handle,
-    failed: () => new Response("failed", { status: 500 }),
+    handleError: () => new Response("failed", { status: 500 }),
   });
   try {
     await work(listener, listener.address.port);
@@ -66,24 +66,24 @@ async function withListener(
   }
 }
 
-Deno.test("a pair that cannot be used is refused with the file at fault", () =>
+Deno.test("an invalid key pair error identifies the file", () =>
   inFolder(async ({ write, ...files }) => {
     const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-    for (let i = 0; i < 50; i++) { // whichever of the two is read first
-      await assertRejects(() => readPair(files), PairError, "Reading the file of --tls-cert-file failed");
+    for (let i = 0; i < 50; i++) { // The two reads can finish in either order.
+      await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
     }
     await write(one);
-    assertEquals((await readPair(files)).cert, one.cert);
+    assertEquals((await readKeyPair(files)).cert, one.cert);
     await write({ key: two.key });
-    await assertRejects(() => readPair(files), PairError, "do not belong together");
+    await assertRejects(() => readKeyPair(files), KeyPairError, `key "${files.keyFile}"`);
     await write({ key: one.cert });
-    await assertRejects(() => readPair(files), PairError, "--tls-key-file");
+    await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-key-file");
     await write({ cert: "no certificate", key: one.key });
-    const error = await assertRejects(() => readPair(files), PairError, "--tls-cert-file");
-    assert(!error.message.includes("PRIVATE"), "no key in an error");
+    const error = await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
+    assert(!error.message.includes("PRIVATE"), "the error must not contain the key");
   }));
 
-Deno.test("a rotated pair is used by new connections, while a stream that is open goes on to its end", async () => {
+Deno.test("new connections use a rotated certificate while open streams continue", async () => {
   const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
   const end = Promise.withResolvers<void>();
   const handle = () =>
@@ -102,37 +102,30 @@ Deno.test("a rotated pair is used by new connections, while a stream that is ope
   await withListener({ ...one, expiresAt: 0 }, async (listener, port) => {
     using client = Deno.createHttpClient({ caCerts: [one.cert] });
     const stream = await fetch(`https://127.0.0.1:${port}/`, { client } as RequestInit);
-    listener.replace({ ...two, expiresAt: 0 });
+    listener.setCertificate({ ...two, expiresAt: 0 });
     const text = stream.text();
     end.resolve();
     assertEquals(await text, "begun, ended");
-    assertEquals(await ask(port, two.cert), "begun, ended");
-    assertMatch(await ask(port, one.cert), /refused: .*(certificate|UnknownIssuer)/);
+    assertEquals(await get(port, two.cert), "begun, ended");
+    assertMatch(await get(port, one.cert), /refused: .*(certificate|UnknownIssuer)/);
   }, handle);
 });
 
-Deno.test("while the pair is changed no connection is refused, nor any request that comes meanwhile", async () => {
+Deno.test("no request fails during certificate rotation", async () => {
   const pairs = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
   await withListener({ ...pairs[0]!, expiresAt: 0 }, async (listener, port) => {
     const trusted = pairs.map(({ cert }) => cert);
-    const asked: Promise<string>[] = [];
+    const responses: Promise<string>[] = [];
     for (let i = 1; i <= 20; i++) {
-      for (let k = 0; k < 4; k++) asked.push(askAny(port, trusted));
-      listener.replace({ ...pairs[i % 2]!, expiresAt: 0 });
-      for (let k = 0; k < 4; k++) asked.push(askAny(port, trusted));
-      await asked.at(-1);
+      for (let k = 0; k < 4; k++) responses.push(get(port, ...trusted));
+      listener.setCertificate({ ...pairs[i % 2]!, expiresAt: 0 });
+      for (let k = 0; k < 4; k++) responses.push(get(port, ...trusted));
+      await responses.at(-1);
     }
-    assertEquals(new Set(await Promise.all(asked)), new Set(["hello"]));
+    assertEquals(new Set(await Promise.all(responses)), new Set(["hello"]));
   });
 });
 
-/** What the server answers over a new connection to a client that trusts all of these. */
-async function askAny(port: number, trusted: string[]): Promise<string> {
-  using client = Deno.createHttpClient({ caCerts: trusted, poolMaxIdlePerHost: 0 });
-  return await fetch(`https://127.0.0.1:${port}/`, { client } as RequestInit).then((r) => r.text(), String);
-}
-
-/** A port that the system thinks free. */
 function freePort(): number {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   return listener.addr.port;
@@ -140,15 +133,15 @@ function freePort(): number {
 
 const PORT = freePort();
 Deno.test({
-  name: "a pair is changed by a process that may listen on its own port and on no other",
+  name: "certificate rotation needs no additional network permission",
   permissions: { net: [`127.0.0.1:${PORT}`] },
   async fn() {
     const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
     await withListener(
       { ...one, expiresAt: 0 },
       async (listener, port) => {
-        listener.replace({ ...two, expiresAt: 0 });
-        assertEquals(await ask(port, two.cert), "hello");
+        listener.setCertificate({ ...two, expiresAt: 0 });
+        assertEquals(await get(port, two.cert), "hello");
       },
       undefined,
       PORT,
@@ -157,7 +150,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an address that the process may not listen on, or that is none, is an error that can be caught",
+  name: "rejects with a catchable error if the address is forbidden, unavailable or in use",
   permissions: { net: [`localhost:${PORT}`, `127.0.0.2:${PORT}`, "192.0.2.1"] },
   async fn() {
     const listening = (hostname: string) =>
@@ -165,10 +158,10 @@ Deno.test({
         listen: { hostname, port: PORT },
         clock: systemClock,
         handle: () => Promise.resolve(new Response("hello")),
-        failed: () => new Response("failed", { status: 500 }),
+        handleError: () => new Response("failed", { status: 500 }),
       });
     await assertRejects(() => listening("0.0.0.0"), Deno.errors.NotCapable);
-    // It is by its address that a name is allowed.
+    // Permission is checked for the resolved address, not the name.
     await assertRejects(() => listening("localhost"), Deno.errors.NotCapable, `--allow-net=`);
     await assertRejects(() => listening("192.0.2.1"), Deno.errors.AddrNotAvailable);
     const listener = await listening("127.0.0.2");
@@ -177,15 +170,7 @@ Deno.test({
   },
 });
 
-Deno.test("a pair that the server refuses leaves the one before in use", async () => {
-  const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-  await withListener({ ...one, expiresAt: 0 }, async (listener, port) => {
-    assertThrows(() => listener.replace({ cert: one.cert, key: two.key, expiresAt: 0 }));
-    assertEquals(await ask(port, one.cert), "hello");
-  });
-});
-
-Deno.test("a pair that the server refuses costs no connection that is open", async () => {
+Deno.test("an invalid replacement certificate affects neither open nor new connections", async () => {
   const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
   await withListener({ ...one, expiresAt: 0 }, async (listener, port) => {
     using connection = await Deno.connectTls({ hostname: "127.0.0.1", port, caCerts: [one.cert] });
@@ -196,12 +181,13 @@ Deno.test("a pair that the server refuses costs no connection that is open", asy
       return new TextDecoder().decode(buffer.subarray(0, n ?? 0));
     };
     assertMatch(await again(), /hello/);
-    assertThrows(() => listener.replace({ cert: one.cert, key: two.key, expiresAt: 0 }));
+    assertThrows(() => listener.setCertificate({ cert: one.cert, key: two.key, expiresAt: 0 }));
     assertMatch(await again(), /hello/);
+    assertEquals(await get(port, one.cert), "hello");
   });
 });
 
-Deno.test("files are looked at; a changed pair is used once, a bad one is told once and the one before stays", () =>
+Deno.test("reloads changed files once, and logs an invalid key pair once", () =>
   inFolder(async ({ write, ...files }) => {
     const [one, two, three] = [
       await selfSigned("one", NOW),
@@ -214,54 +200,54 @@ Deno.test("files are looked at; a changed pair is used once, a bad one is told o
     const used: string[] = [];
     const lines: string[] = [];
     let failures = 0;
-    let looks = 0;
-    const following = followPair({
+    let polls = 0;
+    const watching = watchKeyPair({
       ...files,
-      current: await readPair(files),
+      current: await readKeyPair(files),
       clock: {
         ...clock,
         now: () => clock.now(),
         monotonic: () => clock.monotonic(),
         clearTimeout: (id) => clock.clearTimeout(id),
         setTimeout: (fn, ms) => {
-          looks++;
+          polls++;
           return clock.setTimeout(fn, ms);
         },
       },
-      log: { log: (level, message) => void lines.push(`${level} ${message}`) },
+      log: { log: (level, _, fields) => void lines.push(`${level} ${fields?.code}`) },
       use: (pair) => void used.push(pair.cert),
       onFailure: () => failures++,
     }, abort.signal);
-    const look = async () => {
-      const before = looks;
-      await clock.advance(LOOK_MS);
-      while (looks === before) await settle(); // it reads files
+    const poll = async () => {
+      const before = polls;
+      await clock.advance(RELOAD_INTERVAL_MS);
+      while (polls === before) await settle(); // Wait for the file reads.
     };
-    await look();
+    await poll();
     assertEquals(used, []);
     await write(two);
-    await look();
-    await look();
+    await poll();
+    await poll();
     assertEquals(used, [two.cert]);
     await write({ cert: three.cert });
-    await look();
-    await look();
+    await poll();
+    await poll();
     assertEquals([used.length, failures], [1, 1]);
     assertEquals(lines.filter((line) => line.startsWith("error")), [
-      "error The server's new certificate cannot be used; the one before stays",
+      "error CertificateInvalid",
     ]);
     await write({ key: three.key });
-    await look();
+    await poll();
     assertEquals(used, [two.cert, three.cert]);
     abort.abort();
-    await following;
+    await watching;
     assertEquals(clock.pending, 0);
   }));
 
-/** What the server answers to a hello of at most this version of TLS: its first record's type and bytes. */
+/** Sends a ClientHello with the given maximum TLS version and returns the start of the response. */
 async function hello(port: number, version: number): Promise<Uint8Array> {
   const random = crypto.getRandomValues(new Uint8Array(32));
-  // One suite that all versions know, P-256 and its signatures; no supported_versions, so `version` is the highest.
+  // Offer ECDHE with P-256. Without the supported_versions extension, `version` is the maximum.
   const suites = [0x00, 0x04, 0xc0, 0x2b, 0xc0, 0x2f];
   const extensions = [
     ...[0x00, 0x0a, 0x00, 0x04, 0x00, 0x02, 0x00, 0x17],
@@ -273,18 +259,18 @@ async function hello(port: number, version: number): Promise<Uint8Array> {
   const handshake = [1, 0, 0, body.length, ...body];
   using connection = await Deno.connect({ hostname: "127.0.0.1", port });
   await connection.write(Uint8Array.from([0x16, 0x03, 0x01, 0, handshake.length, ...handshake]));
-  const answer = new Uint8Array(64);
-  const n = await connection.read(answer) ?? 0;
-  return answer.subarray(0, n);
+  const response = new Uint8Array(64);
+  const n = await connection.read(response) ?? 0;
+  return response.subarray(0, n);
 }
 
-Deno.test("TLS older than 1.2 is refused with an alert, 1.2 is spoken", async () => {
+Deno.test("accepts TLS 1.2 and rejects older versions", async () => {
   const one = await selfSigned("one", NOW);
   await withListener({ ...one, expiresAt: 0 }, async (_, port) => {
     const [ALERT, HANDSHAKE, PROTOCOL_VERSION] = [0x15, 0x16, 70];
     for (const old of [1, 2]) {
-      const answer = await hello(port, old);
-      assertEquals([answer[0], answer[6]], [ALERT, PROTOCOL_VERSION], `TLS 1.${old - 1}`);
+      const response = await hello(port, old);
+      assertEquals([response[0], response[6]], [ALERT, PROTOCOL_VERSION], `TLS 1.${old - 1}`);
     }
     assertEquals((await hello(port, 3))[0], HANDSHAKE);
   });

@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { chartAnswer } from "../../../../src/dashboard/server/api/chart.ts";
 import { databaseChart } from "../../../../src/dashboard/server/api/database_chart.ts";
-import { Api } from "../../../../src/dashboard/server/api/handler.ts";
-import type { ChartAnswer } from "../../../../src/dashboard/server/api/types.ts";
+import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
+import { FleetStream } from "../../../../src/dashboard/server/api/stream.ts";
+import type { ChartResponse } from "../../../../src/dashboard/server/api/types.ts";
 import { flatten, toChart } from "../../../../src/dashboard/chart/chart.ts";
 import { databaseMachine } from "../../../../src/statechart/machine.ts";
 import { TOP_STATES } from "../../../../src/statechart/vocabulary.ts";
@@ -62,10 +63,11 @@ Deno.test("every way from one top-level state to another is one move, and every 
 });
 
 /** Asks an API for the chart that `chart` makes. */
-function asking(chart: () => Promise<ChartAnswer>): () => Promise<Response | undefined> {
-  const api = new Api({ view: viewOf(() => []), clock: new ManualClock(), chart });
-  const url = new URL("http://127.0.0.1/api/chart");
-  return () => api.answer(new Request(url), url);
+function asking(chart: () => Promise<ChartResponse>): () => Promise<Response | undefined> {
+  const view = viewOf(() => []);
+  const api = apiRoutes(view, new FleetStream({ view, clock: new ManualClock() }), chart);
+  api.onError((error) => Promise.reject(error));
+  return async () => await api.request("/api/chart");
 }
 
 Deno.test("the chart is made once, with what states and effects mean", async () => {
@@ -74,7 +76,7 @@ Deno.test("the chart is made once, with what states and effects mean", async () 
     made++;
     return databaseChart();
   });
-  const answer: ChartAnswer = await (await ask())?.json();
+  const answer: ChartResponse = await (await ask())?.json();
   assertEquals(await (await ask())?.json(), answer);
   assertEquals(made, 1);
   assertEquals(

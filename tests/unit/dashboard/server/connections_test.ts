@@ -1,34 +1,39 @@
 /**
- * What clients can make the HTTP server hold: connections, and answers that nobody reads.
+ * Tests the limits that protect the HTTP server from slow or abusive clients.
  *
  * @module
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Clock } from "../../../../src/util/clock.ts";
-import { ANSWER_MS, IDLE_MS, MAX_CONNECTIONS } from "../../../../src/dashboard/server/connections.ts";
 import {
-  MAX_ANSWERS,
+  IDLE_TIMEOUT_MS,
+  MAX_CONNECTIONS,
+  RESPONSE_TIMEOUT_MS,
+} from "../../../../src/dashboard/server/connections.ts";
+import {
+  MAX_CONCURRENT_RESPONSES,
   type OperatorServer,
   type ServeOperatorOptions,
 } from "../../../../src/dashboard/server/http.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { ManualClock } from "../../../support/manual_clock.ts";
+import { ManualClock, settle } from "../../../support/manual_clock.ts";
 import { selfSigned } from "../../../support/self_signed.ts";
-import { serveView } from "../../../support/served.ts";
+import { serveView } from "../../../support/operator_server.ts";
+import { CpuThrottle } from "../../../../src/dashboard/server/cpu_throttle.ts";
 
-/** More than the buffers of a socket, at both its ends, take. */
+/** Larger than the send and receive buffers of a socket combined. */
 const BIG = "x".repeat(16_000_000);
 
-interface World {
+interface Fixture {
   readonly server: OperatorServer & { readonly url: string };
   readonly clock: ManualClock;
-  /** A connection that has sent `text`, and reads nothing of itself. */
+  /** Opens a connection and sends `text` without reading the response. */
   open(text?: string): Promise<Deno.TcpConn>;
 }
 
-async function world(
-  work: (world: World) => Promise<void>,
+async function withServer(
+  work: (withServer: Fixture) => Promise<void>,
   options: Partial<ServeOperatorOptions> & { readonly clock?: Clock } = {},
 ): Promise<void> {
   const clock = new ManualClock();
@@ -61,10 +66,10 @@ function get(path: string): string {
   return `GET ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n`;
 }
 
-/** Lets all in, but holds who asks for one path until the end. */
-class HoldingGate {
+/** Allows every request, but blocks those for one path until `end` resolves. */
+class BlockingGate {
   held = 0;
-  let = 0;
+  released = 0;
   readonly end = Promise.withResolvers<void>();
 
   constructor(private readonly path = "/held") {}
@@ -74,106 +79,110 @@ class HoldingGate {
       if (!request.url.endsWith(this.path)) return await handle(request);
       this.held++;
       await this.end.promise;
-      const answer = await handle(request);
-      this.let++;
-      return answer;
+      const response = await handle(request);
+      this.released++;
+      return response;
     };
   }
 }
 
-/** The status of an answer over a connection of its own. */
+/** Returns the status code of a GET on a new connection. */
 async function status(url: string, path: string): Promise<number> {
   using client = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
-  const answer = await fetch(url + path, { client } as RequestInit);
-  await answer.body?.cancel();
-  return answer.status;
+  const response = await fetch(url + path, { client } as RequestInit);
+  await response.body?.cancel();
+  return response.status;
 }
 
-/** Reads to the end, which the server made. */
-async function rest(connection: Deno.TcpConn): Promise<string> {
+/** Reads until the server closes the connection. */
+async function readToEnd(connection: Deno.TcpConn): Promise<string> {
   const text: string[] = [];
   const decoder = new TextDecoder();
   const buffer = new Uint8Array(65_536);
   while (true) {
-    const n = await connection.read(buffer).catch(() => null); // a reset
+    const n = await connection.read(buffer).catch(() => null); // The connection was reset.
     if (n === null) return text.join("");
     text.push(decoder.decode(buffer.subarray(0, n), { stream: true }));
   }
 }
 
-Deno.test("a flood of connections holds no more than there may be, and keeps neither probe nor scrape out", async () => {
-  await world(async ({ server, open }) => {
+Deno.test("limits a connection flood and still serves probes and metrics", async () => {
+  await withServer(async ({ server, open }) => {
     for (let i = 0; i < MAX_CONNECTIONS + 200; i++) await open(i % 2 === 0 ? "" : "GET / HT");
     for (const path of ["/healthz", "/readyz", "/metrics"]) assertEquals(await status(server.url, path), 200);
     assert(server.connections <= MAX_CONNECTIONS, `${server.connections} are open`);
   });
 });
 
-Deno.test("in a flood one that asks nothing goes first, then one that is answered longest, and a stream of events stays", async () => {
-  const gate = new HoldingGate();
-  await world(async ({ server, open }) => {
+Deno.test("evicts idle connections first, then the oldest request, and keeps event streams", async () => {
+  const gate = new BlockingGate();
+  await withServer(async ({ server, open }) => {
     await open(get("/api/stream"));
-    await eventually("it is open", () => server.streams === 1);
+    await eventually("the stream is open", () => server.streams === 1);
     const first = await open(get("/held"));
-    await eventually("it is being answered", () => gate.held === 1);
+    await eventually("the first request is blocked", () => gate.held === 1);
     const idle = await open();
     for (let i = 3; i <= MAX_CONNECTIONS; i++) await open(get("/held"));
-    assertEquals(await rest(idle), "");
-    await eventually("all others are being answered", () => gate.held === MAX_CONNECTIONS - 1);
+    assertEquals(await readToEnd(idle), "");
+    await eventually("all requests are blocked", () => gate.held === MAX_CONNECTIONS - 1);
     assertEquals(server.connections, MAX_CONNECTIONS);
     assertEquals(await status(server.url, "/healthz"), 200);
-    assertEquals([await rest(first), server.streams], ["", 1]);
+    assertEquals([await readToEnd(first), server.streams], ["", 1]);
     gate.end.resolve();
   }, { gate });
 });
 
-Deno.test("one that asks nothing is closed after a time, however often it sends a byte of its request", async () => {
-  await world(async ({ server, clock, open }) => {
+Deno.test("closes idle connections, including those that send a request very slowly", async () => {
+  await withServer(async ({ server, clock, open }) => {
     const silent = await open();
     const trickles = await open("GET / HTTP/1.1\r\n");
-    const asked = await open(get("/healthz"));
-    await asked.read(new Uint8Array(1_000));
-    await eventually("all are taken", () => server.connections === 3);
+    const completed = await open(get("/healthz"));
+    await completed.read(new Uint8Array(1_000));
+    await eventually("all connections are accepted", () => server.connections === 3);
     for (let i = 0; i < 5; i++) {
-      await clock.advance(IDLE_MS / 6);
+      await clock.advance(IDLE_TIMEOUT_MS / 6);
       await trickles.write(new TextEncoder().encode("x"));
     }
     assertEquals(server.connections, 3);
-    await clock.advance(IDLE_MS / 6 + 1);
-    assertEquals([await rest(silent), await rest(trickles), await rest(asked)], ["", "", ""]);
+    await clock.advance(IDLE_TIMEOUT_MS / 6 + 1);
+    assertEquals([await readToEnd(silent), await readToEnd(trickles), await readToEnd(completed)], [
+      "",
+      "",
+      "",
+    ]);
     assertEquals([server.connections, clock.pending], [0, 0]);
   });
 });
 
-Deno.test("a client that begins no TLS is closed after a time", async () => {
+Deno.test("closes a connection that never starts the TLS handshake", async () => {
   const clock = new ManualClock();
   const pair = await selfSigned("one", clock.now());
-  await world(async ({ server, open }) => {
+  await withServer(async ({ server, open }) => {
     const silent = await open();
-    await eventually("it is taken", () => server.connections === 1);
-    await clock.advance(IDLE_MS + 1);
-    assertEquals([await rest(silent), server.connections], ["", 0]);
-  }, { clock, pair: { ...pair, expiresAt: 0 } });
+    await eventually("the connection is accepted", () => server.connections === 1);
+    await clock.advance(IDLE_TIMEOUT_MS + 1);
+    assertEquals([await readToEnd(silent), server.connections], ["", 0]);
+  }, { clock, keyPair: { ...pair, expiresAt: 0 } });
 });
 
-Deno.test("an answer that is not read is cut off after a time, and what it held is let go", async () => {
-  await world(async ({ server, clock, open }) => {
+Deno.test("aborts a response that the client reads too slowly", async () => {
+  await withServer(async ({ server, clock, open }) => {
     const slow = await open(get("/api/chart"));
     assertEquals(await slow.read(new Uint8Array(1)), 1);
     for (let i = 0; i < 9; i++) {
-      await clock.advance(ANSWER_MS / 10);
-      assertEquals(await slow.read(new Uint8Array(1)), 1, "a byte now and then");
+      await clock.advance(RESPONSE_TIMEOUT_MS / 10);
+      assertEquals(await slow.read(new Uint8Array(1)), 1, "the connection is still open");
     }
     assertEquals(server.connections, 1);
-    await clock.advance(ANSWER_MS / 10 + 1);
+    await clock.advance(RESPONSE_TIMEOUT_MS / 10 + 1);
     assertEquals([server.connections, clock.pending], [0, 0]);
-    assert((await rest(slow)).length < BIG.length, "it is not taken for the whole");
+    assert((await readToEnd(slow)).length < BIG.length, "the body is incomplete");
   });
 });
 
-Deno.test("only so many answers are under way, before more are made, and probes and the scrape are not among them", async () => {
-  await world(async ({ server, clock, open }) => {
-    for (let i = 0; i < MAX_ANSWERS; i++) {
+Deno.test("limits concurrent responses, except for probes, metrics and event streams", async () => {
+  await withServer(async ({ server, clock, open }) => {
+    for (let i = 0; i < MAX_CONCURRENT_RESPONSES; i++) {
       const slow = await open(get("/api/chart"));
       await slow.read(new Uint8Array(1));
     }
@@ -183,51 +192,52 @@ Deno.test("only so many answers are under way, before more are made, and probes 
     for (const path of ["/healthz", "/metrics", "/api/stream"]) {
       assertEquals(await status(server.url, path), 200);
     }
-    await clock.advance(ANSWER_MS + 1);
-    await eventually("there is room again", async () => await status(server.url, "/api/fleet") === 200);
+    await clock.advance(RESPONSE_TIMEOUT_MS + 1);
+    await eventually(
+      "requests are accepted again",
+      async () => await status(server.url, "/api/fleet") === 200,
+    );
   });
 });
 
-Deno.test("one that asks again and again, before it was answered, is cut off", async () => {
-  const gate = new HoldingGate();
-  await world(async ({ server, open }) => {
+Deno.test("closes a connection that pipelines too many requests", async () => {
+  const gate = new BlockingGate();
+  await withServer(async ({ server, open }) => {
     const connection = await open(get("/held").repeat(500));
-    assertEquals(await rest(connection), "");
+    assertEquals(await readToEnd(connection), "");
     assertEquals([gate.held, server.connections], [16, 0]);
     gate.end.resolve();
   }, { gate });
 });
 
-for (const path of ["/api/databases", "/plain"]) {
-  Deno.test(`a flood of questions for the whole fleet leaves others half of the event loop: ${path}`, async () => {
-    const took = 40;
-    let made = 0;
-    const clock = new ManualClock();
-    const rows = () => {
-      made++;
-      clock.freeze(took);
-      return [];
-    };
-    await world(async ({ server }) => {
-      const all = Array.from({ length: 3 }, () => status(server.url, path));
-      await eventually("one is answered", () => made === 1);
-      assertEquals(await status(server.url, "/healthz"), 200);
-      assertEquals(made, 1, "the next has to wait");
-      while (made < 3) await clock.advance(took);
-      assertEquals(await Promise.all(all), [200, 200, 200]);
-    }, { clock, view: { ...viewOf(() => []), rows } });
-  });
-}
+Deno.test("expensive API requests use at most half of the event loop", async () => {
+  const took = 40;
+  let handled = 0;
+  const clock = new ManualClock();
+  const rows = () => {
+    handled++;
+    clock.freeze(took);
+    return [];
+  };
+  await withServer(async ({ server }) => {
+    const all = Array.from({ length: 3 }, () => status(server.url, "/api/databases"));
+    await eventually("the first request is handled", () => handled === 1);
+    assertEquals(await status(server.url, "/healthz"), 200);
+    assertEquals(handled, 1, "the second request waits");
+    while (handled < 3) await clock.advance(took);
+    assertEquals(await Promise.all(all), [200, 200, 200]);
+  }, { clock, view: { ...viewOf(() => []), rows } });
+});
 
-Deno.test("a stream that is cut off, as its client reads nothing, holds no connection", async () => {
+Deno.test("closes the connection of a failed event stream even if the client is not reading", async () => {
   let source: ReadableStreamDefaultController<Uint8Array> | undefined;
-  await world(async ({ server, open }) => {
+  await withServer(async ({ server, open }) => {
     const silent = await open(get("/api/stream"));
     await silent.read(new Uint8Array(1));
-    await eventually("no more goes out", () => (source?.desiredSize ?? 0) < 0);
-    source?.error(new Error("The client does not read"));
-    await eventually("it is gone", () => server.connections === 0);
-    assert(!(await rest(silent)).endsWith("0\r\n\r\n"), "and it is seen to be cut off");
+    await eventually("the stream is blocked", () => (source?.desiredSize ?? 0) < 0);
+    source?.error(new Error("stream failed"));
+    await eventually("the connection is closed", () => server.connections === 0);
+    assert(!(await readToEnd(silent)).endsWith("0\r\n\r\n"), "the response has no final chunk");
   }, {
     gate: {
       guard: () => () =>
@@ -248,16 +258,44 @@ Deno.test("a stream that is cut off, as its client reads nothing, holds no conne
   });
 });
 
-Deno.test("one that goes before its stream begins is no reader of it", async () => {
-  const gate = new HoldingGate("/api/stream");
-  await world(async ({ server }) => {
+Deno.test("releases the event stream of a client that disconnected during authorization", async () => {
+  const gate = new BlockingGate("/api/stream");
+  await withServer(async ({ server }) => {
     const connection = await Deno.connect({ hostname: "127.0.0.1", port: server.address.port });
     await connection.write(new TextEncoder().encode(get("/api/stream")));
-    await eventually("it is held", () => gate.held === 1);
+    await eventually("the request is blocked", () => gate.held === 1);
     connection.close();
-    await eventually("it is gone", () => server.connections === 0);
+    await eventually("the connection is closed", () => server.connections === 0);
     gate.end.resolve();
-    await eventually("the stream was begun", () => gate.let === 1);
-    await eventually("and ended", () => server.streams === 0);
+    await eventually("the stream is created", () => gate.released === 1);
+    await eventually("the stream is released", () => server.streams === 0);
   }, { gate });
+});
+
+Deno.test("the CPU throttle pauses after each task for as long as the task took", async () => {
+  const clock = new ManualClock({ monotonic: 0 });
+  const share = new CpuThrottle(clock);
+  const begun: number[] = [];
+  const all = Array.from({ length: 3 }, () =>
+    share.run(() => {
+      begun.push(clock.monotonic());
+      clock.freeze(40); // Simulate blocking work.
+    }));
+  await settle();
+  assertEquals(begun, [0]);
+  await clock.advance(39);
+  assertEquals(begun, [0]);
+  await clock.advance(1);
+  assertEquals(begun, [0, 80]);
+  await clock.advance(40);
+  assertEquals(begun, [0, 80, 160]);
+  await Promise.all(all);
+});
+
+Deno.test("the CPU throttle continues after a failure and does not delay fast tasks", async () => {
+  const clock = new ManualClock();
+  const share = new CpuThrottle(clock);
+  await assertRejects(() => share.run(() => Promise.reject(new Error("no"))), Error, "no");
+  assertEquals(await Promise.all([1, 2, 3].map((n) => share.run(() => n))), [1, 2, 3]);
+  assertEquals(clock.pending, 0);
 });

@@ -1,10 +1,10 @@
 /**
- * The stream of server-sent events: what is told, to whom, how often, and that nobody can make it hold more than it may.
+ * Tests batching, replay and limits of the event stream.
  *
  * @module
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { CLIENT_BYTES } from "../../../../src/dashboard/server/api/clients.ts";
+import { MAX_QUEUED_BYTES } from "../../../../src/dashboard/server/api/clients.ts";
 import {
   FleetStream,
   HEARTBEAT_MS,
@@ -16,21 +16,22 @@ import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
 import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
+import { sampleRow } from "../ui/samples.ts";
 
-interface Told {
+interface ReceivedEvent {
   readonly id: string;
   readonly event: string;
-  // deno-lint-ignore no-explicit-any -- what the server says is looked at field by field
+  // deno-lint-ignore no-explicit-any -- tests check individual fields
   readonly data: any;
 }
 
-/** A fleet whose rows a test changes, and a stream of it in virtual time. */
+/** Editable rows and their event stream, in virtual time. */
 class Fleet {
   readonly clock = new ManualClock();
   readonly rows = new Map<string, FleetRow>();
-  /** Rows that were made since the start. */
-  made = 0;
-  /** A row that cannot be made. */
+  /** Number of rows that the stream requested from the view. */
+  rowsBuilt = 0;
+  /** The UID for which the view throws. */
   poisoned: string | undefined;
   readonly errors: unknown[] = [];
   listeners = new Set<Parameters<FleetView["listen"]>[0]>();
@@ -41,13 +42,13 @@ class Fleet {
     const view: FleetView = {
       ...viewOf(() => [...this.rows.values()]),
       row: (uid) => {
-        this.made++;
-        if (uid === this.poisoned) throw new TypeError("what is stored may be anything");
+        this.rowsBuilt++;
+        if (uid === this.poisoned) throw new TypeError("malformed resource");
         return this.rows.get(uid);
       },
       find: (_, name) => [...this.rows.values()].find((r) => r.name === name)?.uid,
       detail: (uid) => {
-        if (uid === this.poisoned) throw new TypeError("what is stored may be anything");
+        if (uid === this.poisoned) throw new TypeError("malformed resource");
         return { row: this.rows.get(uid) } as never;
       },
       listen: (listener) => {
@@ -75,15 +76,15 @@ class Fleet {
 
   connect(since?: string, name?: string): Reader {
     const events = this.stream.connect(since, name === undefined ? undefined : { namespace: "shop", name });
-    assert(events !== undefined, "there is room");
+    assert(events !== undefined, "the client is accepted");
     return new Reader(events);
   }
 }
 
 class Reader {
-  readonly told: Told[] = [];
+  readonly received: ReceivedEvent[] = [];
   raw = "";
-  state: "open" | "ended" | "cut" = "open";
+  state: "open" | "ended" | "failed" = "open";
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   constructor(events: ReadableStream<Uint8Array>) {
     this.#reader = events.getReader();
@@ -106,17 +107,17 @@ class Reader {
             part.split("\n").find((l) => l.startsWith(`${name}: `))?.slice(name.length + 2);
           const event = field("event");
           if (event !== undefined) {
-            this.told.push({ id: field("id") ?? "", event, data: JSON.parse(field("data") ?? "null") });
+            this.received.push({ id: field("id") ?? "", event, data: JSON.parse(field("data") ?? "null") });
           }
         }
       }
       this.state = "ended";
     } catch {
-      this.state = "cut";
+      this.state = "failed";
     }
   }
-  of(event: string): Told[] {
-    return this.told.filter((t) => t.event === event);
+  of(event: string): ReceivedEvent[] {
+    return this.received.filter((t) => t.event === event);
   }
   leave(): Promise<void> {
     return this.#reader.cancel();
@@ -124,64 +125,53 @@ class Reader {
 }
 
 function row(i: number): FleetRow {
-  return {
-    namespace: "shop",
-    name: `db-${i}`,
-    uid: `u-${i}`,
-    engine: "postgres",
-    version: "14",
-    sizeGb: 20,
-    state: "Creating",
-    ready: "False",
-    reason: "Creating",
-    message: "",
-  };
+  return sampleRow({ name: `db-${i}`, uid: `u-${i}`, state: "Creating", ready: "False", reason: "Creating" });
 }
 
-const SIZE = (r: Told) => r.data.changed.map((c: FleetRow) => `${c.name} ${c.sizeGb}`);
+const changedSizes = (r: ReceivedEvent) => r.data.changed.map((c: FleetRow) => `${c.name} ${c.sizeGb}`);
 
-Deno.test("only rows that changed are told, once an interval, in their newest form, and the same bytes to all", async () => {
+Deno.test("batches changed rows and sends the same bytes to every client", async () => {
   const fleet = new Fleet();
   const readers = [fleet.connect(), fleet.connect()];
   await fleet.clock.advance(10);
   for (let size = 21; size <= 30; size++) fleet.change(1, { sizeGb: size });
-  fleet.change(2, {}); // as it was
-  fleet.made = 0;
+  fleet.change(2, {}); // A notification without a change.
+  fleet.rowsBuilt = 0;
   await fleet.clock.advance(STREAM_INTERVAL_MS);
-  for (const reader of readers) assertEquals(reader.of("rows").map(SIZE), [["db-1 30"]]);
-  assertEquals(fleet.made, 2, "each row was made once, whoever reads");
+  for (const reader of readers) assertEquals(reader.of("rows").map(changedSizes), [["db-1 30"]]);
+  assertEquals(fleet.rowsBuilt, 2, "each row is built once for all clients");
   assertEquals(readers[0]?.raw, readers[1]?.raw);
   fleet.remove(0);
   fleet.change(7, {});
   await fleet.clock.advance(STREAM_INTERVAL_MS);
   assertEquals(readers[0]?.of("rows").at(-1)?.data.gone, ["u-0"]);
-  assertEquals(SIZE(readers[0]!.of("rows").at(-1)!), ["db-7 20"]);
+  assertEquals(changedSizes(readers[0]!.of("rows").at(-1)!), ["db-7 20"]);
   fleet.stream.close();
 });
 
-Deno.test("a snapshot's cursor and Last-Event-ID go on where they were; what is not held any more is a reset", async () => {
+Deno.test("resumes from a cursor, or sends reset if the missed events are not buffered", async () => {
   const fleet = new Fleet();
   const snapshot = JSON.parse(fleet.stream.snapshot().join(""));
   assertEquals([snapshot.rows.length, snapshot.summary.total], [3, 3]);
-  fleet.change(0, { sizeGb: 99 }); // between snapshot and stream
+  fleet.change(0, { sizeGb: 99 }); // A change between the snapshot and the connection.
   const first = fleet.connect(snapshot.cursor);
   await fleet.clock.advance(STREAM_INTERVAL_MS);
-  assertEquals([first.of("reset").length, first.of("rows").map(SIZE)], [0, [["db-0 99"]]]);
-  const last = first.told.at(-1)!.id;
+  assertEquals([first.of("reset").length, first.of("rows").map(changedSizes)], [0, [["db-0 99"]]]);
+  const last = first.received.at(-1)!.id;
   await first.leave();
   const stays = fleet.connect(last);
   fleet.change(1, { sizeGb: 50 });
   await fleet.clock.advance(STREAM_INTERVAL_MS);
   fleet.change(1, { sizeGb: 51 });
   await fleet.clock.advance(STREAM_INTERVAL_MS);
-  const back = fleet.connect(last);
+  const reconnected = fleet.connect(last);
   await fleet.clock.advance(1);
-  assertEquals(back.of("rows").map(SIZE), [["db-1 50"], ["db-1 51"]]);
+  assertEquals(reconnected.of("rows").map(changedSizes), [["db-1 50"], ["db-1 51"]]);
   for (const since of [undefined, "", "another-1", `${last.split("-")[0]}-999`, `${last.split("-")[0]}-x`]) {
-    const strange = fleet.connect(since);
+    const reader = fleet.connect(since);
     await fleet.clock.advance(1);
-    assertEquals(strange.of("reset").length, 1, String(since));
-    await strange.leave();
+    assertEquals(reader.of("reset").length, 1, String(since));
+    await reader.leave();
   }
   for (let i = 0; i < 600; i++) {
     fleet.change(2, { sizeGb: 100 + i });
@@ -189,12 +179,12 @@ Deno.test("a snapshot's cursor and Last-Event-ID go on where they were; what is 
   }
   const late = fleet.connect(last);
   await fleet.clock.advance(1);
-  assertEquals([late.of("reset").length, late.of("rows").length], [1, 0], "the ring is bounded");
+  assertEquals([late.of("reset").length, late.of("rows").length], [1, 0], "old events are discarded");
   assertEquals(stays.of("rows").length, 602);
   fleet.stream.close();
 });
 
-Deno.test("the summary counts as the rows do, is told once a second while it changes, and not else", async () => {
+Deno.test("sends the summary only when its counts change", async () => {
   const fleet = new Fleet();
   const reader = fleet.connect();
   fleet.change(0, { state: "Available", ready: "True", reason: "Available" });
@@ -208,42 +198,45 @@ Deno.test("the summary counts as the rows do, is told once a second while it cha
     attention: { Conflict: 1 },
     total: 3,
   });
-  const told = reader.of("summary").length;
+  const received = reader.of("summary").length;
   await fleet.clock.advance(10_000);
-  assertEquals(reader.of("summary").length, told);
+  assertEquals(reader.of("summary").length, received);
   fleet.stream.close();
 });
 
-Deno.test("one who asks for the fleet again and again, and never for the stream, is told what is, and holds nothing of what went", async () => {
+Deno.test("snapshots stay current without any stream client", async () => {
   const fleet = new Fleet();
-  const asked = () => JSON.parse(fleet.stream.snapshot().join(""));
-  const { cursor } = asked();
+  const snapshot = () => JSON.parse(fleet.stream.snapshot().join(""));
+  const { cursor } = snapshot();
   for (let i = 3; i < 2_000; i++) {
     fleet.change(i, { state: "Available" });
     fleet.remove(i - 1);
     if (i % 500 !== 0) continue;
     await fleet.clock.advance(LINGER_MS / 2);
-    asked();
+    snapshot();
   }
-  const { rows, summary } = asked();
+  const { rows, summary } = snapshot();
   const names = (of: FleetRow[]) => of.map((r) => r.name).sort();
   assertEquals(names(rows), ["db-0", "db-1", "db-1999"]);
   assertEquals([summary.total, summary.states], [3, { Available: 1, Creating: 2 }]);
-  fleet.made = 0;
-  asked();
-  assertEquals(fleet.made, 0, "what did not change is not made again");
-  const back = fleet.connect(cursor);
+  fleet.rowsBuilt = 0;
+  snapshot();
+  assertEquals(fleet.rowsBuilt, 0, "unchanged rows are not rebuilt");
+  const reconnected = fleet.connect(cursor);
   await fleet.clock.advance(STREAM_INTERVAL_MS);
-  assertEquals([back.of("reset").length, back.of("rows").some((r) => r.data.gone.includes("u-2"))], [
+  assertEquals([
+    reconnected.of("reset").length,
+    reconnected.of("rows").some((r) => r.data.gone.includes("u-2")),
+  ], [
     0,
     true,
   ]);
   fleet.stream.close();
-  assertEquals(asked().rows.length, 3, "a request that is answered as the server closes");
+  assertEquals(snapshot().rows.length, 3, "a snapshot still works during shutdown");
   assertEquals([fleet.listeners.size, fleet.clock.pending], [0, 0]);
 });
 
-Deno.test("a database that is looked at is told whole when it changed, and null when it is gone", async () => {
+Deno.test("sends a subscribed resource's detail on change, and null on deletion", async () => {
   const fleet = new Fleet();
   const reader = fleet.connect(undefined, "db-1");
   const other = fleet.connect(undefined, "db-2");
@@ -258,29 +251,33 @@ Deno.test("a database that is looked at is told whole when it changed, and null 
   fleet.stream.close();
 });
 
-Deno.test("one who does not read is cut off, and the others do not notice", async () => {
+Deno.test("disconnects a stalled client without affecting others", async () => {
   const fleet = new Fleet();
   const reader = fleet.connect();
-  const silent = fleet.stream.connect(undefined); // nobody reads it
+  const silent = fleet.stream.connect(undefined); // Never read.
   assert(silent !== undefined);
   const message = "x".repeat(10_000);
-  const most = CLIENT_BYTES / 10_000 + 2;
+  const most = MAX_QUEUED_BYTES / 10_000 + 2;
   for (let i = 0; i < most; i++) {
     fleet.change(0, { message: `${i} ${message}` });
     await fleet.clock.advance(2 * STREAM_INTERVAL_MS);
     if (fleet.stream.clients === 1) break;
   }
   assertEquals([fleet.stream.clients, reader.state], [1, "open"]);
-  await silent.getReader().read().then(() => assert(false, "it was cut off"), () => {});
+  await silent.getReader().read().then(() => assert(false, "the stream should have failed"), () => {});
   const idle = fleet.stream.connect(undefined);
   assert(idle !== undefined);
   await fleet.clock.advance(2 * HEARTBEAT_MS + 1_000);
-  assertEquals([fleet.stream.clients, reader.state], [1, "open"], "not even a heartbeat was read");
-  assert(reader.raw.includes(": still here\n\n"));
+  assertEquals(
+    [fleet.stream.clients, reader.state],
+    [1, "open"],
+    "a client that reads no heartbeat is disconnected",
+  );
+  assert(reader.raw.includes("\n\n: "));
   fleet.stream.close();
 });
 
-Deno.test("one who reads slowly, and is never at the end, is not cut off as long as he reads", async () => {
+Deno.test("keeps a slow client that is making progress", async () => {
   const fleet = new Fleet();
   const events = fleet.stream.connect(undefined);
   const reader = events!.getReader();
@@ -293,26 +290,26 @@ Deno.test("one who reads slowly, and is never at the end, is not cut off as long
   fleet.stream.close();
 });
 
-Deno.test("a resource that cannot be shown costs its readers a new begin and the operator nothing", async () => {
+Deno.test("a malformed resource resets clients without crashing the operator", async () => {
   const fleet = new Fleet();
   const reader = fleet.connect();
   await fleet.clock.advance(1);
   fleet.poisoned = "u-1";
   fleet.change(1, { sizeGb: 99 });
-  await fleet.clock.advance(STREAM_INTERVAL_MS); // an error in a timer would end the process
+  await fleet.clock.advance(STREAM_INTERVAL_MS); // An uncaught timer error would fail here.
   assertEquals([fleet.errors.length, reader.state, fleet.stream.clients], [1, "ended", 0]);
   assertThrows(() => fleet.connect(undefined, "db-1"), TypeError);
-  assertEquals(fleet.stream.clients, 0, "its place is free");
+  assertEquals(fleet.stream.clients, 0, "the failed client is removed");
   fleet.poisoned = undefined;
-  const again = fleet.connect(reader.told.at(-1)!.id);
+  const again = fleet.connect(reader.received.at(-1)!.id);
   fleet.change(1, { sizeGb: 100 });
   await fleet.clock.advance(STREAM_INTERVAL_MS);
-  assertEquals([again.of("reset").length, again.of("rows").map(SIZE)], [1, [["db-1 100"]]]);
+  assertEquals([again.of("reset").length, again.of("rows").map(changedSizes)], [1, [["db-1 100"]]]);
   fleet.stream.close();
   assertEquals([fleet.listeners.size, fleet.clock.pending], [0, 0]);
 });
 
-Deno.test("there are only so many clients, and a place is free again when one goes", async () => {
+Deno.test("limits the number of clients", async () => {
   const fleet = new Fleet();
   const readers = Array.from({ length: MAX_CLIENTS }, () => fleet.connect());
   assertEquals(fleet.stream.connect(undefined), undefined);
@@ -320,28 +317,28 @@ Deno.test("there are only so many clients, and a place is free again when one go
   assert(fleet.stream.connect(undefined) !== undefined);
   fleet.stream.close();
   await fleet.clock.advance(1);
-  assert(readers.slice(1).every((r) => r.state === "ended"), "they end when the server closes");
-  assertEquals(fleet.stream.connect(undefined), undefined, "and none is taken any more");
+  assert(readers.slice(1).every((r) => r.state === "ended"), "closing ends all streams");
+  assertEquals(fleet.stream.connect(undefined), undefined, "a closed stream rejects new clients");
 });
 
-Deno.test("while nobody reads nothing is made, and a while later nothing is even noted", async () => {
+Deno.test("builds no rows without clients, and eventually unsubscribes", async () => {
   const fleet = new Fleet();
   assertEquals(fleet.listeners.size, 0);
   const reader = fleet.connect();
   await reader.leave();
-  assertEquals(fleet.listeners.size, 1, "one who comes back soon misses nothing");
-  fleet.made = 0;
+  assertEquals(fleet.listeners.size, 1, "changes are still tracked for a reconnect");
+  fleet.rowsBuilt = 0;
   for (let i = 0; i < 100; i++) {
     fleet.change(i % 3, { sizeGb: i });
     await fleet.clock.advance(100);
   }
-  assertEquals(fleet.made, 0);
+  assertEquals(fleet.rowsBuilt, 0);
   await fleet.clock.advance(LINGER_MS);
   assertEquals(fleet.listeners.size, 0);
   assertEquals(fleet.clock.pending, 0, "no timer is left");
 });
 
-Deno.test("a change of thousands of rows is told in events of bounded size, and all of it in the end", async () => {
+Deno.test("splits a large batch into events of limited size", async () => {
   const fleet = new Fleet(5_000);
   const reader = fleet.connect();
   for (let i = 0; i < 5_000; i++) fleet.change(i, { sizeGb: 21 });

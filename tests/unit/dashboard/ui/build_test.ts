@@ -1,14 +1,14 @@
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { buildPage } from "../../../../tools/build_dashboard.ts";
+import { buildDashboard } from "../../../../tools/build_dashboard.ts";
 
-/** What the whole page may weigh, compressed, in bytes. */
+/** Maximum compressed size of the dashboard, in bytes. */
 const LIMIT = 200_000;
 
-Deno.test("the page builds from npm alone, stays small, and has nothing inline and nothing from elsewhere", async () => {
+Deno.test("the build is small, reproducible and has no inline code or external resources", async () => {
   const folder = await Deno.makeTempDir();
   try {
     const target = new URL(`file://${folder}/page/`);
-    const built = await buildPage(target);
+    const built = await buildDashboard(target);
     const total = built.reduce((sum, { gzipped }) => sum + gzipped, 0);
     assert(total < LIMIT, `${total} bytes compressed`);
     const html = await Deno.readTextFile(new URL("index.html", target));
@@ -18,14 +18,14 @@ Deno.test("the page builds from npm alone, stays small, and has nothing inline a
     for (const path of named) {
       assertMatch(path, /\.[0-9a-f]{12}\.(js|css|svg)$/);
       const text = await Deno.readTextFile(new URL(path, target));
-      // The namespaces of SVG and MathML are names, not addresses; nothing is loaded from them.
+      // XML namespace URIs are never fetched.
       const addresses = (text.match(/https?:\/\/[\w./-]*/g) ?? []).filter((each) =>
         !/^https?:\/\/www\.w3\.org\//.test(each)
       );
       assertEquals(addresses, [], path);
       assertNotMatch(text, /@import|\beval\(|new Function\(/);
     }
-    const again = await buildPage(target);
+    const again = await buildDashboard(target);
     assertEquals(
       again.map(({ name }) => name),
       built.map(({ name }) => name),

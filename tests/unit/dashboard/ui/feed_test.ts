@@ -4,6 +4,8 @@ import { type Connection, Feed, type FeedSource } from "../../../../src/dashboar
 import type { DatabaseDetail, FleetRow, FleetSummary } from "../../../../src/dashboard/server/api/types.ts";
 import { sampleDetail } from "./sample_database.ts";
 import { NOW, sampleRow, sampleSummary } from "./samples.ts";
+import { PausableInterval } from "../../../../src/dashboard/ui/live/interval.ts";
+import { ManualClock } from "../../../support/manual_clock.ts";
 
 class Source implements FeedSource {
   readyState = 0;
@@ -26,17 +28,17 @@ class Source implements FeedSource {
   }
 }
 
-/** A browser that a test turns by hand. */
-class World {
+/** A feed whose network, timers and animation frames the test controls. */
+class FakeBrowser {
   readonly sources: Source[] = [];
   readonly frames: (() => void)[] = [];
   readonly timers: { work: () => void; ms: number }[] = [];
   snapshots: FleetRow[][] = [];
   fails = false;
-  /** Snapshots are answered once this is. */
+  /** Delays snapshot responses until it resolves. */
   hold: Promise<void> | undefined;
   rows: FleetRow[] = [];
-  rowsTold = 0;
+  rowUpdates = 0;
   summary: FleetSummary | undefined;
   database: DatabaseDetail | null | undefined;
   readonly connections: Connection[] = [];
@@ -51,7 +53,7 @@ class World {
         });
         await Promise.race([this.hold, aborted]);
       }
-      if (this.fails) throw new Error("no answer");
+      if (this.fails) throw new Error("request failed");
       const rows = this.snapshots.shift() ?? [];
       return { cursor: "run-7", at: "", rows, summary: sampleSummary(rows) };
     },
@@ -74,7 +76,7 @@ class World {
   }, {
     rows: (rows) => {
       this.rows = [...rows.values()];
-      this.rowsTold++;
+      this.rowUpdates++;
     },
     summary: (summary) => this.summary = summary,
     database: (detail) => this.database = detail,
@@ -92,142 +94,167 @@ class World {
   }
 }
 
-/** Promises that are settled run on. */
-const turn = () => new Promise<void>((done) => setImmediate(done));
+/** Lets pending promise callbacks run. */
+const flush = () => new Promise<void>((done) => setImmediate(done));
 
-async function begun(rows: FleetRow[]): Promise<World> {
-  const world = new World();
-  world.snapshots.push(rows);
-  world.feed.follow(undefined);
-  await turn();
-  world.source.readyState = 1;
-  world.source.emit("open");
-  return world;
+async function connected(rows: FleetRow[]): Promise<FakeBrowser> {
+  const browser = new FakeBrowser();
+  browser.snapshots.push(rows);
+  browser.feed.follow(undefined);
+  await flush();
+  browser.source.readyState = 1;
+  browser.source.emit("open");
+  return browser;
 }
 
-Deno.test("the stream begins where the snapshot ends, and a thousand changes are one painting", async () => {
-  const world = await begun([sampleRow({ uid: "1" }), sampleRow({ uid: "2" })]);
-  assertEquals(world.source.path, "/api/stream?cursor=run-7");
-  assertEquals(world.connections, [{ state: "live" }]);
-  const told = world.rowsTold;
+Deno.test("streams from the snapshot's cursor and applies changes once per frame", async () => {
+  const browser = await connected([sampleRow({ uid: "1" }), sampleRow({ uid: "2" })]);
+  assertEquals(browser.source.path, "/api/stream?cursor=run-7");
+  assertEquals(browser.connections, [{ state: "live" }]);
+  const updates = browser.rowUpdates;
   for (let i = 0; i < 1_000; i++) {
-    world.source.emit(
+    browser.source.emit(
       "rows",
       { changed: [sampleRow({ uid: "1", message: `step ${i}` })], gone: [] },
       `run-${8 + i}`,
     );
   }
-  assertEquals([world.rowsTold, world.frames.length], [told, 1]);
-  world.paint();
-  assertEquals(world.rowsTold, told + 1);
-  assertEquals(world.rows.map((row) => [row.uid, row.message])[0], ["1", "step 999"]);
-  world.source.emit("rows", { changed: [], gone: ["1"] });
-  world.paint();
-  assertEquals(world.rows.map((row) => row.uid), ["2"]);
+  assertEquals([browser.rowUpdates, browser.frames.length], [updates, 1]);
+  browser.paint();
+  assertEquals(browser.rowUpdates, updates + 1);
+  assertEquals(browser.rows.map((row) => [row.uid, row.message])[0], ["1", "step 999"]);
+  browser.source.emit("rows", { changed: [], gone: ["1"] });
+  browser.paint();
+  assertEquals(browser.rows.map((row) => row.uid), ["2"]);
 });
 
-Deno.test("a row that is gone and comes again before the painting stays", async () => {
-  const world = await begun([sampleRow({ uid: "1" })]);
-  world.source.emit("rows", { changed: [], gone: ["1"] });
-  world.source.emit("rows", { changed: [sampleRow({ uid: "1", message: "again" })], gone: [] });
-  world.paint();
-  assertEquals(world.rows.map((row) => row.message), ["again"]);
+Deno.test("keeps a row that is removed and added again within one frame", async () => {
+  const browser = await connected([sampleRow({ uid: "1" })]);
+  browser.source.emit("rows", { changed: [], gone: ["1"] });
+  browser.source.emit("rows", { changed: [sampleRow({ uid: "1", message: "again" })], gone: [] });
+  browser.paint();
+  assertEquals(browser.rows.map((row) => row.message), ["again"]);
 });
 
-Deno.test("a stream that breaks says since when, and is live again without a new snapshot when the browser resumes it", async () => {
-  const world = await begun([sampleRow()]);
-  world.now += 5_000;
-  world.source.emit("error");
-  // The browser tries every two seconds; each failure is an error, and none of them puts off the word.
-  world.now += 2_000;
-  world.source.emit("error");
-  assertEquals([world.connections.length, world.timers.length], [1, 1]);
-  world.timers.splice(0).at(-1)?.work();
-  world.now += 5_000;
-  world.source.emit("error");
-  assertEquals(world.connections.slice(1), [{ state: "lost", since: NOW + 5_000 }]);
-  world.source.emit("open");
-  assertEquals(world.connections.at(-1), { state: "live" });
-  assertEquals(world.sources.length, 1);
+Deno.test("reports a lost connection and resumes without a new snapshot", async () => {
+  const browser = await connected([sampleRow()]);
+  browser.now += 5_000;
+  browser.source.emit("error");
+  // Each failed reconnect raises another error, which must not restart the grace period.
+  browser.now += 2_000;
+  browser.source.emit("error");
+  assertEquals([browser.connections.length, browser.timers.length], [1, 1]);
+  browser.timers.splice(0).at(-1)?.work();
+  browser.now += 5_000;
+  browser.source.emit("error");
+  assertEquals(browser.connections.slice(1), [{ state: "lost", since: NOW + 5_000 }]);
+  browser.source.emit("open");
+  assertEquals(browser.connections.at(-1), { state: "live" });
+  assertEquals(browser.sources.length, 1);
 });
 
-Deno.test("a stream that the browser gives up is begun anew, and the waits between tries grow and end", async () => {
-  const world = await begun([sampleRow({ uid: "1" })]);
-  world.fails = true;
-  world.source.readyState = 2;
-  world.source.emit("error");
+Deno.test("reloads with capped exponential backoff after the stream closes", async () => {
+  const browser = await connected([sampleRow({ uid: "1" })]);
+  browser.fails = true;
+  browser.source.readyState = 2;
+  browser.source.emit("error");
   const waits: number[] = [];
   for (let i = 0; i < 8; i++) {
-    const timer = world.timers.splice(0).at(-1);
+    const timer = browser.timers.splice(0).at(-1);
     assert(timer);
     waits.push(timer.ms);
     timer.work();
-    await turn();
+    await flush();
   }
   assertEquals(waits, [1_000, 2_000, 4_000, 8_000, 16_000, 20_000, 20_000, 20_000]);
-  world.fails = false;
-  world.snapshots.push([sampleRow({ uid: "2" })]);
-  world.timers.splice(0).at(-1)?.work();
-  await turn();
-  assertEquals(world.rows.map((row) => row.uid), ["2"]);
+  browser.fails = false;
+  browser.snapshots.push([sampleRow({ uid: "2" })]);
+  browser.timers.splice(0).at(-1)?.work();
+  await flush();
+  assertEquals(browser.rows.map((row) => row.uid), ["2"]);
 });
 
-Deno.test("who goes to a database before the first snapshot is here is told of no lost connection", async () => {
-  const world = new World();
+Deno.test("navigating during the first load does not report a lost connection", async () => {
+  const browser = new FakeBrowser();
   const held = Promise.withResolvers<void>();
-  world.hold = held.promise;
-  world.feed.follow(undefined);
-  await turn();
-  world.feed.follow("shop/orders"); // begins anew
-  await turn();
-  world.snapshots.push([sampleRow({ uid: "1" })]);
+  browser.hold = held.promise;
+  browser.feed.follow(undefined);
+  await flush();
+  browser.feed.follow("shop/orders"); // Aborts the first request.
+  await flush();
+  browser.snapshots.push([sampleRow({ uid: "1" })]);
   held.resolve();
-  await turn();
-  await turn();
-  assertEquals([world.connections, world.timers.length], [[], 0]);
-  assertEquals(world.sources.map((source) => source.path), [
+  await flush();
+  await flush();
+  assertEquals([browser.connections, browser.timers.length], [[], 0]);
+  assertEquals(browser.sources.map((source) => source.path), [
     "/api/stream?cursor=run-7&database=shop%2Forders",
   ]);
 });
 
-Deno.test("a gap that the server cannot fill leads to a new snapshot", async () => {
-  const world = await begun([sampleRow({ uid: "1" })]);
-  world.snapshots.push([sampleRow({ uid: "2" })]);
-  world.now += 60_000;
-  world.source.emit("reset");
-  await turn();
-  assertEquals(world.rows.map((row) => row.uid), ["2"]);
-  assertEquals(world.sources.length, 2);
-  assert(world.sources[0]?.closed);
-  // One that comes again at once does not make the page ask without a pause.
-  world.source.emit("reset");
-  await turn();
-  assertEquals([world.sources.length, world.timers.map((timer) => timer.ms)], [2, [1_000]]);
+Deno.test("loads a new snapshot after a reset", async () => {
+  const browser = await connected([sampleRow({ uid: "1" })]);
+  browser.snapshots.push([sampleRow({ uid: "2" })]);
+  browser.now += 60_000;
+  browser.source.emit("reset");
+  await flush();
+  assertEquals(browser.rows.map((row) => row.uid), ["2"]);
+  assertEquals(browser.sources.length, 2);
+  assert(browser.sources[0]?.closed);
+  // An immediate second reset causes a backoff.
+  browser.source.emit("reset");
+  await flush();
+  assertEquals([browser.sources.length, browser.timers.map((timer) => timer.ms)], [2, [1_000]]);
 });
 
-Deno.test("who does not look on holds no stream, and goes on from where it was", async () => {
-  const world = await begun([sampleRow({ uid: "1" })]);
-  world.source.emit("rows", { changed: [], gone: [] }, "run-9");
-  world.feed.pause();
-  assert(world.source.closed);
-  world.feed.follow("shop/orders");
-  assertEquals(world.sources.length, 1);
-  world.feed.resume();
-  world.feed.resume();
-  assertEquals(world.sources.length, 2);
-  assertEquals(world.source.path, "/api/stream?cursor=run-9&database=shop%2Forders");
+Deno.test("closes the stream on pause and resumes from the last event", async () => {
+  const browser = await connected([sampleRow({ uid: "1" })]);
+  browser.source.emit("rows", { changed: [], gone: [] }, "run-9");
+  browser.feed.pause();
+  assert(browser.source.closed);
+  browser.feed.follow("shop/orders");
+  assertEquals(browser.sources.length, 1);
+  browser.feed.resume();
+  browser.feed.resume();
+  assertEquals(browser.sources.length, 2);
+  assertEquals(browser.source.path, "/api/stream?cursor=run-9&database=shop%2Forders");
 });
 
-Deno.test("following a database opens a stream of it from where the last event was; what the old one says then is not heard", async () => {
-  const world = await begun([sampleRow({ uid: "1" })]);
-  world.source.emit("rows", { changed: [], gone: [] }, "run-9");
-  const [old] = world.sources;
-  world.feed.follow("shop/orders");
-  assertEquals(world.source.path, "/api/stream?cursor=run-9&database=shop%2Forders");
+Deno.test("selecting a database reopens the stream and ignores the old one", async () => {
+  const browser = await connected([sampleRow({ uid: "1" })]);
+  browser.source.emit("rows", { changed: [], gone: [] }, "run-9");
+  const [old] = browser.sources;
+  browser.feed.follow("shop/orders");
+  assertEquals(browser.source.path, "/api/stream?cursor=run-9&database=shop%2Forders");
   assert(old?.closed);
   const detail = sampleDetail();
-  world.source.emit("database", detail);
+  browser.source.emit("database", detail);
   old?.emit("database", null);
-  world.paint();
-  assertEquals(world.database, detail);
+  browser.paint();
+  assertEquals(browser.database, detail);
+});
+
+Deno.test("a pausable interval runs only while resumed, and immediately if it is overdue", async () => {
+  const clock = new ManualClock({ monotonic: 0 });
+  const runs: number[] = [];
+  const now = () => clock.monotonic();
+  const later = (work: () => void, ms: number) => {
+    const timer = clock.setTimeout(work, ms);
+    return () => clock.clearTimeout(timer);
+  };
+  const interval = new PausableInterval({ now, later }, () => runs.push(now()), 30);
+  await clock.advance(100);
+  interval.resume();
+  interval.resume();
+  await clock.advance(70);
+  assertEquals(runs.splice(0), [100, 130, 160]);
+
+  interval.pause();
+  await clock.advance(330);
+  interval.resume();
+  interval.pause();
+  await clock.advance(10);
+  interval.resume();
+  await clock.advance(30);
+  assertEquals(runs, [500, 530]);
 });

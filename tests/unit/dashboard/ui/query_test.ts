@@ -1,19 +1,19 @@
 import { assert, assertEquals } from "@std/assert";
 import {
   byName,
+  displayedReason,
   formatFilter,
-  isNarrow,
+  isFiltered,
   parseFilter,
   selectRows,
-  tellingReason,
 } from "../../../../src/dashboard/ui/fleet/query.ts";
 import { OVERSCAN, rowWindow, Slots } from "../../../../src/dashboard/ui/fleet/window.ts";
 import { NameOrder } from "../../../../src/dashboard/ui/live/order.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
-import { coarse, count, duration, relative } from "../../../../src/dashboard/ui/text/time.ts";
+import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";
 import { at, NOW, sampleFleet, sampleRow } from "./samples.ts";
 
-Deno.test("a filter survives the way into the URL and back, and what makes no sense asks for nothing", () => {
+Deno.test("filters round-trip through the URL, and invalid values are ignored", () => {
   for (
     const search of [
       "",
@@ -26,11 +26,11 @@ Deno.test("a filter survives the way into the URL and back, and what makes no se
     assertEquals(formatFilter(parseFilter(search)), search);
   }
   assertEquals(parseFilter("?sort=nonsense&attention=perhaps&other=1"), {});
-  assert(!isNarrow(parseFilter("?sort=age")));
-  assert(isNarrow(parseFilter("?class=")));
+  assert(!isFiltered(parseFilter("?sort=age")));
+  assert(isFiltered(parseFilter("?class=")));
 });
 
-Deno.test("what needs a person comes first, then what is not ready, each by namespace and name", () => {
+Deno.test("sorts by urgency and then by name", () => {
   const rows = [
     sampleRow({ name: "d" }),
     sampleRow({ name: "c", ready: "Unknown" }),
@@ -42,7 +42,7 @@ Deno.test("what needs a person comes first, then what is not ready, each by name
   assertEquals(rows[0]?.name, "d");
 });
 
-Deno.test("each filter selects by its field alone, and words of a search must all be there", () => {
+Deno.test("each filter matches its field, and a search requires every word", () => {
   const rows = sampleFleet(3_000);
   const only = (search: string) => selectRows(rows, parseFilter(search));
   for (
@@ -51,7 +51,7 @@ Deno.test("each filter selects by its field alone, and words of a search must al
       ["?state=Deleting", (row) => row.state === "Deleting"],
       ["?class=europe", (row) => row.className === "europe"],
       ["?class=", (row) => row.className === undefined],
-      ["?reason=ImmutableFieldChanged", (row) => tellingReason(row) === "ImmutableFieldChanged"],
+      ["?reason=ImmutableFieldChanged", (row) => displayedReason(row) === "ImmutableFieldChanged"],
       ["?attention=true", (row) => row.attention === true],
       [
         "?q=BILLING%2Forders+postgres",
@@ -66,7 +66,7 @@ Deno.test("each filter selects by its field alone, and words of a search must al
   }
 });
 
-Deno.test("the rows drawn are those in sight and a few around, wherever the list is scrolled to", () => {
+Deno.test("the rendered range covers the viewport at any scroll position", () => {
   assertEquals(rowWindow(10_000, 48, 300, 600), { first: 0, end: 14 + OVERSCAN });
   const middle = rowWindow(10_000, 48, -240_000, 900);
   assertEquals(middle, { first: 5_000 - OVERSCAN, end: 5_000 + 20 + OVERSCAN });
@@ -75,25 +75,29 @@ Deno.test("the rows drawn are those in sight and a few around, wherever the list
   assertEquals(rowWindow(0, 48, -500, 900), { first: 0, end: 0 });
 });
 
-Deno.test("every view has a path, names with odd characters too, and a broken escape leads nowhere", () => {
+Deno.test("parses routes, including escaped names and invalid paths", () => {
   assertEquals(parseRoute("/"), { view: "fleet" });
   assertEquals(parseRoute("/chart"), { view: "chart" });
   for (const [namespace, name] of [["shop", "orders"], ["a b", "c/d"], ["%", "<script>"]] as const) {
     assertEquals(parseRoute(databasePath(namespace, name)), { view: "database", namespace, name });
   }
   for (const path of ["/databases/shop", "/databases/%E0%A4%A/x", "/other"]) {
-    assertEquals(parseRoute(path), { view: "nowhere" });
+    assertEquals(parseRoute(path), { view: "notFound" });
   }
 });
 
-Deno.test("times are told in their largest units, past and to come", () => {
+Deno.test("formats durations, relative times and counts", () => {
   assertEquals([duration(0.4), duration(850), duration(1_900), duration(179_400)], [
     "0 ms",
     "850 ms",
     "1.9 s",
     "2 m 59 s",
   ]);
-  assertEquals([coarse(12_300), coarse(3 * 3_600_000), coarse(5 * 86_400_000)], ["12 s", "3 h", "5 d"]);
+  assertEquals([roundedDuration(12_300), roundedDuration(3 * 3_600_000), roundedDuration(5 * 86_400_000)], [
+    "12 s",
+    "3 h",
+    "5 d",
+  ]);
   assertEquals([
     relative(at(42), NOW),
     relative(at(-200), NOW),
@@ -108,7 +112,7 @@ Deno.test("times are told in their largest units, past and to come", () => {
   assertEquals([count(0), count(999), count(1_234_567)], ["0", "999", "1,234,567"]);
 });
 
-Deno.test("rows keep their order through changes, and rows that come and go take their places", () => {
+Deno.test("keeps rows sorted as they are added, changed and removed", () => {
   const order = new NameOrder();
   const rows = new Map([..."dbca"].map((name) => [name, sampleRow({ uid: name, name })]));
   const names = () => order.of(rows).map((row) => row.name + row.state.charAt(0)).join(" ");
@@ -124,16 +128,16 @@ Deno.test("rows keep their order through changes, and rows that come and go take
   assertEquals(names(), "bbA cD dA eA");
 });
 
-Deno.test("a row keeps its element while it is in sight, and the elements of those that left go to those that came", () => {
+Deno.test("visible rows keep their slots, and freed slots are reused", () => {
   const slots = new Slots();
-  slots.keep(["a", "b", "c"]);
+  slots.assign(["a", "b", "c"]);
   assertEquals(["a", "b", "c"].map((uid) => slots.of(uid)), [0, 1, 2]);
-  slots.keep(["b", "c", "d"]);
+  slots.assign(["b", "c", "d"]);
   assertEquals(["b", "c", "d"].map((uid) => slots.of(uid)), [1, 2, 0]);
-  slots.keep(["x", "y", "z", "w"]);
+  slots.assign(["x", "y", "z", "w"]);
   assertEquals(new Set(["x", "y", "z", "w"].map((uid) => slots.of(uid))), new Set([0, 1, 2, 3]));
-  slots.keep(["w"]);
-  slots.keep(["v", "w"]);
+  slots.assign(["w"]);
+  slots.assign(["v", "w"]);
   assertEquals(new Set(["v", "w"].map((uid) => slots.of(uid))).size, 2);
   assertEquals(slots.of("x"), undefined);
 });

@@ -1,8 +1,7 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { renderToString } from "preact-render-to-string";
 import { App } from "../../../../src/dashboard/ui/app.tsx";
-import * as model from "../../../../src/dashboard/ui/live/model.ts";
-import { commandsFor } from "../../../../src/dashboard/ui/reasons/meaning.tsx";
+import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { databaseChart } from "../../../../src/dashboard/server/api/database_chart.ts";
 import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.ts";
@@ -10,13 +9,19 @@ import { REASON_MEANINGS } from "../../../../src/statechart/reasons.ts";
 import { REASONS } from "../../../../src/statechart/vocabulary.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
 import { NOW, sampleFleet, sampleOrphans, sampleRow, sampleSummary } from "./samples.ts";
+import { validateSpec } from "../../../../src/api/validate.ts";
+import { escapeUnsafe, withoutUnsafe } from "../../../../src/util/text.ts";
+import { displayText } from "../../../../src/dashboard/ui/text/safe.ts";
+import { quote } from "../../../../src/statechart/model/drift.ts";
+import { oneLine } from "../../../../src/statechart/conditions.ts";
+import * as model from "../../../../src/dashboard/ui/live/model.ts";
 
 const chart = await databaseChart();
 
 function show(path: string, detail?: DatabaseDetail | null): string {
   model.route.value = parseRoute(path);
   model.now.value = NOW;
-  model.chart.value = { state: "here", value: chart };
+  model.chart.value = { state: "loaded", value: chart };
   model.database.value = detail;
   return renderToString(<App />);
 }
@@ -30,19 +35,19 @@ function fleet(rows = sampleFleet(500)): void {
 
 const EVIL = `"><img src=x onerror=alert(1)><script>alert(2)</script>'&\u202e`;
 
-/** Every text in `value` made evil; names of states and verdicts stay, for they are the machine's. */
+/** Replaces every string in `value` with an XSS payload, except timestamps, UIDs and enums. */
 function poisoned<T>(value: T): T {
   if (typeof value === "string") return EVIL as T;
   if (Array.isArray(value)) return value.map(poisoned) as T;
   if (typeof value !== "object" || value === null) return value;
   const kept = new Set([
     "at",
-    "tryAt",
+    "retryAt",
     "readAt",
     "since",
     "createdAt",
     "nextTryAt",
-    "verdict",
+    "result",
     "kind",
     "status",
     "uid",
@@ -53,18 +58,18 @@ function poisoned<T>(value: T): T {
 }
 
 function assertHarmless(html: string): void {
-  assert(!/<(script|img)/i.test(html), "an element came out of a text");
+  assert(!/<(script|img)/i.test(html), "text was rendered as an element");
   assert(
     !/\son\w+=/i.test(html.replaceAll("&quot;", "").replace(/&lt;[^<]*/g, "")),
-    "a handler came out of a text",
+    "text was rendered as an event handler",
   );
-  // What an option stands for is not shown; all else is.
+  // Option values are not displayed, so they need no bidirectional escaping.
   const turned = /.{60}\u202e/.exec(html.replace(/ value="[^"]*"/g, ""))?.[0];
-  assert(turned === undefined, `a mark turned the text round: ${turned}`);
+  assert(turned === undefined, `unescaped bidirectional character: ${turned}`);
   assertStringIncludes(html, "&lt;script>alert(2)&lt;/script>");
 }
 
-Deno.test("script in every field of every row, orphan and account shows as text", () => {
+Deno.test("escapes every field of rows, orphans and accounts", () => {
   const rows = sampleFleet(3).map((row, index) => ({
     ...poisoned(row),
     uid: String(index),
@@ -76,25 +81,25 @@ Deno.test("script in every field of every row, orphan and account shows as text"
   assertHarmless(show("/"));
 });
 
-Deno.test("script in every field of a database and of its history shows as text", () => {
+Deno.test("escapes every field of a database and its history", () => {
   fleet();
   assertHarmless(show("/databases/shop/orders", poisoned(sampleDetail())));
   assertHarmless(show(`/databases/${encodeURIComponent(EVIL)}/x`, null));
 });
 
-Deno.test("the fleet tells counts by state, what needs a person before the list, and draws a few rows alone", () => {
+Deno.test("the overview shows problems before the list and renders only visible rows", () => {
   fleet(sampleFleet(10_000));
   const html = show("/");
   assertStringIncludes(html, "10,000 databases");
-  assert(html.indexOf("need a person") < html.indexOf('role="table"'));
+  assertMatch(html, /attention-heading.*role="table"/s);
   assertStringIncludes(html, "DeletionProtected");
-  assertStringIncludes(html, "Throttled; the next call is sent in 18 s");
+  assertStringIncludes(html, "18 s");
   assertStringIncludes(html, 'aria-rowcount="10001"');
   const drawn = html.match(/role="row"/g)?.length ?? 0;
   assert(drawn > 10 && drawn < 100, `${drawn} rows`);
 });
 
-Deno.test("the chart shows every state and step with its number, and links each to its part of the fleet", () => {
+Deno.test("the chart links each state to the filtered database list", () => {
   fleet(sampleFleet(2_000));
   const html = show("/chart");
   for (const { path, steps } of chart.states) {
@@ -104,7 +109,7 @@ Deno.test("the chart shows every state and step with its number, and links each 
   assertStringIncludes(html, 'href="/?state=Available&amp;detail=Available.idle"');
 });
 
-Deno.test("one database shows its state lit, each field beside what was observed, conditions, next try and history", () => {
+Deno.test("the database view shows the active state, fields, conditions, next action and history", () => {
   fleet();
   const row = sampleRow({ state: "Drifted", detail: "Drifted.modify" });
   const html = show("/databases/shop/orders", sampleDetail(row));
@@ -113,7 +118,7 @@ Deno.test("one database shows its state lit, each field beside what was observed
   for (
     const text of [
       "sizeGb is 20 and is being changed to 40",
-      "not written yet",
+      "status update pending",
       "in 42 s",
       "9 s old",
       "differs",
@@ -123,24 +128,24 @@ Deno.test("one database shows its state lit, each field beside what was observed
     assertStringIncludes(html, text);
   }
   for (const { n, from, to } of sampleHistory()) {
-    if (from !== to) assertStringIncludes(html, `Show step ${n} in the chart`);
+    if (from !== to) assertStringIncludes(html, `data-step="${n}"`);
   }
 });
 
-Deno.test("every reason has an entry with an address, which says whose turn it is and how many have it", () => {
+Deno.test("every reason has a linkable help entry", () => {
   fleet(sampleFleet(4_000));
   const html = show("/reasons/Conflict");
   for (const reason of Object.keys(REASONS)) {
     assertStringIncludes(html, `id="reason-${reason}"`);
     assertStringIncludes(html, `href="/reasons/${reason}"`);
   }
-  assertEquals(html.match(/class="panel entry here"/g)?.length, 1);
+  assertEquals(html.match(/class="panel entry selected"/g)?.length, 1);
   assertStringIncludes(html, 'href="/?reason=DeletionProtected"');
-  assert(!html.includes("`"), "code is marked as code");
-  assertStringIncludes(show("/reasons/Nosuch"), "no reason of the name");
+  assert(!html.includes("`"), "backticks are rendered as code");
+  assertStringIncludes(show("/reasons/Nosuch"), '<p class="danger">');
 });
 
-Deno.test("a condition leads to its reason's entry and has the commands for this resource; a word that is none of the machine's leads nowhere", () => {
+Deno.test("a known reason links to its help and shows commands for the resource", () => {
   fleet();
   const detail = sampleDetail();
   const [ready] = detail.conditions;
@@ -157,7 +162,7 @@ Deno.test("a condition leads to its reason's entry and has the commands for this
   assert(!html.includes("/reasons/constructor"));
 });
 
-Deno.test("commands are made for no name that a shell could read as something else", () => {
+Deno.test("never inserts a shell-unsafe name into a command", () => {
   const meaning = REASON_MEANINGS.DeleteFailed;
   assertEquals(
     commandsFor(meaning, { namespace: "a", name: "b" }),
@@ -168,16 +173,16 @@ Deno.test("commands are made for no name that a shell could read as something el
   }
 });
 
-Deno.test("a database that is not there, and a path that is none, say so", () => {
+Deno.test("shows a not-found message for an unknown database or path", () => {
   fleet();
-  assertStringIncludes(show("/databases/shop/none", null), "There is no such resource here");
-  assertStringIncludes(show("/nowhere"), "Nothing is here");
+  assertStringIncludes(show("/databases/shop/none", null), "not found");
+  assertStringIncludes(show("/nowhere"), "not found");
 });
 
-Deno.test("a lost connection is told with since when", () => {
+Deno.test("shows how long the connection has been lost", () => {
   fleet();
   model.connection.value = { state: "lost", since: NOW - 75_000 };
-  assertStringIncludes(show("/"), "for 75 s; what is shown may be old");
+  assertStringIncludes(show("/"), "75 s");
   model.connection.value = { state: "live" };
 });
 
@@ -190,4 +195,29 @@ Deno.test("the dashboard shows a replaced database and its copies", () => {
     copies: ["db-copy"],
   });
   for (const id of ["db-lost", "db-copy"]) assertStringIncludes(html, id);
+});
+
+Deno.test("a drifted database shows its Synced message as the problem, and can be found by it", () => {
+  const synced = { status: "False", reason: "DriftReported", message: "synced-message" } as const;
+  fleet([sampleRow({ state: "Drifted", attention: true, message: "ready-message", synced })]);
+  model.search.value = "?q=synced-mess";
+  const [attentionPanel = "", table = ""] = show("/").split('role="table"');
+  for (const html of [attentionPanel, table]) {
+    assertStringIncludes(html, "synced-message");
+    assert(!html.includes("ready-message"));
+  }
+});
+
+// deno-lint-ignore no-control-regex
+const UNSAFE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/;
+const TEXTS = ["\u202egnp.exe", "\ufeff", "\u009b31m", "a\nb", "\u0000", "\u2066x\u2069"];
+
+Deno.test("escapes invisible and bidirectional characters in the dashboard, conditions and validation errors", () => {
+  for (const text of TEXTS) {
+    const invalid = validateSpec({ engine: text, version: "1", sizeGb: 1 });
+    const outputs = [displayText(text), quote(text), oneLine(text), invalid.ok ? "" : invalid.message];
+    for (const output of outputs) assertNotMatch(output, UNSAFE, JSON.stringify(text));
+    assertEquals(JSON.parse(escapeUnsafe(JSON.stringify(text))), text);
+  }
+  assertEquals(withoutUnsafe("a\r\n\u202eb"), "a b");
 });

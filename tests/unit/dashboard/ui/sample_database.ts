@@ -1,4 +1,4 @@
-/** One database and its history for the page's tests, in the types of the API. @module */
+/** A sample resource detail and history for dashboard tests. @module */
 import type {
   CallRecord,
   DatabaseDetail,
@@ -7,15 +7,15 @@ import type {
 } from "../../../../src/dashboard/server/api/types.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
-/** A history that creates a database, loses step with it and repairs it. */
+/** Returns a history in which a database is created, drifts and is updated. */
 export function sampleHistory(now = NOW): HistoryEntry[] {
   const entries: HistoryEntry[] = [];
-  /** Adds a step of so many seconds from now, by what brought it, the states that it led through, and what is special. */
+  /** Adds an entry at an offset in seconds from `now`. */
   const step = (
     seconds: number,
     event: string,
     cause: string,
-    [from, ...way]: readonly [string, ...string[]],
+    [from, ...states]: readonly [string, ...string[]],
     durationMs: number,
     change: Partial<HistoryEntry> = {},
   ) =>
@@ -25,8 +25,8 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
       event,
       cause,
       from,
-      via: way.slice(0, -1),
-      to: way.at(-1) ?? from,
+      via: states.slice(0, -1),
+      to: states.at(-1) ?? from,
       durationMs,
       generation: 1,
       ready: "Available",
@@ -71,14 +71,14 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
   step(
     -420,
     "external.listed",
-    "the list of 08:53:00 shows it Available",
+    "poll: the database is Available",
     ["Creating.waiting", "Creating.deciding", "Available.deciding", "Available.idle"],
     179_400,
   );
   step(
     -120,
     "external.listed",
-    "the list of 08:58:00 shows it unchanged",
+    "poll: no change",
     ["Available.idle", "Available.idle"],
     30_000,
     { repeated: 9 },
@@ -86,7 +86,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
   step(
     -62,
     "external.listed",
-    "the list of 08:58:58 shows sizeGb 10, wanted 20",
+    "poll: sizeGb is 10, desired 20",
     ["Available.idle", "Available.deciding", "Drifted.deciding", "Drifted.modify"],
     58_000,
     { generation: 2, synced: "Updating" },
@@ -94,7 +94,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
   step(
     -61.4,
     "modify failed",
-    "the provider is throttling; tried again after 0.6 s",
+    "throttled by the provider; retrying in 0.6 s",
     ["Drifted.modify", "Drifted.deciding", "Drifted.backingOff"],
     230,
     {
@@ -121,7 +121,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
   step(
     -58,
     "observe done",
-    "the read shows it as the spec asks",
+    "the database matches the spec",
     ["Drifted.observe", "Drifted.deciding", "Available.deciding", "Available.idle"],
     1_900,
     { generation: 2, calls: [call("cloud", "read", "ok", -58.2, 88)] },
@@ -138,12 +138,12 @@ export function sampleDetail(
   return {
     row,
     configuration: [row.state, row.detail ?? row.state],
-    asleep: false,
+    suspended: false,
     fields: [
-      { field: "engine", wanted: row.engine, observed: row.engine, verdict: "same" },
-      { field: "version", wanted: row.version, observed: row.version, verdict: "same" },
-      { field: "sizeGb", wanted: "40", observed: String(row.sizeGb), verdict: "differs" },
-      { field: "deletionProtection", wanted: "true", verdict: "unknown" },
+      { field: "engine", desired: row.engine, observed: row.engine, result: "same" },
+      { field: "version", desired: row.version, observed: row.version, result: "same" },
+      { field: "sizeGb", desired: "40", observed: String(row.sizeGb), result: "differs" },
+      { field: "deletionProtection", desired: "true", result: "unknown" },
     ],
     conditions: [
       {
@@ -173,11 +173,11 @@ export function sampleDetail(
     },
     nextTryAt: at(42, now),
     failures: [{
-      effect: "modify",
+      operation: "modify",
       errorClass: "throttled",
       message: "Rate exceeded",
       attempts: 2,
-      tryAt: at(7, now),
+      retryAt: at(7, now),
     }],
     cache: { kind: "present", readAt: at(-9, now) },
     history: {

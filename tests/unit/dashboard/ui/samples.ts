@@ -1,5 +1,5 @@
-/** Fleets for the page's tests, in the types of the API. @module */
-import { tally } from "../../../../src/dashboard/ui/fleet/query.ts";
+/** Sample API responses for dashboard tests. @module */
+import { countBy } from "../../../../src/dashboard/ui/fleet/query.ts";
 import type {
   AccountSummary,
   FleetRow,
@@ -8,15 +8,15 @@ import type {
 } from "../../../../src/dashboard/server/api/types.ts";
 import { topOf } from "../../../../src/statechart/path.ts";
 
-/** The present of every sample. */
+/** The default current time of all samples. */
 export const NOW = Date.UTC(2026, 10, 30, 9, 0, 0);
 
-/** RFC 3339, so many seconds from {@linkcode NOW}. */
+/** Returns the timestamp at an offset in seconds from `now`. */
 export function at(seconds: number, now = NOW): string {
   return new Date(now + seconds * 1_000).toISOString();
 }
 
-/** One row. */
+/** Returns the row of a healthy database, with overrides. */
 export function sampleRow(change: Partial<FleetRow> = {}): FleetRow {
   return {
     namespace: "shop",
@@ -30,7 +30,7 @@ export function sampleRow(change: Partial<FleetRow> = {}): FleetRow {
     ready: "True",
     reason: "Available",
     synced: { status: "True", reason: "Available" },
-    message: "The database is as the spec asks",
+    message: "The database is available",
     endpoint: "orders.db.example:5432",
     providerId: "db-000001",
     createdAt: at(-86_400),
@@ -39,24 +39,24 @@ export function sampleRow(change: Partial<FleetRow> = {}): FleetRow {
   };
 }
 
-const NAMES = ["orders", "catalogue", "analytics", "payments", "sessions", "ledger", "search", "profiles"];
+const NAMES = ["orders", "catalog", "analytics", "payments", "sessions", "ledger", "search", "profiles"];
 const SPACES = ["shop", "billing", "search", "platform", "data", "identity"];
 
 type Kind = Pick<FleetRow, "state" | "detail" | "ready" | "reason" | "message" | "synced"> & {
   readonly attention?: boolean;
 };
 const KINDS: readonly (readonly [number, Kind])[] = [
-  [100, kind("Creating.waiting", "False", "Creating", "The provider creates the database")],
+  [100, kind("Creating.waiting", "False", "Creating", "Creating the database")],
   [140, kind("Drifted.modify", "True", "Available", "sizeGb is 20 and is being changed to 40", "Updating")],
-  [160, kind("Pending.lookup", "Unknown", "Pending", "The database is looked for")],
-  [178, kind("Deleting.confirm", "False", "Deleting", "The provider deletes the database")],
-  [190, kind("Available.observe", "True", "Available", "The database is as the spec asks")],
+  [160, kind("Pending.lookup", "Unknown", "Pending", "Checking for an existing database")],
+  [178, kind("Deleting.confirm", "False", "Deleting", "Deleting the database")],
+  [190, kind("Available.observe", "True", "Available", "The database is available")],
   [194, {
     ...kind(
       "Deleting.waiting",
       "False",
       "DeletionProtected",
-      "Deletion protection is on: lift it in the spec or at the provider",
+      "Deletion protection is enabled. Disable it in the spec or at the provider.",
     ),
     attention: true,
   }],
@@ -65,7 +65,7 @@ const KINDS: readonly (readonly [number, Kind])[] = [
       "Creating.backingOff",
       "False",
       "CreateFailed",
-      'The provider refused the spec: engine "oracle" is not offered',
+      'The provider rejected the spec: engine "oracle" is not supported',
     ),
     attention: true,
   }],
@@ -74,7 +74,7 @@ const KINDS: readonly (readonly [number, Kind])[] = [
       "Drifted.waiting",
       "True",
       "Available",
-      "The engine differs and cannot be changed: wanted postgres, observed mysql",
+      "Cannot change the engine from mysql to postgres",
       "ImmutableFieldChanged",
     ),
     attention: true,
@@ -88,12 +88,12 @@ function kind(detail: string, ready: Kind["ready"], reason: string, message: str
     detail,
     ready,
     reason,
-    message,
-    synced: { status: good ? "True" : "False", reason: synced ?? reason },
+    message: ready === "True" ? "The database is available" : message,
+    synced: { status: good ? "True" : "False", reason: synced ?? reason, message },
   };
 }
 
-/** A fleet of so many, the same at every call. */
+/** Returns `count` deterministic rows in a realistic mix of states. */
 export function sampleFleet(count: number, now = NOW): FleetRow[] {
   return Array.from({ length: count }, (_, index) => {
     const number = Math.floor(index * 2_654_435_761 % 4_294_967_296 / 65_536);
@@ -155,7 +155,7 @@ export function sampleSummary(
   change: Partial<FleetSummary> = {},
 ): FleetSummary {
   const counted = (rows: readonly FleetRow[], key: (row: FleetRow) => string) =>
-    Object.fromEntries(tally(rows, key));
+    Object.fromEntries(countBy(rows, key));
   return {
     at: at(0, now),
     phase: "leading",

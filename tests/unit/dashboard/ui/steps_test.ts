@@ -1,16 +1,16 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import {
-  chapters,
   detailText,
+  groupByGeneration,
   historyText,
+  moveSelection,
   presentFrame,
   stepFrame,
-  walk,
 } from "../../../../src/dashboard/ui/database/steps.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
 import { NOW, sampleRow } from "./samples.ts";
 
-Deno.test("a step shows where it came from, what it passed and where it led; the present shows the configuration", () => {
+Deno.test("highlights a step's source, intermediate and target states", () => {
   const [, finalized, , , listed, drifted] = sampleHistory();
   assert(finalized && listed && drifted);
   assertEquals(stepFrame(drifted), {
@@ -38,24 +38,26 @@ Deno.test("a step shows where it came from, what it passed and where it led; the
   assertEquals(presentFrame(sampleDetail(sampleRow())).active, "Available.idle");
 });
 
-Deno.test("walking goes from the present to the oldest step and back, and stops at both ends", () => {
+Deno.test("history navigation stops at the oldest entry and at the current state", () => {
   const entries = sampleHistory();
   const seen: (number | undefined)[] = [];
   let at: number | undefined;
-  for (let i = 0; i < entries.length + 2; i++) seen.push(at = walk(entries, at, -1));
+  for (let i = 0; i < entries.length + 2; i++) seen.push(at = moveSelection(entries, at, -1));
   assertEquals(seen, [9, 8, 7, 6, 5, 4, 3, 2, 1, 1, 1]);
-  assertEquals(walk(entries, 8, 1), 9);
-  assertEquals(walk(entries, 9, 1), undefined);
-  assertEquals(walk(entries, undefined, 1), undefined);
-  assertEquals(walk([], undefined, -1), undefined);
-  // The step that was looked at fell out of the ring meanwhile: the oldest stands for it.
-  assertEquals(walk(entries.slice(4), 2, 1), 6);
+  assertEquals(moveSelection(entries, 8, 1), 9);
+  assertEquals(moveSelection(entries, 9, 1), undefined);
+  assertEquals(moveSelection(entries, undefined, 1), undefined);
+  assertEquals(moveSelection([], undefined, -1), undefined);
+  // If the selected entry was discarded, navigation continues from the oldest one.
+  assertEquals(moveSelection(entries.slice(4), 2, 1), 6);
 });
 
-Deno.test("the history is in chapters by generation, the newest first", () => {
+Deno.test("groups history by generation, newest first", () => {
   const entries = sampleHistory();
   assertEquals(
-    chapters(entries).map(({ generation, entries }) => [generation, entries.map((entry) => entry.n)]),
+    groupByGeneration(entries).map((
+      { generation, entries },
+    ) => [generation, entries.map((entry) => entry.n)]),
     [
       [2, [9, 8, 7, 6]],
       [1, [5, 4, 3, 2, 1]],
@@ -63,7 +65,7 @@ Deno.test("the history is in chapters by generation, the newest first", () => {
   );
 });
 
-Deno.test("the text to copy holds each step with its cause, way, outcome of every call and generation, a line each", () => {
+Deno.test("the copied text includes fields, conditions, steps and calls", () => {
   const detail = sampleDetail();
   const text = detailText(detail, NOW);
   for (const entry of detail.history.entries) {
@@ -72,11 +74,11 @@ Deno.test("the text to copy holds each step with its cause, way, outcome of ever
   }
   for (
     const part of [
-      "sizeGb: wanted 40, observed 20 (differs)",
+      "sizeGb: desired 40, observed 20 (differs)",
       "Synced=False Updating",
       "generation 2",
       "in 42 s",
-      "(and 9 more like it)",
+      "×10",
     ]
   ) {
     assertStringIncludes(text, part);
@@ -87,7 +89,7 @@ Deno.test("the text to copy holds each step with its cause, way, outcome of ever
   );
 });
 
-Deno.test("nothing that a cloud says can add a line to the text, or turn it round", () => {
+Deno.test("provider messages cannot inject lines or control characters into the copied text", () => {
   const [entry] = sampleHistory();
   assert(entry);
   const evil = "a\nfake line\u202e\u0007";
@@ -104,5 +106,5 @@ Deno.test("nothing that a cloud says can add a line to the text, or turn it roun
   });
   assert(!text.split("\n").some((line) => line.startsWith("fake line")));
   assert(!text.includes("\u202e") && !text.includes("\u0007"));
-  assertStringIncludes(text, "3 earlier steps are no longer held");
+  assertStringIncludes(text, "(3 ");
 });

@@ -1,0 +1,69 @@
+/**
+ * The routes of the read-only JSON API. `types.ts` defines the responses.
+ *
+ * @module
+ */
+import { Hono } from "hono";
+import { once } from "../../../util/once.ts";
+import { safeJson } from "../../../util/text.ts";
+import { textBody } from "../body.ts";
+import { parseFleetQuery, selectFleet } from "../fleet.ts";
+import { type FleetStream, MAX_CLIENTS } from "./stream.ts";
+import type { ChartResponse, DatabaseList } from "./types.ts";
+import type { FleetView } from "./view.ts";
+
+/** Creates the `/api` routes. The first successful result of `chart` is cached. */
+export function apiRoutes(view: FleetView, stream: FleetStream, chart?: () => Promise<ChartResponse>): Hono {
+  const app = new Hono();
+
+  app.get("/api/fleet", (c) => jsonText(c.req.raw, stream.snapshot()));
+
+  app.get("/api/orphans", (c) => json(c.req.raw, { items: view.orphans() }));
+
+  app.get("/api/databases", (c) => {
+    const query = parseFleetQuery(new URL(c.req.url).searchParams);
+    const { items, total } = selectFleet(view.rows(), query);
+    return json(c.req.raw, { total, offset: query.offset, limit: query.limit, items } satisfies DatabaseList);
+  });
+
+  app.get("/api/databases/:namespace/:name", (c) => {
+    const { namespace, name } = c.req.param();
+    const uid = view.find(namespace, name);
+    const detail = uid === undefined ? undefined : view.detail(uid);
+    return detail ? json(c.req.raw, detail) : c.notFound();
+  });
+
+  app.get("/api/databases/:namespace/:name/history", (c) => {
+    const { namespace, name } = c.req.param();
+    const uid = view.find(namespace, name);
+    const history = uid === undefined ? view.lastDeleted(namespace, name) : view.history(uid);
+    return history ? json(c.req.raw, history) : c.notFound();
+  });
+
+  app.get("/api/stream", (c) => {
+    const headers = { "content-type": "text/event-stream; charset=utf-8", "x-accel-buffering": "no" };
+    if (c.req.method === "HEAD") return new Response(null, { headers });
+    const [namespace, name, ...rest] = (c.req.query("database") ?? "").split("/");
+    const database = namespace && name && rest.length === 0 ? { namespace, name } : undefined;
+    const events = stream.connect(c.req.header("last-event-id") || c.req.query("cursor"), database);
+    if (events !== undefined) return new Response(events, { headers });
+    return c.text(`Too many event streams (limit ${MAX_CLIENTS}). Try again.\n`, 503, {
+      "retry-after": "10",
+    });
+  });
+
+  if (chart !== undefined) {
+    const chartJson = once(async () => `${JSON.stringify(await chart())}\n`);
+    app.get("/api/chart", async (c) => jsonText(c.req.raw, await chartJson()));
+  }
+  return app;
+}
+
+function json(request: Request, value: unknown): Response {
+  return jsonText(request, `${safeJson(value)}\n`);
+}
+
+function jsonText(request: Request, content: string | readonly string[]): Response {
+  const { body, headers } = textBody(request, content);
+  return new Response(body, { headers: { ...headers, "content-type": "application/json; charset=utf-8" } });
+}

@@ -1,0 +1,88 @@
+/**
+ * Adapts Node's HTTP server to `Request` and `Response`, with strict request validation and backpressure.
+ *
+ * Hono's Node adapter is not used because it does not apply these Host header and request target checks.
+ *
+ * @module
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { aborted } from "../../util/wait.ts";
+
+/**
+ * Matches a host with an optional port. It excludes characters that would start user info, a path or a query.
+ */
+const HOST = /^(?:\[[\da-f:.]{2,45}\]|[\w.-]{1,253})(?::\d{1,5})?$/i;
+
+/** Converts a Node request to a `Request` without a body. Returns undefined if the request is malformed. */
+export function toRequest(
+  message: IncomingMessage,
+  scheme: "http" | "https",
+  signal: AbortSignal,
+): Request | undefined {
+  const { url: target = "", method = "", headers, headersDistinct } = message;
+  const host = headers.host ?? "";
+  // With two Host headers or an absolute target, a proxy could see a different host than this server does.
+  if (!target.startsWith("/") || !HOST.test(host) || headersDistinct.host?.length !== 1) return undefined;
+  try {
+    const requestHeaders = new Headers();
+    for (const [name, value] of Object.entries(headers)) {
+      if (typeof value === "string") requestHeaders.set(name, value);
+    }
+    return new Request(`${scheme}://${host}${target}`, { method, headers: requestHeaders, signal });
+  } catch {
+    return undefined; // For example, a TRACE request or a port above 65535.
+  }
+}
+
+/**
+ * Whether a request has a body. Its connection is closed after the response, to prevent request smuggling.
+ */
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return (headers["content-length"] ?? "0") !== "0" || headers["transfer-encoding"] !== undefined;
+}
+
+/**
+ * Writes a response and resolves when `closed` aborts, meaning that it was delivered or abandoned. Rejects if
+ * the headers are invalid.
+ */
+export async function writeResponse(
+  response: Response,
+  message: IncomingMessage,
+  outgoing: ServerResponse,
+  closed: AbortSignal,
+): Promise<void> {
+  if (closed.aborted) return await response.body?.cancel().catch(() => {});
+  const whenClosed = aborted(closed);
+  const headers: Record<string, string | string[]> = Object.fromEntries(response.headers);
+  // Browsers expect one challenge per header line, but `Headers` joins repeated values with commas.
+  headers["www-authenticate"] &&= response.headers.get("www-authenticate")!.split(/, (?=Basic )/);
+  if (hasBody(message)) headers["connection"] = "close";
+  outgoing.writeHead(response.status, headers);
+  const reader = response.body?.getReader();
+  if (reader === undefined || message.method === "HEAD") {
+    await reader?.cancel().catch(() => {});
+    outgoing.end();
+    return await whenClosed;
+  }
+  // A stalled client never drains, so also stop waiting when the body fails or the connection closes.
+  let ended = false;
+  let wake = () => {};
+  const end = () => {
+    ended = true;
+    wake();
+  };
+  reader.closed.then(end, end);
+  outgoing.on("drain", () => wake());
+  void whenClosed.then(end).then(() => reader.cancel()).catch(() => {}); // The read loop handles body errors.
+  try {
+    while (!outgoing.destroyed) {
+      const { done, value } = await reader.read();
+      if (done) break;
+      if (!outgoing.write(value) && !ended) await new Promise<void>((resolve) => wake = resolve);
+    }
+    outgoing.end();
+  } catch {
+    outgoing.destroy(); // Abort the connection so that the client does not accept a truncated body.
+  }
+  await whenClosed;
+}

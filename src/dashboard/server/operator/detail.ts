@@ -1,0 +1,136 @@
+/**
+ * Builds the detail of one resource for the dashboard and `statechart --of`.
+ *
+ * @module
+ */
+import { isDuration } from "../../../api/duration.ts";
+import type { Clock } from "../../../util/clock.ts";
+import { maskUrls } from "../../../telemetry/mask.ts";
+import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../api/types.ts";
+import { pathOf } from "../../../actor/history/route.ts";
+import { type Compared, driftOf } from "../../../statechart/model/drift.ts";
+import { policiesOf, presentDatabase, specOf, specProblem } from "../../../statechart/facts.ts";
+import type { Knowledge } from "../../../statechart/knowledge.ts";
+import { oneLine } from "../../../statechart/conditions.ts";
+import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
+
+/** Returns a resource's state, conditions, policies, failures and history. */
+export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Clock): DatabaseDetail {
+  const { object, snapshot, hibernating } = runner;
+  const knowledge = snapshot?.context.knowledge;
+  return {
+    row: toRow(runner, clock),
+    configuration: configurationOf(snapshot?.value, hibernating, object.status?.state),
+    suspended: hibernating,
+    fields: fieldsOf(runner, knowledge),
+    conditions: (["Ready", "Synced"] as const).flatMap((type) => conditionOf(runner, type)),
+    generation: object.metadata.generation,
+    observedGeneration: object.status?.observedGeneration,
+    deletionRequestedAt: object.metadata.deletionTimestamp,
+    policies: effectivePolicies(runner),
+    copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,
+    nextTryAt: nextTryAt(runner, clock),
+    failures: Object.values(knowledge?.failures ?? {}).map((f) => ({
+      effect: f.effect,
+      errorClass: f.errorClass,
+      message: oneLine(maskUrls(f.message)),
+      attempts: f.attempt,
+      tryAt: wallTime(f.until, clock),
+    })),
+    cache: cacheOf(knowledge, clock),
+    history,
+  };
+}
+
+/** Returns the active states, outermost first. A suspended actor has no snapshot and is always idle. */
+function configurationOf(value: unknown, suspended: boolean, stored: unknown): readonly string[] {
+  const before = typeof stored === "string" ? stored : ""; // The stored status may be invalid.
+  const path = value === undefined ? (suspended ? "Available.idle" : before) : pathOf(value);
+  const keys = path === "" ? [] : path.split(".");
+  return keys.map((_, i) => keys.slice(0, i + 1).join("."));
+}
+
+function cacheOf(knowledge: Knowledge | undefined, clock: Clock): DatabaseDetail["cache"] {
+  const observation = knowledge?.observation;
+  if (observation === undefined) return { kind: "none" };
+  return {
+    kind: observation.kind,
+    readAt: wallTime(observation.sentAt, clock),
+    ageMs: Math.max(0, Math.round(clock.monotonic() - observation.sentAt)),
+  };
+}
+
+function conditionOf(runner: RunnerView, type: "Ready" | "Synced"): ConditionView[] {
+  const stored = storedCondition(runner.object, type);
+  const condition = currentCondition(runner, type);
+  if (condition === undefined) return [];
+  const message = oneLine(condition.message);
+  return [{
+    type,
+    status: condition.status,
+    reason: condition.reason,
+    message,
+    // lastTransitionTime remains valid until the condition's status changes.
+    since: stored?.status === condition.status ? stored.lastTransitionTime : undefined,
+    unwritten: stored?.status !== condition.status || stored.reason !== condition.reason ||
+      stored.message !== message,
+  }];
+}
+
+function effectivePolicies({ object }: RunnerView): Record<string, string> {
+  const spec = specOf(object);
+  const { deletion, drift, missing } = policiesOf(object);
+  const poll: unknown = spec.pollInterval;
+  return {
+    deletionPolicy: deletion,
+    driftPolicy: drift,
+    onMissing: missing,
+    managementPolicy: spec.managementPolicy === "ObserveOnly" ? "ObserveOnly" : "Full",
+    ...(spec.paused === true ? { paused: "true" } : {}),
+    ...(spec.deletionProtection === undefined ? {} : { deletionProtection: String(spec.deletionProtection) }),
+    ...(typeof poll === "string" && isDuration(poll) ? { pollInterval: poll } : {}),
+  };
+}
+
+/** Compares the spec with the observed database, or with `status.observed` before the first read. */
+function fieldsOf({ object }: RunnerView, knowledge: Knowledge | undefined): FieldComparison[] {
+  const spec: Readonly<Record<string, unknown>> = specOf(object);
+  const database = knowledge && presentDatabase(knowledge);
+  const observation: Observed = database ?? object.status?.observed ?? {};
+  const differing = differences(object, observation);
+  return COMPARED.flatMap((field) => {
+    const desired = spec[field];
+    const observed = observation[field];
+    if (desired === undefined && observed === undefined) return [];
+    return [{
+      field,
+      desired: desired === undefined ? undefined : String(desired),
+      observed: observed === undefined ? undefined : String(observed),
+      condition: observed === undefined ? "unknown" : differing.has(field) ? "differs" : "same",
+    }];
+  });
+}
+
+const COMPARED = ["engine", "version", "sizeGb", "deletionProtection"] as const;
+type Observed = { readonly [K in keyof Compared]?: Compared[K] | undefined };
+
+/** Returns the fields that have drifted. A larger disk or a newer minor version is not drift. */
+function differences(
+  object: RunnerView["object"],
+  { engine, version, sizeGb, deletionProtection, pending }: Observed,
+): ReadonlySet<string> {
+  if (
+    typeof engine !== "string" || typeof version !== "string" || typeof sizeGb !== "number" ||
+    specProblem(object) !== undefined
+  ) return new Set();
+  const drift = driftOf(object.spec, { engine, version, sizeGb, deletionProtection, pending });
+  const fields = new Set<string>(Object.keys(drift.change));
+  if (drift.engine) fields.add("engine");
+  if (drift.newerMajor) fields.add("version");
+  if (drift.pending) {
+    // A change that the provider has accepted but not applied still counts as a difference.
+    if (sizeGb < object.spec.sizeGb) fields.add("sizeGb");
+    if (pending?.version !== undefined) fields.add("version");
+  }
+  return fields;
+}

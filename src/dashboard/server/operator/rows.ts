@@ -1,0 +1,177 @@
+/**
+ * Converts running actors to the rows of the dashboard's database list.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import type { Condition } from "../../../api/schema.ts";
+import type { Clock } from "../../../util/clock.ts";
+import { pathOf } from "../../../actor/history/route.ts";
+import type { ActorRunner } from "../../../actor/runner.ts";
+import type { Database } from "../../../providers/provider.ts";
+import type { FleetRow, OrphanRow } from "../fleet.ts";
+import { needsUserAction } from "../../../statechart/attention.ts";
+import type { ConditionValue } from "../../../statechart/decision.ts";
+import type { Knowledge } from "../../../statechart/knowledge.ts";
+import type { Reason } from "../../../statechart/vocabulary.ts";
+
+/** The parts of an actor runner that the dashboard reads. */
+export type RunnerView = Pick<ActorRunner, "object" | "snapshot" | "hibernating">;
+
+/** The part of the operator that {@linkcode fleetRows} reads. */
+export interface FleetSource {
+  readonly supervisor: { readonly runners: Iterable<RunnerView> };
+}
+
+/** Returns one row per resource. */
+export function fleetRows(operator: FleetSource, clock: Clock): FleetRow[] {
+  const rows: FleetRow[] = [];
+  for (const runner of operator.supervisor.runners) rows.push(toRow(runner, clock));
+  return rows;
+}
+
+/** Returns the row for one resource. */
+export function toRow(runner: RunnerView, clock: Clock): FleetRow {
+  const { object, snapshot, hibernating } = runner;
+  const { metadata, spec, status } = object;
+  const ready = currentCondition(runner, "Ready");
+  const synced = currentCondition(runner, "Synced");
+  const replaced = replacementOf(runner);
+  const attention = needsAttention(ready, synced, snapshot?.context.knowledge);
+  return {
+    namespace: metadata.namespace,
+    name: metadata.name,
+    uid: metadata.uid,
+    engine: text(spec?.engine),
+    version: text(spec?.version),
+    sizeGb: typeof spec?.sizeGb === "number" ? spec.sizeGb : 0,
+    state: stateOf(runner),
+    detail: hibernating ? "suspended" : snapshot && pathOf(snapshot.value),
+    className: optionalText(spec?.className) ?? optionalText(status?.className),
+    ...(attention ? { attention } : {}),
+    synced: synced &&
+      {
+        status: synced.status,
+        reason: synced.reason,
+        ...(synced.status !== "True" && { message: synced.message }),
+      },
+    ready: ready?.status ?? "Unknown",
+    reason: ready?.reason ?? "Pending",
+    message: ready?.message ?? "",
+    endpoint: optionalText(status?.endpoint),
+    providerId: optionalText(status?.providerId),
+    ...(replaced && { replaced }),
+    createdAt: metadata.creationTimestamp,
+    nextTryAt: nextTryAt(runner, clock),
+  };
+}
+
+/** Returns the last replacement that the status records. */
+export function replacementOf({ object: { status } }: Pick<RunnerView, "object">): FleetRow["replaced"] {
+  const providerId = optionalText(status?.lostProviderId);
+  const at = optionalText(status?.lastRecreateTime);
+  return providerId && at ? { providerId, at } : undefined;
+}
+
+/** Returns the actor's top-level state, or `status.state` if the actor is not running. */
+export function stateOf({ object, snapshot }: Pick<RunnerView, "object" | "snapshot">): string {
+  return snapshot?.context.decision.state ?? optionalText(object.status?.state) ?? "Pending";
+}
+
+const STATUSES = ["True", "False", "Unknown"] as const;
+
+/** Returns the actor's current condition, falling back to the possibly older one in the status. */
+export function currentCondition(
+  { object, snapshot }: Pick<RunnerView, "object" | "snapshot">,
+  type: "Ready" | "Synced",
+): ConditionValue | undefined {
+  const now = snapshot?.context.decision[type === "Ready" ? "ready" : "synced"];
+  if (now !== undefined && now.message !== "") return now;
+  const stored = storedCondition(object, type);
+  return stored === undefined ? now : {
+    status: STATUSES.find((each) => each === stored.status) ?? "Unknown",
+    reason: text(stored.reason) as Reason,
+    message: text(stored.message),
+  };
+}
+
+/** Returns a condition from the resource's stored status. */
+export function storedCondition(
+  { status }: RunnerView["object"],
+  type: "Ready" | "Synced",
+): Condition | undefined {
+  const conditions: unknown = status?.conditions;
+  // A stored status may predate the schema.
+  return Array.isArray(conditions)
+    ? (conditions as readonly Condition[]).find((condition) => condition?.type === type)
+    : undefined;
+}
+
+/** Error classes that usually resolve without manual intervention. */
+const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
+/** Reasons that cover both transient and permanent failures. */
+const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
+
+function needsAttention(
+  ready: ConditionValue | undefined,
+  synced: ConditionValue | undefined,
+  knowledge: Knowledge | undefined,
+): boolean {
+  return [ready, synced].some((condition) =>
+    condition !== undefined && condition.status !== "True" && needsUserAction(condition.reason) &&
+    !(FAILURE_REASONS.has(condition.reason) && TRANSIENT_ERRORS.has(knowledge?.failure?.errorClass ?? ""))
+  );
+}
+
+/** Returns the time of the actor's next scheduled action, in RFC 3339 format. */
+export function nextTryAt({ snapshot }: Pick<RunnerView, "snapshot">, clock: Clock): string | undefined {
+  if (snapshot === undefined) return undefined;
+  const { rest, knowledge } = snapshot.context;
+  const deadlines = rest === undefined
+    ? Object.values(knowledge.failures).map(({ until }) => until)
+    : [rest.until];
+  const now = clock.monotonic();
+  const upcoming = deadlines.filter((until) => until > now);
+  return upcoming.length === 0 ? undefined : wallTime(Math.min(...upcoming), clock);
+}
+
+/** Smaller changes in the offset between the wall and monotonic clocks are treated as rounding noise. */
+const ROUNDING_MS = 50;
+const OFFSETS = new WeakMap<Clock, number>();
+
+/**
+ * Converts a monotonic time to RFC 3339. The result is stable unless the system clock is adjusted, so that
+ * unchanged rows are not sent to clients again.
+ */
+export function wallTime(monotonic: number, clock: Clock): string {
+  const offset = Math.round(clock.now() - clock.monotonic());
+  const known = OFFSETS.get(clock);
+  if (known === undefined || Math.abs(offset - known) > ROUNDING_MS) OFFSETS.set(clock, offset);
+  return new Date(Math.round(monotonic) + (OFFSETS.get(clock) ?? offset)).toISOString();
+}
+
+/** Returns the databases whose resource no longer exists, as of the last complete poll. */
+export function orphanRows(
+  operator: { readonly orphans: { readonly orphans: readonly Database[] } },
+): OrphanRow[] {
+  return operator.orphans.orphans.map(({ id, tags, engine, version, sizeGb, state, createdAt }) => ({
+    providerId: id,
+    namespace: tags[TAG.namespace] ?? "",
+    name: tags[TAG.crName] ?? "",
+    uid: tags[TAG.uid] ?? "",
+    engine,
+    version,
+    sizeGb,
+    state,
+    createdAt,
+  }));
+}
+
+/** Returns `value` if it is a string, or `""`. A stored resource may predate the schema. */
+function text(value: unknown): string {
+  return optionalText(value) ?? "";
+}
+
+function optionalText(value: unknown): string | undefined {
+  return typeof value === "string" ? value : undefined;
+}

@@ -1,0 +1,101 @@
+/**
+ * Exposes a running operator to the HTTP API.
+ *
+ * @module
+ */
+import type { Clock } from "../../../util/clock.ts";
+import type { History } from "../../../actor/history/history.ts";
+import { historyOf } from "../../../actor/history/format.ts";
+import type { Operator } from "../../../controller/manager.ts";
+import type { ProviderAccount } from "../../../account/account.ts";
+import type { Phase } from "../../../controller/leader_runner.ts";
+import type { AccountSummary, DatabaseDetail, HistoryAnswer } from "../api/types.ts";
+import type { FleetView, OperatorSummary } from "../api/view.ts";
+import type { FleetRow } from "../fleet.ts";
+import { detailOf } from "./detail.ts";
+import { fleetRows, orphanRows, toRow, wallTime } from "./rows.ts";
+
+/** Options for {@linkcode fleetView}. */
+export interface FleetViewOptions {
+  readonly operator: Operator;
+  readonly history: History;
+  readonly clock: Clock;
+  readonly phase: () => Phase;
+}
+
+/** Creates a read-only view of the operator. */
+export function fleetView({ operator, history, clock, phase }: FleetViewOptions): FleetView {
+  const runner = (uid: string) => operator.supervisor.runner(uid);
+  const findHistory = (uid: string): HistoryAnswer | undefined => {
+    const log = history.of(uid);
+    return log && historyOf(log);
+  };
+  return {
+    rows: () => fleetRows(operator, clock),
+    row(uid): FleetRow | undefined {
+      const found = runner(uid);
+      return found && toRow(found, clock);
+    },
+    find(namespace, name) {
+      for (const { object: { metadata } } of operator.supervisor.runners) {
+        if (metadata.name === name && metadata.namespace === namespace) return metadata.uid;
+      }
+      return undefined;
+    },
+    detail(uid): DatabaseDetail | undefined {
+      const found = runner(uid);
+      if (found === undefined) return undefined;
+      const { namespace, name } = found.object.metadata;
+      return detailOf(found, findHistory(uid) ?? { namespace, name, uid, dropped: 0, entries: [] }, clock);
+    },
+    history: findHistory,
+    lastDeleted(namespace, name) {
+      const log = history.lastGone(namespace, name);
+      return log && historyOf(log);
+    },
+    summary(): OperatorSummary {
+      const { slot } = history;
+      return {
+        phase: phaseOf(phase(), operator),
+        orphans: operator.orphans.orphans.length,
+        accounts: [...operator.accounts()].filter((providerAccount) => providerAccount.client.name !== "none")
+          .map((providerAccount) => accountOf(providerAccount, history, clock)),
+        configurations: history.configurations(),
+        flow: [...history.edges()].map((edge) => ({
+          from: edge.from,
+          to: edge.to,
+          total: edge.total,
+          lastMinute: edge.lastMinute(slot),
+        })),
+      };
+    },
+    orphans: () => orphanRows(operator),
+    listen: (listener) => history.listen(listener),
+  };
+}
+
+function phaseOf(phase: Phase, operator: Operator): OperatorSummary["phase"] {
+  if (phase !== "working") return phase;
+  return operator.reflector.synced ? "leading" : "starting";
+}
+
+function accountOf(providerAccount: ProviderAccount, history: History, clock: Clock): AccountSummary {
+  const { limiter: scheduler, client: gateway, identity: account, poller: observer, name } = providerAccount;
+  const tally = history.tally(name);
+  const now = clock.monotonic();
+  return {
+    class: name,
+    provider: gateway.name,
+    identity: account.info?.account,
+    queue: scheduler.queue,
+    running: scheduler.running,
+    concurrency: scheduler.concurrency,
+    ratePerSecond: scheduler.ratePerSecond,
+    callsLastMinute: tally.calls(),
+    failuresLastMinute: tally.failures(),
+    pausedUntil: scheduler.pausedUntil > now ? wallTime(scheduler.pausedUntil, clock) : undefined,
+    lastListAt: observer.listedAt === Number.NEGATIVE_INFINITY
+      ? undefined
+      : wallTime(observer.listedAt, clock),
+  };
+}

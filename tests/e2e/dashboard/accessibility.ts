@@ -1,0 +1,181 @@
+/**
+ * Checks accessibility and layout. Set DASHBOARD_SCREENSHOTS to a folder to save a screenshot of each view.
+ */
+import { assertEquals } from "@std/assert";
+import { axe, type BrowserContext, type Page } from "./vendor.ts";
+import { serveSamples } from "./sample_server.ts";
+import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
+import { sampleFleet, sampleRow } from "../../unit/dashboard/ui/samples.ts";
+import { type Display, openPage, waitForText } from "./browser.ts";
+import { browserTest } from "./suite.ts";
+import { LONG } from "../../support/long.ts";
+
+interface Violation {
+  readonly id: string;
+  readonly impact: string | null;
+  readonly nodes: readonly { readonly html: string; readonly failureSummary?: string }[];
+}
+
+async function axeViolations(page: Page): Promise<string[]> {
+  // Code injected through the DevTools protocol is exempt from the Content Security Policy.
+  await page.evaluate(axe.source);
+  const violations = await page.evaluate(async () => {
+    const { axe } = globalThis as unknown as { axe: { run(): Promise<{ violations: Violation[] }> } };
+    return (await axe.run()).violations;
+  });
+  return violations.filter(({ impact }) => impact === "serious" || impact === "critical").map((
+    { id, nodes },
+  ) =>
+    `${id}: ${
+      nodes.slice(0, 3).map(({ html, failureSummary }) => `${html.slice(0, 200)} ${failureSummary}`).join(
+        "\n",
+      )
+    }`
+  );
+}
+
+/** The views to check. `ready` expands their content. Those marked `once` are checked on one screen only. */
+const VIEWS: readonly {
+  readonly name: string;
+  readonly path: string;
+  readonly once?: boolean;
+  readonly ready: (page: Page) => Promise<unknown>;
+}[] = [
+  {
+    name: "fleet",
+    path: "/",
+    ready: async (page) => {
+      await waitForText(page, "DeletionProtected");
+      await page.click(".attention details summary");
+    },
+  },
+  {
+    name: "chart",
+    path: "/chart",
+    ready: async (page) => {
+      await page.waitForSelector("svg.all .card");
+      await page.click(".tab.f3");
+      await page.waitForSelector(".inside svg");
+      for (const summary of await page.$$("details summary")) await summary.click();
+      await page.evaluate(() => scrollTo(0, 0));
+    },
+  },
+  {
+    name: "database",
+    path: "/databases/shop/orders",
+    ready: async (page) => {
+      await page.waitForSelector("svg.one .card.lit");
+      await page.click(".chart-panel details summary");
+      for (let i = 0; i < 4; i++) await page.keyboard.press("ArrowLeft");
+      await page.waitForSelector(".step.selected");
+      await page.evaluate(() => scrollTo(0, 0));
+    },
+  },
+  {
+    name: "reasons",
+    path: "/reasons/Conflict",
+    ready: (page) => page.waitForSelector(".entry.selected"),
+  },
+  {
+    name: "zoomed",
+    path: "/chart",
+    ready: async (page) => {
+      await page.waitForSelector("svg.all .card");
+      for (let i = 0; i < 3; i++) await page.click(".zooms button:nth-child(3)");
+    },
+  },
+  {
+    name: "stuck",
+    path: "/databases/shop/stuck",
+    ready: async (page) => {
+      await page.waitForSelector("svg.one .card.lit");
+      await page.waitForSelector(".conditions details[open]");
+    },
+  },
+  {
+    name: "filtered",
+    path: "/?detail=Drifted.modify&q=o",
+    once: true,
+    ready: (page) => waitForText(page, "of", ".match-count"),
+  },
+  {
+    name: "no-results",
+    path: "/?q=nosuch",
+    once: true,
+    ready: (page) => waitForText(page, "No databases"),
+  },
+  {
+    name: "missing",
+    path: "/databases/shop/none",
+    once: true,
+    ready: (page) => waitForText(page, "not found"),
+  },
+  {
+    name: "invalid-path",
+    path: "/databases/%E0/x",
+    once: true,
+    ready: (page) => waitForText(page, "not found"),
+  },
+];
+
+/** The first two cover both themes and both layouts. The long suite checks all combinations. */
+const DISPLAYS: readonly Display[] = [
+  { scheme: "light", width: 1_440, height: 900 },
+  { scheme: "dark", width: 390, height: 844 },
+  { scheme: "dark", width: 1_440, height: 900 },
+  { scheme: "light", width: 390, height: 844 },
+  { scheme: "light", width: 1_920, height: 1_080 },
+];
+
+/** Returns the words in table cells that wrap onto a second line. */
+function brokenWords(page: Page): Promise<string[]> {
+  return page.$$eval(
+    "th, td:not(.long), td p",
+    (cells) =>
+      cells.flatMap((cell) => [...cell.childNodes]).flatMap((node) =>
+        [...(node.nodeValue ?? "").matchAll(/\w+/g)].filter((match) => {
+          const range = new Range();
+          range.setStart(node, match.index);
+          range.setEnd(node, match.index + match[0].length);
+          return range.getClientRects().length > 1;
+        }).map(([word]) => word)
+      ),
+  );
+}
+
+async function inspect(browser: BrowserContext, url: string, folder: string | undefined): Promise<string[]> {
+  const found: string[] = [];
+  for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 2)) {
+    const { page, errors } = await openPage(browser, display);
+    for (const { name, path, once, ready } of VIEWS) {
+      if (once && display !== DISPLAYS[0]) continue;
+      await page.goto(url + path);
+      await ready(page);
+      const where = `${name}, ${display.scheme}, ${display.width} wide`;
+      found.push(...(await axeViolations(page)).map((fault) => `${where}: ${fault}`));
+      const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+      if (wide > 0) found.push(`${where}: ${wide} pixels wider than the screen`);
+      found.push(...(await brokenWords(page)).map((word) => `${where}: "${word}" is split across lines`));
+      if (folder) await page.screenshot({ path: `${folder}/${name}-${display.scheme}-${display.width}.png` });
+    }
+    found.push(...errors);
+    await page.close();
+  }
+  return found;
+}
+
+browserTest(
+  "no view has serious accessibility violations, overflow or broken words in tables",
+  async (browser) => {
+    const now = Date.now();
+    const row = sampleRow({ uid: "orders", state: "Drifted", detail: "Drifted.modify" });
+
+    const detail = sampleDetail(row, now);
+    const stuck = {
+      ...sampleDetail({ ...row, uid: "stuck", name: "stuck" }, now),
+      conditions: detail.conditions.map((each) => ({ ...each, reason: "SecretConflict" })),
+    };
+    await using operator = await serveSamples(sampleFleet(4_000, now), [detail, stuck]);
+    assertEquals(await inspect(browser, operator.url, Deno.env.get("DASHBOARD_SCREENSHOTS")), []);
+  },
+);

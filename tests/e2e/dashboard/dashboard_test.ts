@@ -1,0 +1,6 @@
+/** Runs all browser tests from one module, so that they share one build and one Chromium process. */
+import "./live.ts";
+import "./navigation.ts";
+import "./xss.ts";
+import "./accessibility.ts";
+import "./zoom.ts";

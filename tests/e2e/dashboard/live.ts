@@ -1,0 +1,218 @@
+/** Tests the dashboard against a running operator with a simulated provider. */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { Page } from "./vendor.ts";
+import { eventually } from "../../support/eventually.ts";
+import { inOrder } from "../support/steps.ts";
+import { openPage, textOf, waitForFocus, waitForText } from "./browser.ts";
+import { type RunningOperator, startOperator, TIMEOUT_MS } from "./operator.ts";
+import { browserTest } from "./suite.ts";
+
+/** Returns the highlighted top-level state. */
+const activeState = (page: Page) => textOf(page, "svg.one .card.lit .title");
+const activeChild = (page: Page) => textOf(page, "svg.one .chip.lit text");
+
+async function providerIdOf(operator: RunningOperator, name: string): Promise<string> {
+  const { row } = await operator.detail(name);
+  assert(row.providerId);
+  return row.providerId;
+}
+
+browserTest("the dashboard follows a running operator", async (browser, t) => {
+  await using operator = await startOperator();
+  const step = inOrder(t);
+  const { page, errors, requests } = await openPage(browser);
+
+  await step("lists the databases and counts them by state", async () => {
+    const response = await page.goto(operator.url);
+    const policy = response?.headers()["content-security-policy"] ?? "";
+    assertStringIncludes(policy, "default-src 'none'");
+    assertMatch(policy, /script-src 'self'(;|$)/);
+    assertMatch(policy, /style-src 'self'(;|$)/);
+    await waitForText(page, "3 databases");
+    for (const name of ["orders", "catalog", "analytics"]) await waitForText(page, name, ".table");
+    assertEquals(await textOf(page, ".tile.f2 b"), "3");
+    await waitForText(page, "Live", ".connection");
+    await waitForText(page, "No action needed");
+  });
+
+  await step("stores filters in the URL and supports the back button", async () => {
+    await page.type("input[type=search]", "cata");
+    await page.waitForFunction(() => document.querySelectorAll(".tbody [role=row]").length === 1);
+    assertEquals(new URL(page.url()).search, "?q=cata");
+    await page.click(".tile.f0");
+    await waitForText(page, "No databases");
+    await page.goBack();
+    await page.waitForFunction(() => document.querySelectorAll(".tbody [role=row]").length === 1);
+  });
+
+  await step(
+    "the chart shows counts per state and links to the filtered list",
+    async () => {
+      await page.goto(`${operator.url}/chart`);
+      await page.waitForSelector("svg.all .card");
+      const cards = await page.$$eval("svg.all .card", (all) =>
+        all.map((
+          card,
+        ) => [card.querySelector(".title")?.textContent, card.querySelector(".count")?.textContent]));
+      assertEquals(cards, [["Pending", "0"], ["Creating", "0"], ["Available", "3"], ["Drifted", "0"], [
+        "Deleting",
+        "0",
+      ], [
+        "Finalized",
+        "0",
+      ]]);
+      await page.hover("svg.all .card.f3 .plate");
+      await waitForText(page, "Drifted", ".near-words");
+      await page.$eval("svg.all .card.f2 a", (link) => link.focus());
+      await waitForText(page, "Available", ".near-words");
+      await page.keyboard.press("Enter");
+      await waitForText(page, "3 of 3");
+      assertEquals(new URL(page.url()).search, "?state=Available");
+    },
+  );
+
+  await step("supports keyboard navigation in the table", async () => {
+    // Navigation moves the focus to the heading after rendering, which would take it from the row.
+    await page.waitForFunction(() => document.activeElement?.tagName === "H1");
+    await page.focus('.tbody [data-row="0"] a');
+    await page.keyboard.press("ArrowDown");
+    await waitForFocus(page, 1);
+    await page.keyboard.press("End");
+    await waitForFocus(page, 2);
+    await page.keyboard.press("Enter");
+    await waitForText(page, "orders", "h1");
+    // Screen readers must start at the new view's heading.
+    await page.waitForFunction(() => document.activeElement?.tagName === "H1");
+  });
+
+  await step("shows a database's state, fields, conditions and history", async () => {
+    await page.waitForSelector("svg.one .card.lit");
+    assertEquals([await activeState(page), await activeChild(page)], ["Available", "idle"]);
+    for (const text of ["sizeGb", "in sync", "Ready", "Synced", "create", "finalizer"]) {
+      await waitForText(page, text);
+    }
+    await waitForText(page, "Next action");
+  });
+
+  await step(
+    "the chart follows history navigation",
+    async () => {
+      const active = (to: string) =>
+        page.waitForFunction(
+          (to: string) =>
+            document.querySelector("svg.one")?.getAttribute("aria-label")?.includes(`${to} is active`),
+          {},
+          to,
+        );
+      // Read the selected step's number, because the history can grow during the test.
+      await page.keyboard.press("ArrowLeft");
+      await page.waitForFunction(() =>
+        document.querySelector("#chart-heading")?.textContent?.startsWith("Step")
+      );
+      const newest = Number((await textOf(page, "#chart-heading")).slice("Step ".length));
+      const { history } = await operator.detail("orders");
+      const until = history.entries.filter((entry) => entry.n <= newest);
+      const expected = until.map((entry) => entry.to).reverse();
+      assert(expected.length > 5);
+      const shown: string[] = [];
+      for (const to of expected) {
+        await active(to);
+        shown.push(`${await activeState(page)}.${await activeChild(page)}`);
+        await page.keyboard.press("ArrowLeft");
+      }
+      assertEquals(shown, expected);
+      assertEquals(await textOf(page, "#chart-heading"), `Step ${history.entries[0]?.n}`);
+      await page.click(".controls button:nth-of-type(2)");
+      await active(history.entries[1]?.to ?? "");
+      await page.keyboard.press("Escape");
+      await page.waitForFunction(() => document.querySelector("#chart-heading")?.textContent === "Now");
+    },
+  );
+
+  await step("copies the history as text", async () => {
+    await browser.overridePermissions(operator.url, [
+      "clipboard-read",
+      "clipboard-write",
+    ]);
+    await page.click(".view-header .copy");
+    await waitForText(page, "Copied", ".view-header .copy");
+    const text = await page.evaluate(() => navigator.clipboard.readText());
+    assertStringIncludes(text, "default/orders");
+    assertStringIncludes(text, "cloud create: ok");
+  });
+
+  await step(
+    "shows drift and its correction live in the chart and the history",
+    async () => {
+      // Record every state that the chart highlights.
+      await page.evaluate(() => {
+        const seen: string[] = (globalThis as unknown as { seen: string[] }).seen = [];
+        const record = () => {
+          const now = document.querySelector("svg.one .card.lit .title")?.textContent;
+          if (now && now !== seen.at(-1)) seen.push(now);
+        };
+        record();
+        new MutationObserver(record).observe(document.body, {
+          subtree: true,
+          childList: true,
+          attributes: true,
+          characterData: true,
+        });
+      });
+      const before = (await operator.detail("orders")).history.entries.at(-1)?.n ?? 0;
+      const focused = () =>
+        page.evaluate(() => document.activeElement?.closest("[data-step]")?.getAttribute("data-step"));
+      await page.focus("[data-step] .step-button");
+      const reading = await focused();
+      operator.cloud.edit(await providerIdOf(operator, "orders"), { version: "14.1" });
+      await page.waitForFunction(
+        () => (globalThis as unknown as { seen: string[] }).seen.join() === "Available,Drifted,Available",
+        { timeout: TIMEOUT_MS },
+      );
+      assertEquals(
+        await focused(),
+        reading,
+        "new history entries must not move the focus",
+      );
+      const { history } = await operator.detail("orders");
+      const since = history.entries.filter((entry) => entry.n > before);
+      const out = since.find((entry) =>
+        entry.from.startsWith("Available.") && entry.to.startsWith("Drifted.")
+      );
+      const modify = since.flatMap((entry) => entry.calls).find((call) => call.verb === "modify");
+      assert(out && modify, JSON.stringify(since));
+      assertEquals([modify.to, modify.outcome], ["cloud", "ok"]);
+      assertStringIncludes(out.cause, "14.1");
+      // The dashboard shows the same entries as the API.
+      const historyText = await textOf(page, ".history");
+      for (const text of [out.cause, out.event, "modify", modify.detail ?? "", modify.outcome]) {
+        assertStringIncludes(historyText, text);
+      }
+      await page.click(`[data-step="${out.n}"] .step-button`);
+      await page.waitForFunction(() => document.querySelectorAll("svg.one .way.lit").length > 0);
+      assertEquals(await activeState(page), "Drifted");
+      await page.keyboard.press("Escape");
+    },
+  );
+
+  await step("lists a database that needs attention first, with its Synced message", async () => {
+    await operator.patch("catalog", { spec: { version: "7.0" } });
+    await page.goto(operator.url);
+    await eventually(
+      "the resource needs attention",
+      async () => (await operator.fleet()).rows.some((row) => row.attention),
+      TIMEOUT_MS,
+      100,
+    );
+    await waitForText(page, "7.0", ".attention");
+    await page.waitForFunction(() =>
+      document.querySelector('.tbody [data-row="0"]')?.textContent?.includes("catalog")
+    );
+  });
+
+  // Only a page load fetches a snapshot. Client-side navigation resumes the stream.
+  const snapshots = requests.filter((url) => url.endsWith("/api/fleet")).length;
+  assert(snapshots <= 4, `${snapshots} snapshots`);
+  assertEquals(errors, []);
+  assert(requests.length > 10 && requests.every((url) => url.startsWith(operator.url)), requests.join("\n"));
+});

@@ -1,0 +1,139 @@
+/** Tests help links, background tabs and large lists. */
+import { assert, assertEquals } from "@std/assert";
+import { serveSamples } from "./sample_server.ts";
+import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
+import { sampleFleet, sampleRow } from "../../unit/dashboard/ui/samples.ts";
+import { eventually } from "../../support/eventually.ts";
+import { openPage, waitForFocus, waitForText } from "./browser.ts";
+import { browserTest } from "./suite.ts";
+import { LONG } from "../../support/long.ts";
+import { delay } from "@std/async";
+
+browserTest("reasons link to their help entries, and commands can be copied", async (browser) => {
+  const now = Date.now();
+  const row = sampleRow({ uid: "orders", attention: true });
+
+  const detail = sampleDetail(row, now);
+  const conditions = detail.conditions.map((each) =>
+    each.type === "Synced" ? { ...each, reason: "DriftNotRepairable" } : each
+  );
+  await using operator = await serveSamples(sampleFleet(4_000, now), [{ ...detail, conditions }]);
+  const { page, errors } = await openPage(browser);
+  /** Waits until the reason's entry is focused and visible. */
+  const arrived = (reason: string) =>
+    page.waitForFunction(
+      (reason: string) => {
+        const { activeElement } = document;
+        const top = activeElement?.getBoundingClientRect().top ?? -1;
+        return activeElement?.id === `reason-${reason}` && top > 0 && top < innerHeight;
+      },
+      {},
+      reason,
+    );
+
+  await page.goto(operator.url);
+  await page.waitForSelector('.attention a[href="/reasons/DeletionProtected"]');
+  await page.click('.attention a[href="/reasons/DeletionProtected"]');
+  await arrived("DeletionProtected");
+  await page.click('.index a[href="/reasons/Conflict"]');
+  await arrived("Conflict");
+  await page.reload();
+  await arrived("Conflict");
+
+  await page.goto(`${operator.url}/databases/shop/orders`);
+  await waitForText(page, "kubectl -n shop annotate edb orders", ".conditions");
+  await browser.overridePermissions(operator.url, [
+    "clipboard-read",
+    "clipboard-write",
+  ]);
+  await page.click(".conditions .command .copy");
+  await waitForText(page, "Copied", ".conditions .command .copy");
+  assertEquals(
+    await page.evaluate(() => navigator.clipboard.readText()),
+    'kubectl -n shop annotate edb orders --overwrite db.my.domain/reconcile="$(date +%s)"',
+  );
+  await page.click('.conditions a[href="/reasons/DriftNotRepairable"]');
+  await arrived("DriftNotRepairable");
+  assertEquals(errors, []);
+});
+
+browserTest("a hidden tab makes no API requests", async (browser) => {
+  await using operator = await serveSamples(sampleFleet(20, Date.now()));
+  const { page, errors, requests } = await openPage(browser);
+  await page.evaluateOnNewDocument(() => {
+    let state = "hidden";
+    Object.defineProperty(document, "visibilityState", { get: () => state });
+    addEventListener("message", ({ data }) => {
+      state = data;
+      document.dispatchEvent(new Event("visibilitychange"));
+    });
+  });
+  const setVisibility = (state: string) => page.evaluate((state: string) => postMessage(state), state);
+  const apiRequests = () => requests.filter((url) => new URL(url).pathname.startsWith("/api/"));
+  await page.goto(operator.url);
+  await waitForText(page, "Loading");
+  assertEquals([apiRequests(), operator.streams], [[], 0]);
+  await setVisibility("visible");
+  await waitForText(page, "20 databases");
+  await eventually("the stream", () => operator.streams === 1, 10_000, 20);
+  assert(apiRequests().some((url) => url.endsWith("/api/orphans")));
+  await setVisibility("hidden");
+  await eventually("no stream", () => operator.streams === 0, 10_000, 20);
+  assertEquals(errors, []);
+});
+
+browserTest("a list of 10,000 databases renders only the visible rows", async (browser) => {
+  await using operator = await serveSamples(sampleFleet(10_000, Date.now()));
+  const { page, errors } = await openPage(browser);
+  await page.goto(operator.url);
+  await waitForText(page, "10,000 databases");
+  const drawn = () => page.$$eval(".tbody [role=row]", (rows) => rows.length);
+  assert(await drawn() < 60);
+  for (const part of [0.25, 0.5, 0.99]) {
+    await page.evaluate((part: number) => scrollTo(0, document.documentElement.scrollHeight * part), part);
+    // The middle of the viewport must contain a rendered row.
+    await page.waitForFunction(() =>
+      document.elementFromPoint(innerWidth / 2, innerHeight / 2)?.closest("[data-row]") !== null
+    );
+    assert(await drawn() < 60);
+  }
+  // A recycled row element must not keep the focus.
+  await page.evaluate(() => scrollTo(0, 0));
+  await page.waitForSelector('[data-row="0"] a');
+  await page.focus('[data-row="0"] a');
+  await page.evaluate(() => scrollTo(0, document.documentElement.scrollHeight / 2));
+  await page.waitForFunction(() => document.activeElement === document.body);
+  await page.waitForSelector(".tbody [role=row] a");
+  await page.focus(".tbody [role=row] a");
+  await page.keyboard.press("End");
+  await waitForFocus(page, 9_999);
+  assertEquals(errors, []);
+});
+
+if (LONG) {
+  browserTest("1,000 changes per second use less than half of the browser's main thread", async (browser) => {
+    const rows = sampleFleet(10_000, Date.now());
+    await using operator = await serveSamples(rows);
+    const { page, errors } = await openPage(browser);
+    await page.goto(operator.url);
+    await page.waitForSelector(".connection.live");
+    const session = await page.createCDPSession();
+    await session.send("Performance.enable", { timeDomain: "threadTicks" });
+    const cpuMs = async () => {
+      const { metrics } = await session.send("Performance.getMetrics");
+      return metrics.find(({ name }) => name === "ThreadTime")!.value * 1_000;
+    };
+    const [cpuBefore, startedAt] = [await cpuMs(), performance.now()];
+    for (let first = 0; first < 5_000; first += 250) {
+      for (const row of rows.slice(first, first + 250)) {
+        operator.update({ ...row, state: "Drifted", message: "changed" });
+      }
+      await delay(250);
+    }
+    const utilization = (await cpuMs() - cpuBefore) / (performance.now() - startedAt);
+    assert(utilization < 0.5, `utilization was ${utilization}`);
+    operator.update(sampleRow({ uid: "last", namespace: "a", name: "last-change", attention: true }));
+    await waitForText(page, "last-change");
+    assertEquals(errors, []);
+  });
+}

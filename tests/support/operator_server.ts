@@ -1,0 +1,57 @@
+/**
+ * Runs the operator's HTTP server on loopback.
+ *
+ * @module
+ */
+import { systemClock } from "../../src/util/clock.ts";
+import {
+  type OperatorServer,
+  serveOperator,
+  type ServeOperatorOptions,
+} from "../../src/dashboard/server/http.ts";
+import { createMetrics } from "../../src/telemetry/prometheus.ts";
+
+/** Starts a server on a free port. By default it is healthy, ready and uses the system clock. */
+export async function serveView(
+  options: Pick<ServeOperatorOptions, "view"> & Partial<ServeOperatorOptions>,
+): Promise<OperatorServer & { readonly url: string }> {
+  const server = await serveOperator({
+    listen: { hostname: "127.0.0.1", port: 0 },
+    clock: systemClock,
+    health: () => ({ healthy: true, reasons: [] }),
+    ready: () => ({ ready: true, reasons: [] }),
+    metrics: createMetrics(),
+    ...options,
+  });
+  return Object.assign(server, { url: `http://127.0.0.1:${server.address.port}` });
+}
+
+/** Runs a server for the duration of `work`. */
+export async function withOperatorServer(
+  options: Parameters<typeof serveView>[0],
+  work: (url: string) => Promise<void>,
+): Promise<void> {
+  const server = await serveView(options);
+  try {
+    await work(server.url);
+  } finally {
+    await server.close();
+  }
+}
+
+/**
+ * Sends a GET without the normalization that fetch applies. The returned body is the raw response, including
+ * headers.
+ */
+export async function rawGet(
+  url: string,
+  path: string,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<Response> {
+  const { hostname, port } = new URL(url);
+  const connection = await Deno.connect({ hostname, port: Number(port) });
+  const lines = Object.entries({ Host: hostname, ...headers, Connection: "close" })
+    .map(([name, value]) => `${name}: ${value}\r\n`);
+  await connection.write(new TextEncoder().encode(`GET ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
+  return new Response(connection.readable);
+}

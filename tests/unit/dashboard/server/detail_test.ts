@@ -1,0 +1,90 @@
+import { assert, assertEquals } from "@std/assert";
+import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
+import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/operator/rows.ts";
+import { ManualClock } from "../../../support/manual_clock.ts";
+
+const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, entries: [] };
+
+Deno.test("masks URL credentials in a failure message wherever it is truncated", () => {
+  const condition = { status: "Unknown", reason: "ProviderUnavailable", message: "" };
+  for (let before = 440; before < 520; before++) {
+    const message = `${"x".repeat(before)} postgres://operator:hunter2-hunter2@db.example/x`;
+    const observe = { effect: "observe", errorClass: "retryable", message, attempt: 1, until: 60_000 };
+    const runner = {
+      object: {
+        metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
+        spec: { engine: "postgres", version: "14", sizeGb: 20 },
+      },
+      snapshot: {
+        value: { Available: "backingOff" },
+        context: {
+          decision: { state: "Available", ready: condition, synced: condition },
+          knowledge: { failures: { observe } },
+        },
+      },
+      hibernating: false,
+    } as unknown as RunnerView;
+    const { failures } = detailOf(runner, history, new ManualClock());
+    assertEquals(failures.length, 1);
+    assert(!failures[0]!.message.includes("hunter2"), failures[0]!.message);
+  }
+});
+
+Deno.test("builds a row and a detail from a malformed stored resource", () => {
+  const anything = [7, "text", [], {}, true, null];
+  const validSpec = { engine: "postgres", version: "14", sizeGb: 20 };
+  for (const value of anything) {
+    const invalid = { engine: value, version: value, sizeGb: value, deletionProtection: value };
+    for (const spec of [validSpec, { ...invalid, className: value }]) {
+      const runner = {
+        object: {
+          metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
+          spec,
+          status: {
+            state: value,
+            endpoint: value,
+            providerId: value,
+            className: value,
+            observed: invalid,
+            conditions: [{ type: "Ready", status: value, reason: value, message: value }, { type: "Synced" }],
+          },
+        },
+        snapshot: undefined, // The actor crashed.
+        hibernating: false,
+      } as unknown as RunnerView;
+      const clock = new ManualClock();
+      const items = fleetRows({ supervisor: { runners: [runner] } }, clock);
+      for (const field of ["engine", "version", "state", "reason", "message"] as const) {
+        assertEquals(typeof items[0]?.[field], "string", field);
+      }
+      const { row, conditions } = detailOf(runner, history, clock);
+      assertEquals([row.ready, row.uid], ["Unknown", "u-1"]);
+      for (const { message, reason } of conditions) {
+        assertEquals([typeof message, typeof reason], ["string", "string"]);
+      }
+    }
+  }
+});
+
+Deno.test("a different engine or major version is drift, but a newer minor version or larger disk is not", () => {
+  const differences = (observed: Record<string, unknown>) => {
+    const runner = {
+      object: {
+        metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
+        spec: { engine: "postgres", version: "14", sizeGb: 20 },
+        status: { observed: { engine: "postgres", version: "14.2", sizeGb: 20, ...observed } },
+      },
+      snapshot: undefined,
+      hibernating: true,
+    } as unknown as RunnerView;
+    return detailOf(runner, history, new ManualClock()).fields.filter(({ verdict: condition }) =>
+      condition !== "same"
+    )
+      .map(({ field, verdict: condition }) => `${field} ${condition}`);
+  };
+  assertEquals(differences({ version: "16.1" }), ["version differs"]);
+  assertEquals(differences({ version: "13.9" }), ["version differs"]);
+  assertEquals(differences({ engine: "mysql" }), ["engine differs"]);
+  assertEquals(differences({ version: "14.9", sizeGb: 50 }), []);
+  assertEquals(differences({ sizeGb: 10 }), ["sizeGb differs"]);
+});
