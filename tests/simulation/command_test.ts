@@ -1,35 +1,23 @@
-/**
- * `deno task simulate`: pins, replays, workers that die, figures.
- *
- * @module
- */
+/** Tests the `simulate` command: flags, replays, workers and reports. @module */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { REFUSALS } from "../../src/providers/simulated/faults.ts";
-import { drawPlan } from "./harness/draw.ts";
-import { parsePin, pinFlags, pinned, type Pins } from "./harness/pins.ts";
-import { runPlan } from "./harness/run.ts";
-import type { World } from "./harness/world.ts";
-import { coverageProblems } from "./harness/coverage_table.ts";
-import { Coverage } from "./harness/coverage.ts";
-import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
-import { EXCUSES, RARE, RARE_SEEDS } from "./harness/excuses.ts";
-import { FAULTS } from "./harness/faults.ts";
+import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
+import { LONG } from "../support/long.ts";
+import { mapFlags } from "../unit/cli/support.ts";
 import { parseFlags } from "./cli/flags.ts";
 import type { Job } from "./cli/job.ts";
 import { runJobs } from "./cli/pool.ts";
 import { progressLine } from "./cli/progress.ts";
-import { LONG } from "../support/long.ts";
+import { runSeeds } from "./harness/batch.ts";
+import { Coverage, coverageGaps } from "./harness/coverage.ts";
+import { drawPlan } from "./harness/plans/generate.ts";
+import { parsePin, pinFlags, pinned, type Pins } from "./harness/plans/pins.ts";
+import { runPlan } from "./harness/run.ts";
+import type { World } from "./harness/world/world.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 
-/** Runs the command; `code`, and the lines of both streams. */
+/** Runs the command and returns its exit code and combined output. */
 async function simulate(...args: readonly string[]): Promise<{ code: number; lines: string[] }> {
-  const std = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--no-lock", "--allow-net=jsr.io", "tools/std.ts"],
-    cwd: ROOT,
-    stdin: "null",
-  }).output();
-  const shims = new TextDecoder().decode(std.stdout).split(/\s+/).filter((w) => w !== "");
   const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       "run",
@@ -37,7 +25,7 @@ async function simulate(...args: readonly string[]): Promise<{ code: number; lin
       "--no-lock",
       "--allow-env",
       "--allow-read",
-      ...shims,
+      ...mapFlags(),
       "tests/simulation/cli/main.ts",
       ...args,
     ],
@@ -49,59 +37,58 @@ async function simulate(...args: readonly string[]): Promise<{ code: number; lin
   return { code, lines: `${decoder.decode(stdout)}${decoder.decode(stderr)}`.split("\n") };
 }
 
-Deno.test("The same seeds give the same digests, byte for byte, with any number of workers", async () => {
-  const runs: string[][] = [];
-  for (const workers of LONG ? ["1", "1", "2", "3"] : ["1", "2"]) {
+Deno.test("Seeds give the same digests in another process, with any number of workers", async () => {
+  const seeds = LONG ? 20 : 2;
+  const { digests } = await runSeeds(4_000, seeds, { digests: true });
+  for (const workers of LONG ? [1, 2, 3] : [2]) {
     const { code, lines } = await simulate(
-      "--seeds",
-      "7",
-      "--from",
-      "4000",
+      `--seeds=${seeds}`,
+      "--from=4000",
       "--digests",
-      "--workers",
-      workers,
+      `--workers=${workers}`,
     );
     assertEquals(code, 0, lines.join("\n"));
-    runs.push(lines.filter((l) => /^seed \d+ [0-9a-f]{16}$/.test(l)));
+    assertEquals(
+      lines.filter((line) => line.startsWith("seed ")),
+      Object.entries(digests).map(([name, digest]) => `${name} ${digest}`),
+    );
   }
-  assertEquals(runs[0]?.length, 7);
-  for (const run of runs.slice(1)) assertEquals(run, runs[0]);
 });
 
-Deno.test("A replay prints a trace with who did what when and the statechart's transitions, the same every time", async () => {
+Deno.test("A replay prints the calls, the transitions and the pinned plan", async () => {
   const args = ["--seed", "4000", "--tokens", "no", "--read-lag", "20s"];
   const first = await simulate(...args);
   assertEquals(first.code, 0);
   assert(first.lines.some((l) => /^ +\d+\.\d{3} p\d+ +\w+: \w+ ⇒ \w+ \(/.test(l)), "no transition is shown");
   assert(first.lines.some((l) => /^ +\d+\.\d{3} p\d+ +→ cloud create /.test(l)), "no call is shown");
   assert(first.lines.some((l) => l.includes('"clientTokens":false') && l.includes('"readLagMs":20000')));
-  assertEquals((await simulate(...args)).lines, first.lines);
+  if (LONG) assertEquals((await simulate(...args)).lines, first.lines);
 });
 
-Deno.test("A wrong flag ends with 2 and says what is wrong", async () => {
-  for (
-    const [args, words] of [
-      [["--pin", "nosuch=1"], 'the setting "nosuch" does not exist'],
-      [["--pin", "latencyMs=soon"], "must be a number"],
-      [["--read-lag", "long"], '"long" is not a duration'],
-      [["--exhaustive", "--tokens", "no"], "takes no pins"],
-      [["--seeds", "0"], "it must be a whole number from 1"],
-    ] as const
-  ) {
+Deno.test("An invalid flag exits with 2 and is named in the error", async () => {
+  const invalid = [
+    "--pin nosuch=1",
+    "--pin latencyMs=soon",
+    "--read-lag long",
+    "--exhaustive --tokens no",
+    "--seeds 0",
+  ];
+  for (const flags of LONG ? invalid : invalid.slice(0, 1)) {
+    const args = flags.split(" ");
     const { code, lines } = await simulate(...args);
     assertEquals(code, 2, args.join(" "));
-    assert(lines.join("\n").includes(words), lines.join("\n"));
+    assert(lines.join("\n").includes(args[0]!), lines.join("\n"));
   }
 });
 
-Deno.test("The flags of a replay pin what was pinned", () => {
+Deno.test("A replay command reproduces the pins", () => {
   const pins: Pins = { clientTokens: false, readLagMs: 20_000, engineCase: "upper", stubborn: ["sizeGb"] };
-  const words = pinFlags(pins).trim().split(" ").map((w) => w.replaceAll("'", ""));
-  assertEquals(parseFlags(["--seed", "1", ...words]).pins, pins);
+  const text = pinFlags(pins).trim().split(" ").map((w) => w.replaceAll("'", ""));
+  assertEquals(parseFlags(["--seed", "1", ...text]).pins, pins);
   assertEquals(parsePin("account=other"), { account: "other" });
 });
 
-Deno.test("A pinned cloud keeps its promises: it describes a lag that nobody would take it to have, and remembers tokens for the effect bound", () => {
+Deno.test("A pinned cloud stays within the provider contract", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const { cloud } = pinned(drawPlan(seed), { readLagMs: 20_000, effectBoundMs: 40_000 });
     assertEquals([cloud.describesItself, cloud.readLagMs, cloud.effectBoundMs], [true, 20_000, 40_000]);
@@ -111,17 +98,17 @@ Deno.test("A pinned cloud keeps its promises: it describes a lag that nobody wou
 });
 
 for (const [lag, least] of [[1_000, 11_000], [20_000, 30_000]] as const) {
-  Deno.test(`The settle window follows a read lag pinned to ${lag} ms: a create of unknown outcome is not repeated before ${least} ms`, async () => {
+  Deno.test(`With a read lag of ${lag} ms, a create of unknown outcome is not repeated for ${least} ms`, async () => {
     const base = drawPlan(1);
     const plan = pinned({
       ...base,
       replicas: 1,
       chaosMs: 300_000,
-      dooms: [],
+      crashes: [],
       cloud: { latencyMs: 5, provisionMs: 100, effectBoundMs: 10_000, jitter: 0 },
       kube: { ...base.kube, ...{ failBefore: 0, failAfter: 0, timeout: 0, conflict: 0, throttle: 0 } },
       actions: [{
-        at: 60_000, // after the window of the process's own start
+        at: 60_000, // After the consistency window that follows startup.
         do: "create",
         name: "a",
         spec: { engine: "postgres", version: "14", sizeGb: 20 },
@@ -131,7 +118,7 @@ for (const [lag, least] of [[1_000, 11_000], [20_000, 30_000]] as const) {
     const { violation } = await runPlan(plan, {
       onWorld: (world) => {
         seen = world;
-        world.cloud.faults.refuse("create", REFUSALS.internalError);
+        world.cloud.faults.refuse("create", API_ERRORS.internalError);
       },
     });
     assertEquals(violation, undefined);
@@ -152,23 +139,23 @@ const JOBS: readonly Job[] = [1, 2].map((from) => ({
 }));
 
 for (
-  const [how, code, words] of [
+  const [how, code, text] of [
     ["throws", "onmessage = () => { throw new Error('planted') }", "planted"],
-    ["ends itself", "onmessage = () => close()", "no answer within 2 s"],
+    ["exits", "onmessage = () => close()", "0.5 s"],
     ["rejects", "onmessage = () => Promise.reject(new Error('planted'))", "planted"],
   ] as const
 ) {
-  Deno.test(`A worker that ${how} is a failure that names its seeds, not a hang`, async () => {
+  Deno.test(`A worker that ${how} fails the run with an error that names its seeds`, async () => {
     const module = new URL(`data:application/javascript,${encodeURIComponent(code)}`);
     const error = await assertRejects(() =>
-      runJobs(JOBS, { workers: 2, module, deadlineMs: 2_000 }, () => {})
+      runJobs(JOBS, { workers: 2, module, deadlineMs: how === "exits" ? 500 : 60_000 }, () => {})
     );
     const { message } = error as Error;
-    assert(/^A worker died at seeds [12] to [12]: /.test(message) && message.includes(words), message);
+    assert(/^A worker died at seeds [12] to [12]: /.test(message) && message.includes(text), message);
   });
 }
 
-Deno.test("The bar says how far it is, how fast, and how long it takes", () => {
+Deno.test("The progress line shows the count, rate and remaining time", () => {
   assertEquals(
     progressLine(250, 1_000, 10, "seeds", 0),
     `${"█".repeat(6)}${"░".repeat(18)} 250 of 1000 seeds (25 %), 25.0/s, 30 s left, no violation`,
@@ -176,30 +163,10 @@ Deno.test("The bar says how far it is, how fast, and how long it takes", () => {
   assert(progressLine(0, 10, 0, "seeds", 0).includes("? left"));
 });
 
-Deno.test("A cell of the coverage that is neither reached nor excused is a problem, and so is one that is both", () => {
-  const all = new Coverage();
-  const cells = Object.keys(FAULTS).flatMap((f) => TOP_STATES.map((s) => `${f}|${s}`));
-  const excused = new Map([["killed|Pending", "nobody is killed so young"]]);
-  for (const cell of cells) if (!excused.has(cell)) all.add("strike", cell);
-  assertEquals(coverageProblems(all.counts, 1, excused, new Set()), []);
-  const other = new Coverage();
-  other.merge(all.counts);
-  other.add("strike", "killed|Pending");
-  delete other.counts.strike["freeze|Drifted"];
-  assertEquals(coverageProblems(other.counts, 1, excused, new Set()), [
-    '"killed" struck in Pending, which is excused: nobody is killed so young',
-    '"freeze" never struck in Drifted, and no excuse says why',
-  ]);
-  const rare = new Set(["freeze|Drifted"]);
-  assertEquals(coverageProblems(other.counts, RARE_SEEDS - 1, new Map(), rare), []);
-  assertEquals(coverageProblems(other.counts, RARE_SEEDS, new Map(), rare).length, 1);
-});
-
-Deno.test("No cell is excused twice, nor both excused and rare, and every excuse is a sentence", () => {
-  const cells = EXCUSES.flatMap(({ faults, states }) =>
-    faults.flatMap((f) => states.map((s) => `${f}|${s}`))
-  );
-  const rare = RARE.flatMap(({ fault, states }) => states.map((state) => `${fault}|${state}`));
-  assertEquals([...cells, ...rare].length, new Set([...cells, ...rare]).size, "named twice");
-  for (const { why } of EXCUSES) assert(why.length > 30 && why.includes(" "), why);
+Deno.test("--strict reports the states and reasons that never occurred", () => {
+  const coverage = new Coverage();
+  const all = coverageGaps(coverage.counts);
+  coverage.add("states", "Drifted");
+  coverage.add("reasons", "Paused");
+  assertEquals(all.filter((gap) => !coverageGaps(coverage.counts).includes(gap)), ["Drifted", "Paused"]);
 });

@@ -1,29 +1,25 @@
-/**
- * Each judge of the simulation can find somebody guilty: a world that is quiet but for one planted misdeed.
- *
- * @module
- */
+/** Shows that each oracle can fail, by planting one violation in an otherwise clean run. @module */
 import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
-import { runSeeds } from "./harness/campaign.ts";
-import { runAndCompare } from "./harness/compare.ts";
-import { SETTLE_BOUND_MS } from "./harness/ending.ts";
-import { KIND_CLUSTER } from "./harness/kube_port.ts";
-import { type Action, PLAIN_PLAN, type Plan } from "./harness/plan.ts";
-import type { Mutation } from "./harness/gates.ts";
-import { type RunOptions, runPlan } from "./harness/run.ts";
-import type { World } from "./harness/world.ts";
+import { KIND_CLUSTER } from "../support/kube/client.ts";
+import { runSeeds } from "./harness/batch.ts";
+import { CONVERGENCE_LIMIT_MS } from "./harness/oracles/final_phases.ts";
+import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
+import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
+import type { Mutation } from "./harness/world/gates.ts";
+import { operatorSubject } from "./harness/world/subject.ts";
+import type { World } from "./harness/world/world.ts";
 
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const KEY = { namespace: "default", name: "a" };
-const CREATE: Action = { at: 0, do: "create", name: "a", spec: SPEC };
+const CREATE: TimedAction = { at: 0, do: "create", name: "a", spec: SPEC };
 const MINUTE = 60_000;
 
-function quiet(actions: readonly Action[] = [CREATE], change: Partial<Plan> = {}): Plan {
+function quiet(actions: readonly TimedAction[] = [CREATE], change: Partial<Plan> = {}): Plan {
   return {
-    ...PLAIN_PLAN,
+    ...EMPTY_PLAN,
     cloud: { latencyMs: 5, provisionMs: 100, modifyMs: 5_000, deleteMs: 5_000, jitter: 0 },
     kube: { ...KIND_CLUSTER, watchLagMs: 5 },
     chaosMs: 3 * MINUTE,
@@ -33,12 +29,12 @@ function quiet(actions: readonly Action[] = [CREATE], change: Partial<Plan> = {}
   };
 }
 
-interface Misdeed {
+interface PlantedViolation {
   readonly oracle: string;
   readonly what: string;
-  readonly actions?: readonly Action[];
+  readonly actions?: readonly TimedAction[];
   readonly change?: Partial<Plan>;
-  /** When, in milliseconds. @default 10_000 */
+  /** When to plant the violation, in milliseconds. @default 10_000 */
   readonly at?: number;
   readonly act: (world: World) => void;
 }
@@ -48,7 +44,7 @@ function get(world: World): ExternalDatabase {
 }
 
 /** Writes a status as the operator would. */
-function say(world: World, change: (status: ExternalDatabaseStatus) => ExternalDatabaseStatus): void {
+function writeStatus(world: World, change: (status: ExternalDatabaseStatus) => ExternalDatabaseStatus): void {
   world.store.patchStatus(
     KEY,
     [{ op: "replace", path: "/status", value: change(get(world).status ?? {}) }],
@@ -57,14 +53,17 @@ function say(world: World, change: (status: ExternalDatabaseStatus) => ExternalD
 }
 
 function conditions(world: World, change: (c: Record<string, unknown>) => Record<string, unknown>) {
-  say(world, (s) => ({ ...s, conditions: (s.conditions ?? []).map((c) => change({ ...c })) }) as typeof s);
+  writeStatus(
+    world,
+    (s) => ({ ...s, conditions: (s.conditions ?? []).map((c) => change({ ...c })) }) as typeof s,
+  );
 }
 
-/** Tells the judges that the operator sends this. */
+/** Reports a mutation to the oracles without sending it. */
 function send(world: World, mutation: Partial<Mutation> & Pick<Mutation, "verb" | "target">) {
   const process = world.working;
   assert(process !== undefined);
-  return world.observer.mutation(process, { uid: undefined, values: true, ...mutation });
+  return world.observer.mutation(process, { uid: undefined, changesValues: true, ...mutation });
 }
 
 function id(world: World): string {
@@ -85,10 +84,10 @@ const create = (uid: string) =>
     verb: "create",
     body: { name: "a", ...SPEC, tags: { [TAG.uid]: uid, [TAG.crName]: "a" } },
   }) as const;
-/** When the quiet plan's silence is under way. */
-const SILENCE = 3 * MINUTE + 1_000 + 33_000 + MINUTE + 60_000;
+/** A time within the idle phase of the default plan. */
+const IDLE_AT = 3 * MINUTE + 1_000 + 33_000 + MINUTE + 60_000;
 
-const MISDEEDS: readonly Misdeed[] = [
+const VIOLATIONS: readonly PlantedViolation[] = [
   { oracle: "S1", what: "a second database for one UID", act: (w) => call(w, create(get(w).metadata.uid)) },
   {
     oracle: "S2",
@@ -106,7 +105,7 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S3",
-    what: "a change of a database that is nobody's",
+    what: "a change to an unowned database",
     at: 100_000,
     actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
     act: (w) => {
@@ -116,7 +115,7 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S3",
-    what: "a delete of a database that is nobody's",
+    what: "a delete of an unowned database",
     at: 100_000,
     actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
     act: (w) => {
@@ -126,24 +125,24 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S3",
-    what: "a delete of the database of a resource that lives",
+    what: "a delete of a live resource's database",
     at: 100_000,
     act: (w) => void send(w, { verb: "delete", target: id(w) }),
   },
   {
     oracle: "S3",
-    what: "the record of another's database",
+    what: "the recording of an unowned database",
     at: 100_000,
     actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
     act: (w) => {
       const theirs = w.cloud.databases().find((d) => d.tags["owner"] === "someone");
-      say(w, (s) => ({ ...s, providerId: theirs?.id ?? "" }));
+      writeStatus(w, (s) => ({ ...s, providerId: theirs?.id ?? "" }));
     },
   },
-  { oracle: "S4", what: "the release of a resource that is not deleted", act: (w) => dropFinalizers(w) },
+  { oracle: "S4", what: "finalizer removal from a live resource", act: (w) => dropFinalizers(w) },
   {
     oracle: "S4",
-    what: "a release while the database is there",
+    what: "finalizer removal while the database exists",
     actions: [CREATE, { at: 5_000, do: "delete", name: "a" }],
     at: 5_500,
     act: (w) => dropFinalizers(w),
@@ -159,21 +158,23 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S5",
-    what: "a mutating call that is sent again and again",
+    what: "a mutating call in a loop",
     act: (w) => {
-      for (let n = 0; n < 50; n++) send(w, { verb: "modify", target: id(w), values: false })(undefined);
+      for (let n = 0; n < 50; n++) {
+        send(w, { verb: "modify", target: id(w), changesValues: false })(undefined);
+      }
     },
   },
   {
     oracle: "S5",
-    what: "a mutating call though all is in step",
-    at: SILENCE,
+    what: "a mutating call while in sync",
+    at: IDLE_AT,
     act: (w) => call(w, { verb: "modify", id: id(w), body: { tags: { x: "y" } } }),
   },
   {
     oracle: "S5",
-    what: "a write though all is in step",
-    at: SILENCE,
+    what: "a write while in sync",
+    at: IDLE_AT,
     act: (w) => void w.store.patch(KEY, [{ op: "add", path: "/metadata/labels", value: { x: "y" } }], "p1"),
   },
   {
@@ -185,8 +186,8 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S5",
-    what: "reads in silence without an end",
-    at: SILENCE,
+    what: "excessive reads while idle",
+    at: IDLE_AT,
     act: (w) => {
       const process = w.working;
       assert(process !== undefined);
@@ -195,8 +196,8 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "S6",
-    what: "a database given up that is there",
-    act: (w) => say(w, ({ providerId: _, ...s }) => s),
+    what: "a cleared ID whose database still exists",
+    act: (w) => writeStatus(w, ({ providerId: _, ...s }) => s),
   },
   {
     oracle: "S7",
@@ -204,69 +205,69 @@ const MISDEEDS: readonly Misdeed[] = [
     act: (w) => void w.store.patch(KEY, [{ op: "replace", path: "/spec/sizeGb", value: 30 }], "p1"),
   },
   {
-    oracle: "D6",
-    what: "another's finalizer taken away",
-    actions: [{ ...CREATE, foreignFinalizer: true } as Action],
+    oracle: "other-finalizers",
+    what: "the removal of another controller's finalizer",
+    actions: [{ ...CREATE, foreignFinalizer: true } as TimedAction],
     act: (w) => dropFinalizers(w, [FINALIZER]),
   },
   {
-    oracle: "rule 14",
-    what: "a create though it knew of the pause",
+    oracle: "unwanted-mutation",
+    what: "a create after the process has seen a pause",
     actions: [CREATE, { at: 5_000, do: "edit", name: "a", change: { paused: true } }],
     act: (w) => void send(w, { verb: "create", target: get(w).metadata.uid }),
   },
   {
-    oracle: "D4",
-    what: "a create for a resource that was paused long ago, by one who had not heard of it",
+    oracle: "paused",
+    what: "a create long after a pause that the process missed",
     actions: [CREATE, { at: 5_000, do: "edit", name: "a", change: { paused: true } }],
     at: 100_000,
     act: (w) => {
-      Object.assign(w.working?.hearing ?? {}, { known: () => undefined });
+      Object.assign(w.working?.view ?? {}, { known: () => undefined });
       send(w, { verb: "create", target: get(w).metadata.uid });
     },
   },
   {
-    oracle: "rule 9",
-    what: "a delete though the policy is Retain, by one who had not heard of it",
+    oracle: "deletion-policy",
+    what: "a delete despite a Retain policy that the process missed",
     actions: [
-      { ...CREATE, spec: { ...SPEC, deletionPolicy: "Retain" }, foreignFinalizer: true } as Action,
+      { ...CREATE, spec: { ...SPEC, deletionPolicy: "Retain" }, foreignFinalizer: true } as TimedAction,
       { at: 5_000, do: "delete", name: "a" },
     ],
     at: 100_000,
     act: (w) => {
-      Object.assign(w.working?.hearing ?? {}, { known: () => undefined });
+      Object.assign(w.working?.view ?? {}, { known: () => undefined });
       send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" });
     },
   },
   {
-    oracle: "rule 13",
+    oracle: "crd-deletion",
     what: "a delete while the CRD is being deleted",
-    actions: [{ ...CREATE, foreignFinalizer: true } as Action, { at: 5_000, do: "deleteCrd" }],
+    actions: [{ ...CREATE, foreignFinalizer: true } as TimedAction, { at: 5_000, do: "deleteCrd" }],
     at: 100_000,
     act: (w) => void send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" }),
   },
   {
-    oracle: "rule 7",
-    what: "the record of a database that is being deleted",
+    oracle: "recorded-while-deleting",
+    what: "the recording of a database that is being deleted",
     actions: [CREATE],
     act: (w) => {
       const made = w.cloud.insert({
         tags: { [TAG.uid]: get(w).metadata.uid },
         state: "Deleting",
       });
-      say(w, (s) => ({ ...s, providerId: made.id }));
+      writeStatus(w, (s) => ({ ...s, providerId: made.id }));
     },
   },
   {
-    oracle: "rule 8",
-    what: "a change within the effect bound of one of unknown outcome",
+    oracle: "early-retry",
+    what: "a modify while an earlier one may still take effect",
     act: (w) => {
-      send(w, { verb: "modify", target: id(w) })(new ProviderError("unknown", "no answer"));
+      send(w, { verb: "modify", target: id(w) })(new ProviderError("unknown", "no response"));
       send(w, { verb: "modify", target: id(w) });
     },
   },
   {
-    oracle: "in-flight",
+    oracle: "concurrent-mutation",
     what: "two mutations at once",
     act: (w) => {
       send(w, { verb: "modify", target: id(w) });
@@ -274,35 +275,35 @@ const MISDEEDS: readonly Misdeed[] = [
     },
   },
   {
-    oracle: "H1",
-    what: "a mutation by one who does not lead",
+    oracle: "leader-election",
+    what: "a mutation by the standby",
     change: { replicas: 2 },
     act: (w) => {
-      const standby = w.processes.find((p) => !p.leads);
+      const standby = w.processes.find((p) => !p.isLeader);
       assert(standby !== undefined);
       const { uid } = get(w).metadata;
-      w.observer.mutation(standby, { verb: "create", target: uid, uid, values: true });
+      w.observer.mutation(standby, { verb: "create", target: uid, uid, changesValues: true });
     },
   },
   {
     oracle: "observedGeneration",
-    what: "a generation that is still to come",
-    act: (w) => say(w, (s) => ({ ...s, observedGeneration: 99 })),
+    what: "a future generation",
+    act: (w) => writeStatus(w, (s) => ({ ...s, observedGeneration: 99 })),
   },
   {
     oracle: "observedGeneration",
-    what: "a generation that it had not heard of when it sent the claim",
+    what: "a generation that the process has not seen",
     act: (w) => {
       const process = w.working;
       assert(process !== undefined);
       w.observer.call(process, "kube patchStatus a +/status/observedGeneration");
       w.store.edit(KEY, { pollInterval: "1m" });
-      say(w, (s) => ({ ...s, observedGeneration: 2 }));
+      writeStatus(w, (s) => ({ ...s, observedGeneration: 2 }));
     },
   },
   {
     oracle: "observedGeneration",
-    what: "a generation that the database does not show",
+    what: "a generation reported as synced too early",
     act: (w) => {
       w.store.edit(KEY, { sizeGb: 40 });
       conditions(w, (c) => ({ ...c, observedGeneration: 2 }));
@@ -315,12 +316,12 @@ const MISDEEDS: readonly Misdeed[] = [
   },
   {
     oracle: "L4",
-    what: "a condition that is not True and does not say why",
+    what: "a False condition without a message",
     act: (w) => conditions(w, (c) => ({ ...c, status: "False", message: "" })),
   },
   {
     oracle: "L4",
-    what: "a status written again with nothing new",
+    what: "a redundant status write",
     act: (w) => {
       const process = w.working;
       assert(process !== undefined);
@@ -329,53 +330,174 @@ const MISDEEDS: readonly Misdeed[] = [
     },
   },
   {
-    oracle: "F4",
+    oracle: "operator-bug",
     what: "an actor that crashes",
     act: (w) => {
       const process = w.working;
       assert(process !== undefined);
-      w.observer.log(process, "error", "An actor crashed", {});
+      w.observer.log(process, "error", "planted", { code: "ActorCrashed" });
     },
   },
   {
-    oracle: "F4",
-    what: "a rejection that nobody handles",
+    oracle: "operator-bug",
+    what: "an unhandled rejection",
     act: () => void Promise.reject(new Error("planted")),
   },
   {
-    oracle: "wait",
-    what: "a timer that outlives the process's end",
+    oracle: "shutdown",
+    what: "a timer that is pending after shutdown",
     act: (w) => void w.working?.clock.setTimeout(() => {}, 100 * MINUTE),
   },
   {
-    oracle: "wait",
-    what: "an end that does not come",
+    oracle: "shutdown",
+    what: "a shutdown that hangs",
     act: (w) => {
       Object.assign(w.working?.operator ?? {}, { drain: () => new Promise(() => {}) });
     },
   },
   {
     oracle: "L1",
-    what: "an actor too many",
+    what: "a leaked actor",
     act: (w) => {
       Object.defineProperty(w.working?.operator.supervisor, "size", { value: 7 });
     },
   },
-  { oracle: "L1", what: "no process that works", act: (w) => w.working?.crash("the end") },
+  { oracle: "L1", what: "that no process is running", act: (w) => w.working?.crash("end of run") },
 ];
 
-for (const { oracle, what, actions, change, at = 10_000, act } of MISDEEDS) {
-  Deno.test(`The judge of ${oracle} sees ${what}`, async () => {
+const SECRET = { namespace: "default", name: "a-connection" };
+const FOREIGN = { namespace: "default", name: "theirs" };
+const WITH_SECRET: TimedAction = {
+  at: 0,
+  do: "create",
+  name: "a",
+  spec: { ...SPEC, connectionSecretRef: {} },
+};
+
+/** Sets Ready to False and back to True, as the operator. */
+function toggleReady(world: World): void {
+  for (const status of ["False", "True"] as const) {
+    const before = world.store.get(KEY).status ?? {};
+    const conditions = (before.conditions ?? []).map((c) => c.type === "Ready" ? { ...c, status } : c);
+    world.store.patchStatus(
+      KEY,
+      [{ op: "replace", path: "/status", value: { ...before, conditions } }],
+      "p1",
+    );
+  }
+}
+
+function foreign({ kube }: World): void {
+  kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: { key: btoa("mine") } }, "user");
+}
+
+const SECRET_VIOLATIONS: readonly PlantedViolation[] = [
+  {
+    oracle: "secret-ownership",
+    what: "a write to an unowned Secret",
+    act: (w) => {
+      foreign(w);
+      w.kube.secrets.patch(FOREIGN, [{ op: "add", path: "/data/password", value: btoa("x") }], "p1");
+    },
+  },
+  {
+    oracle: "secret-ownership",
+    what: "the deletion of an unowned Secret",
+    act: (w) => {
+      foreign(w);
+      w.kube.secrets.delete(FOREIGN, undefined, "p1");
+    },
+  },
+  {
+    oracle: "secret-ownership",
+    what: "a Secret that is taken from its owner",
+    act: (w) =>
+      void w.kube.secrets.patch(
+        SECRET,
+        [{ op: "replace", path: "/metadata/labels/db.my.domain~1uid", value: "someone" }],
+        "p1",
+      ),
+  },
+  {
+    oracle: "secret-ownership",
+    what: "a new Secret without an owner",
+    act: (w) => void w.kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: {} }, "p1"),
+  },
+  {
+    oracle: "ready-credentials",
+    what: "a Ready resource without its Secret",
+    at: 100_000,
+    act: (w) => {
+      w.kube.secrets.delete(SECRET, undefined, "p1");
+      toggleReady(w);
+    },
+  },
+  {
+    oracle: "ready-credentials",
+    what: "a Ready resource with a wrong password",
+    at: 100_000,
+    act: (w) => {
+      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
+      w.kube.secrets.patch(
+        SECRET,
+        [{ op: "replace", path: "/data/password", value: btoa(atob(password).toLowerCase()) }],
+        "p1",
+      );
+      toggleReady(w);
+    },
+  },
+  {
+    oracle: "password-leak",
+    what: "a password in a status",
+    act: (w) => {
+      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
+      w.store.patchStatus(KEY, [{ op: "add", path: "/status/providerState", value: atob(password) }], "p1");
+    },
+  },
+  {
+    oracle: "password-leak",
+    what: "a password in a log line",
+    act: (w) => {
+      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
+      const process = w.working;
+      if (process !== undefined) w.observer.log(process, "info", `It is ${atob(password)}`, {});
+    },
+  },
+  {
+    oracle: "L1",
+    what: "a Secret that never gets the right password",
+    act: (w) => {
+      const id = w.store.get(KEY).status?.providerId ?? "";
+      w.cloud.call({ verb: "modify", id, body: { masterPassword: "another-one" } }, { caller: "p1" })
+        .catch(() => {});
+    },
+  },
+  {
+    oracle: "S5",
+    what: "a Secret write while in sync",
+    at: IDLE_AT,
+    act: (w) =>
+      void w.kube.secrets.patch(SECRET, [{ op: "add", path: "/metadata/annotations/a", value: "b" }], "p1"),
+  },
+];
+
+const ALL_VIOLATIONS = [
+  ...VIOLATIONS,
+  ...SECRET_VIOLATIONS.map((planted) => ({ ...planted, actions: [WITH_SECRET] })),
+];
+
+for (const { oracle, what, actions, change, at = 10_000, act } of ALL_VIOLATIONS) {
+  Deno.test(`The ${oracle} oracle detects ${what}`, async () => {
     const onWorld = (world: World) => void world.clock.setTimeout(() => act(world), at);
     const plan = quiet(actions, change);
-    const honest = await runPlan(plan);
-    assertEquals(honest.violation, undefined, "guilty without the misdeed");
+    const clean = await runPlan(plan);
+    assertEquals(clean.violation, undefined, "the plan must pass without the planted violation");
     const { violation } = await runPlan(plan, { onWorld });
     assertEquals(violation?.oracle, oracle, violation?.what);
   });
 }
 
-/** A provider that refuses one kind of call for ever. */
+/** Wraps a provider so that one kind of call always fails. */
 function refusing(verb: "create" | "delete" | "modify"): RunOptions["wrapProvider"] {
   return (provider): DatabaseProvider => ({
     ...provider,
@@ -390,15 +512,15 @@ for (
     ["delete", [CREATE, { at: 5_000, do: "delete", name: "a" }]],
   ] as const
 ) {
-  Deno.test(`The judge of L1 waits ${SETTLE_BOUND_MS / MINUTE} minutes for a ${verb} that never succeeds, and no longer`, async () => {
+  Deno.test(`The L1 oracle fails a ${verb} that never succeeds after ${CONVERGENCE_LIMIT_MS / MINUTE} minutes`, async () => {
     const { violation } = await runPlan(quiet(actions), { wrapProvider: refusing(verb) });
     assertEquals(violation?.oracle, "L1");
-    assert((violation?.at ?? 0) > SETTLE_BOUND_MS, "judged too early");
-    assert((violation?.at ?? 0) < SETTLE_BOUND_MS + 10 * MINUTE, "judged too late");
+    assert((violation?.at ?? 0) > CONVERGENCE_LIMIT_MS, "reported too early");
+    assert((violation?.at ?? 0) < CONVERGENCE_LIMIT_MS + 10 * MINUTE, "reported too late");
   });
 }
 
-Deno.test("The judge of the same end sees a run with faults that ends with another size", async () => {
+Deno.test("The same-outcome oracle detects a final size that differs from the run without faults", async () => {
   let runs = 0;
   const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => {
     const first = runs++ === 0;
@@ -409,14 +531,14 @@ Deno.test("The judge of the same end sees a run with faults that ends with anoth
     };
   };
   const { violation, coverage } = await runAndCompare(quiet(), { wrapProvider });
-  assertEquals(violation?.oracle, "same end");
+  assertEquals(violation?.oracle, "same-outcome");
   assertEquals(coverage.compared["resources"], 1);
   const fair = await runAndCompare(quiet());
   assertEquals(fair.violation, undefined);
-  assertEquals(fair.coverage.compared["worlds"], 1);
+  assertEquals(fair.coverage.compared["runs"], 1);
 });
 
-Deno.test("An error of the simulation itself is a failure of its seed, and the next seed runs", async () => {
+Deno.test("An error in the harness fails its seed, and the next seed still runs", async () => {
   const { count, failures } = await runSeeds(1, 2, {
     wrapProvider: () => {
       throw new Error("planted");
@@ -424,4 +546,12 @@ Deno.test("An error of the simulation itself is a failure of its seed, and the n
   });
   assertEquals(count, 2);
   assertEquals(failures.map((f) => f.violation.oracle), ["simulation", "simulation"]);
+});
+
+Deno.test("The operator-bug oracle detects an operator that exits with an error", async () => {
+  const { violation } = await runPlan(quiet(), {
+    subject: (deps) =>
+      Object.assign(operatorSubject(deps), { run: () => Promise.reject(new Error("planted")) }),
+  });
+  assertEquals(violation?.oracle, "operator-bug");
 });

@@ -1,17 +1,12 @@
-/**
- * One test for each fault of the operator that the simulation found, at the seed's essence.
- *
- * @module
- */
+/** Minimal reproductions of operator bugs that the simulation found. @module */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
-import { sleep } from "../../src/util/wait.ts";
 import { KubeError } from "../../src/kube/port.ts";
+import { sleep } from "../../src/util/wait.ts";
 import { inWorld } from "../support/world.ts";
 
 const MINUTE = 60_000;
 
-/** A refusal that pauses the account for so many seconds. */
 const throttledFor = (retryAfterSeconds: number) => ({
   status: 429,
   code: "Throttled",
@@ -19,20 +14,18 @@ const throttledFor = (retryAfterSeconds: number) => ({
   retryAfterSeconds,
 });
 
-/** Distinct `Ready` conditions of a resource in the order they were written. */
-function readyWords(world: Parameters<Parameters<typeof inWorld>[1]>[0]): string[] {
-  const words = world.cluster.writes.map(({ object }) => {
+/** Returns the successive values of the Ready condition. */
+function readyHistory(world: Parameters<Parameters<typeof inWorld>[1]>[0]): string[] {
+  const values = world.cluster.writes.map(({ object }) => {
     const ready = object.status?.conditions?.find((c) => c.type === "Ready");
     return `${ready?.status}/${ready?.reason}`;
   });
-  return words.filter((w, i) => w !== words[i - 1]);
+  return values.filter((w, i) => w !== values[i - 1]);
 }
 
 for (const deleted of [false, true]) {
   Deno.test(
-    `Seed 136: a paused${
-      deleted ? ", deleted" : ""
-    } resource whose database vanished says so within a period, not that the provider is silent`,
+    `A paused${deleted ? ", deleted" : ""} resource reports a missing database within one poll`,
     () =>
       inWorld({}, async (world) => {
         world.start({ pollIntervalMs: MINUTE });
@@ -45,19 +38,19 @@ for (const deleted of [false, true]) {
         const before = world.cluster.writes.length;
         world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
         await world.until(
-          "the absence is told",
+          "the absence is reported",
           () => world.condition("orders", "Ready") === "False/ExternalMissing",
           2 * MINUTE,
         );
         await world.run(30 * MINUTE);
         assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
         assertEquals(world.condition("orders", "Synced"), "False/Paused");
-        assertEquals(world.cluster.writes.length - before, 1, "and says it once");
+        assertEquals(world.cluster.writes.length - before, 1, "expected exactly one status write");
       }),
   );
 }
 
-Deno.test("Seed 371: under another account for long, Ready turns Unknown once and does not flap", () =>
+Deno.test("During a long account mismatch, Ready turns Unknown once and does not flap", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
@@ -68,24 +61,24 @@ Deno.test("Seed 371: under another account for long, Ready turns Unknown once an
     world.start({ pollIntervalMs: MINUTE });
     await world.run(30 * MINUTE);
     assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(readyWords(world), ["True/Available", "Unknown/ProviderUnavailable"]);
+    assertEquals(readyHistory(world), ["True/Available", "Unknown/ProviderUnavailable"]);
   }));
 
-Deno.test("Seed 1034: a list that still shows the database under a changed account does not make Ready flap", () =>
+Deno.test("Ready does not flap if polls still show a database that is recorded under another account", () =>
   inWorld({}, async (world) => {
     world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders", { pollInterval: "10s" });
     await world.available("orders");
-    // As a create is recorded whose account changed under it.
+    // This happens if the account changes during a create.
     const { status } = world.get("orders") ?? {};
     world.cluster.setStatus("default", "orders", { ...status, account: "another" });
     await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
     world.cluster.writes.length = 0;
     await world.run(30 * MINUTE);
-    assertEquals(readyWords(world), [], "written again and again");
+    assertEquals(readyHistory(world), [], "too many status writes");
   }));
 
-Deno.test("Seed 2490: a deletion whose status was wiped waits for the account that held the database", () =>
+Deno.test("A deletion whose status was wiped waits for the account that holds the database", () =>
   inWorld({}, async (world) => {
     world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
@@ -95,20 +88,24 @@ Deno.test("Seed 2490: a deletion whose status was wiped waits for the account th
     await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
     world.cluster.setStatus("default", "orders", {});
     await world.run(10 * MINUTE);
-    assertEquals(world.get("orders")?.metadata.finalizers?.length, 1, "released on another account's word");
+    assertEquals(
+      world.get("orders")?.metadata.finalizers?.length,
+      1,
+      "the finalizer was removed under the wrong account",
+    );
     world.cloud.configure({ account: "simulated" });
     await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
     assertEquals(world.cloud.databases().length, 0);
   }));
 
-Deno.test("Seed 7901: an old resource that a stale list shows as new is not released as if nothing had been created", () =>
+Deno.test("A resource that looks new in a stale list still has its database deleted", () =>
   inWorld({ readLagMs: 5_000, provisionMs: 100 }, async (world) => {
     const first = world.start();
     const asNew = world.cluster.create("default", "orders");
     await world.until("the create was sent", () => world.cloud.databases().length === 1, 5_000, 1);
-    first.crash(); // before it could record the id
+    first.crash(); // The ID is not recorded yet.
     world.cluster.delete("default", "orders");
-    // The next process lists from a server that lags, and cannot read the resource itself for a while.
+    // The next process gets a stale list, and its direct reads fail for a while.
     world.cluster.fault = ({ verb, phase }) => {
       if (verb === "get" && phase === "before") throw new KubeError("unavailable", "service unavailable");
     };
@@ -121,7 +118,7 @@ Deno.test("Seed 7901: an old resource that a stale list shows as new is not rele
     assertEquals(world.cloud.databases().length, 0, "an orphan is left behind");
   }));
 
-Deno.test("Seed 186: a deletion that waits for a database of another's goes on when that is gone", () =>
+Deno.test("A deletion that is blocked by an unowned database finishes when the database is gone", () =>
   inWorld({}, async (world) => {
     world.start({ missingGraceMs: 0, pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
@@ -135,7 +132,7 @@ Deno.test("Seed 186: a deletion that waits for a database of another's goes on w
     await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
   }));
 
-Deno.test("Seed 11902: a status written against a stale copy is completed on the fresh one", () =>
+Deno.test("A status patch that was based on a stale version is completed on the current version", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
@@ -143,14 +140,14 @@ Deno.test("Seed 11902: a status written against a stale copy is completed on the
     const stale = world.get("orders");
     assert(stale !== undefined);
     first.crash();
-    // What another process wrote meanwhile, and what the next one, listing from a server that lags, has not seen.
+    // Another process writes a condition that the next process's stale list omits.
     const unread = { status: "Unknown", reason: "ProviderUnavailable", message: "Reading failed" } as const;
     const conditions = stale.status?.conditions?.map((c) => c.type === "Synced" ? { ...c, ...unread } : c) ??
       [];
     world.cluster.setStatus("default", "orders", { ...stale.status, conditions });
     const list = world.cluster.list.bind(world.cluster);
     world.cluster.list = async (request) => ({ ...await list(request), items: [stale] });
-    world.cloud.edit(stale.status?.providerId ?? "", { sizeGb: 30 }); // something to say besides
+    world.cloud.edit(stale.status?.providerId ?? "", { sizeGb: 30 }); // Forces a status write.
     world.start({ pollIntervalMs: MINUTE });
     await world.run(5 * MINUTE);
     assertEquals(world.get("orders")?.status?.observed?.sizeGb, 30);
@@ -160,10 +157,10 @@ Deno.test("Seed 11902: a status written against a stale copy is completed on the
 for (
   const [what, change] of Object.entries({
     "a pause": { paused: true },
-    "an edit to a spec that is not valid": { sizeGb: -1 },
+    "an invalid edit": { sizeGb: -1 },
   })
 ) {
-  Deno.test(`Seed 14342: ${what} that meets the answer of a create does not keep the id from being recorded`, () =>
+  Deno.test(`The ID is recorded despite ${what} during the create`, () =>
     inWorld({ latencyMs: 2_000 }, async (world) => {
       world.start();
       world.cluster.create("default", "orders");
@@ -172,26 +169,26 @@ for (
         () => world.cloud.ledger.calls({ verb: "create" }).length === 1,
       );
       world.cluster.edit("default", "orders", change);
-      await world.until("the id is there", () => world.get("orders")?.status?.providerId !== undefined);
+      await world.until("the ID is recorded", () => world.get("orders")?.status?.providerId !== undefined);
       world.assertSafe();
     }));
 }
 
-Deno.test("Seed 17440: an absence that another account's credentials caused for a moment replaces nothing", () =>
+Deno.test("An absence caused by a brief account switch does not recreate the database", () =>
   inWorld({}, async (world) => {
     world.start({ pollIntervalMs: 5 * MINUTE });
     world.cluster.create("default", "orders", { pollInterval: "10s" });
     await world.available("orders");
     await world.run(2 * MINUTE);
-    // The account cannot be asked while the credentials are wrong, and says its right name when it can be again.
+    // Account checks fail during the switch, so they never reveal the other account.
     world.cloud.faults.add({
       verbs: ["info"],
       forMs: 20_000,
-      fault: { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
     });
     world.cloud.configure({ account: "another" });
     await world.until(
-      "the absence is seen",
+      "the absence is reported",
       () => world.condition("orders", "Synced") === "False/ExternalMissing",
       30_000,
       10,
@@ -199,18 +196,18 @@ Deno.test("Seed 17440: an absence that another account's credentials caused for 
     world.cloud.configure({ account: "simulated" });
     await world.run(5 * MINUTE);
     world.assertSafe();
-    assertEquals(world.cloud.databases().length, 1, "another was made though the first was there");
+    assertEquals(world.cloud.databases().length, 1, "a duplicate database was created");
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
 
-Deno.test("Seed 62478: an actor that slept while the watch was silent wakes with what it had written itself", () =>
+Deno.test("An actor that hibernates while the watch is stalled keeps its own status writes", () =>
   inWorld({}, async (world) => {
     const watch = world.cluster.watch.bind(world.cluster);
     let silent = false;
     world.cluster.watch = async function* (request) {
       for await (const event of watch(request)) {
         if (!silent) yield event;
-        silent ||= event.type === "MODIFIED"; // nothing after the finalizer
+        silent ||= event.type === "MODIFIED"; // Stall after the finalizer is added.
       }
     };
     world.start({ hibernateAfterMs: MINUTE, reflector: { bookmarkLimitMs: 60 * MINUTE } });
@@ -218,13 +215,13 @@ Deno.test("Seed 62478: an actor that slept while the watch was silent wakes with
     await world.available("orders");
     await world.run(4 * MINUTE);
     const { status } = world.get("orders") ?? {};
-    world.cloud.configure({ account: "another" }); // told to everyone, sleepers too
+    world.cloud.configure({ account: "another" }); // This wakes hibernating actors.
     await world.run(2 * MINUTE);
     assertEquals(world.get("orders")?.status?.account, status?.account, "the account was overwritten");
     assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
   }));
 
-Deno.test("Seed 68155: what a watch that lags tells of a resource that was read to be gone does not bring it back", () =>
+Deno.test("Late watch events do not revive a resource that a read has shown to be gone", () =>
   inWorld({ latencyMs: 40, provisionMs: 20_000 }, async (world) => {
     const watch = world.cluster.watch.bind(world.cluster);
     world.cluster.watch = async function* (request) {
@@ -244,14 +241,12 @@ Deno.test("Seed 68155: what a watch that lags tells of a resource that was read 
     world.cluster.vanish("default", "orders");
     await world.run(3 * MINUTE);
     assertEquals(world.cloud.ledger.createEffects().length, 1);
-    assertEquals(world.cloud.databases(), [], "its database outlives it");
+    assertEquals(world.cloud.databases(), [], "the database was orphaned");
   }));
 
 for (const late of [false, true]) {
   Deno.test(
-    `Seed ${late ? 2412 : 342}: an id that was recorded meanwhile is not written over by ${
-      late ? "a write that lands late" : "what was decided on a stale copy without one"
-    }`,
+    `A recorded ID is not overwritten by a ${late ? "delayed write" : "write based on a stale version"}`,
     () =>
       inWorld({ clientTokens: false }, async (world) => {
         const { cluster, cloud } = world;
@@ -262,7 +257,7 @@ for (const late of [false, true]) {
             yield event;
           }
         };
-        // Another process has made a second database, and records that one when we are about to record ours.
+        // Another process records a second database just before this process records its own.
         let first: string | undefined;
         const patchStatus = cluster.patchStatus.bind(cluster);
         cluster.patchStatus = async (key, operations, options) => {
@@ -282,46 +277,46 @@ for (const late of [false, true]) {
         };
         world.start();
         cluster.create("default", "orders");
-        await world.until("both are there", () => first !== undefined);
+        await world.until("both databases exist", () => first !== undefined);
         await world.run(3 * MINUTE);
         const ids = cluster.writes.map(({ object }) => object.status?.providerId).filter((id) =>
           id !== undefined
         );
-        assertEquals([...new Set(ids)], [first], "the first one was given up");
+        assertEquals([...new Set(ids)], [first], "the first recorded ID was replaced");
         assertEquals(world.get("orders")?.status?.state, "Available");
       }),
   );
 }
 
-Deno.test("Seed 2238: an absence that another account told for a moment, soon after the right one spoke, replaces nothing", () =>
+Deno.test("A brief account switch right after an account check does not recreate the database", () =>
   inWorld({ readLagMs: 0, effectBoundMs: 1_000, provisionMs: 100 }, async (world) => {
     world.start({ pollIntervalMs: 5 * MINUTE });
     await world.run(1_000);
     world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders"); // its record asked for the account
+    await world.available("orders"); // Recording the ID checks the account.
     const { id } = world.cloud.databases()[0]!;
     world.cloud.faults.add({
       verbs: ["info"],
       forMs: 14_000,
-      fault: { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
     });
     world.cloud.configure({ account: "another" });
     await world.until(
-      "the absence is seen",
+      "the absence is reported",
       () => world.condition("orders", "Synced") === "False/ExternalMissing",
       14_000,
       10,
     );
-    await world.run(2_000); // the list that counts it says so too (rule 12)
+    await world.run(2_000); // Let a poll also report the absence.
     world.cloud.configure({ account: "simulated" });
     await world.run(5 * MINUTE);
     world.assertSafe();
-    assertEquals(world.get("orders")?.status?.incarnation, 1, "it was given up though it was there");
+    assertEquals(world.get("orders")?.status?.incarnation, 1, "an existing database was replaced");
     assertEquals(world.get("orders")?.status?.providerId, id);
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
 
-Deno.test("Seed 1897: a finalizer written minutes ago proves nothing: the resource is read again before the create", () =>
+Deno.test("The resource is read again before a create if the finalizer was added minutes ago", () =>
   inWorld({}, async (world) => {
     const watch = world.cluster.watch.bind(world.cluster);
     world.cluster.watch = async function* (request) {
@@ -333,18 +328,18 @@ Deno.test("Seed 1897: a finalizer written minutes ago proves nothing: the resour
     world.cloud.faults.add({
       verbs: ["info"],
       forMs: 3 * MINUTE,
-      fault: { answer: { status: 403, code: "Forbidden", message: "The credentials do not allow this" } },
+      fault: { response: { status: 403, code: "Forbidden", message: "The credentials do not allow this" } },
     });
     world.start({ reflector: { bookmarkLimitMs: 60 * MINUTE } });
     await world.run(1_000);
     world.cluster.create("default", "orders");
-    await world.until("told", () => world.condition("orders", "Ready") === "Unknown/Unauthorized");
+    await world.until("reported", () => world.condition("orders", "Ready") === "Unknown/Unauthorized");
     world.cluster.delete("default", "orders");
     await world.until("orders is gone", () => world.get("orders") === undefined, 8 * MINUTE);
-    assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for what is being deleted");
+    assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for a deleted resource");
   }));
 
-Deno.test("Seed 855: a restart while nothing can be read does not take back that a paused resource's database is missing", () =>
+Deno.test("A restart during an outage keeps reporting a paused resource's database as missing", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders");
@@ -353,28 +348,28 @@ Deno.test("Seed 855: a restart while nothing can be read does not take back that
     await world.until("paused", () => world.condition("orders", "Synced") === "False/Paused");
     world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
     const missing = () => world.condition("orders", "Ready") === "False/ExternalMissing";
-    await world.until("the absence is told", missing, 2 * MINUTE);
+    await world.until("the absence is reported", missing, 2 * MINUTE);
     await world.run(1_000);
     first.crash();
     const before = world.cluster.writes.length;
     world.cloud.faults.add({
       verbs: ["list", "get"],
       forMs: 5 * MINUTE,
-      fault: { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
     });
     world.start({ pollIntervalMs: MINUTE });
     await world.run(30 * MINUTE);
-    assertEquals(world.cluster.writes.length - before, 0, "a restart is no news");
+    assertEquals(world.cluster.writes.length - before, 0, "the restart caused a status write");
     assert(missing());
   }));
 
-Deno.test("Seed 24240: a create that waits in the queue is not sent once its resource's finalizer was stripped: that is put back first", () =>
+Deno.test("A queued create waits until a stripped finalizer is added again", () =>
   inWorld({ latencyMs: 100 }, async (world) => {
     world.start({ pollIntervalMs: 10 * MINUTE });
     await world.run(1_000);
     world.cloud.faults.refuse("info", throttledFor(120), 1);
     await world.until("throttled", () => world.cloud.ledger.calls({ verb: "info" }).length > 1, 2 * MINUTE);
-    await world.run(1_000); // it was answered
+    await world.run(1_000); // Wait for the response.
     world.cluster.create("default", "orders");
     await world.until("the finalizer", () => world.get("orders")?.metadata.finalizers !== undefined, 2_000);
     await world.run(15_000);
@@ -383,29 +378,33 @@ Deno.test("Seed 24240: a create that waits in the queue is not sent once its res
     const { ledger } = world.cloud;
     const sent = () => ledger.calls({ verb: "create" }).length > 0;
     await world.until("the create is sent", sent, 5 * MINUTE, 10);
-    assertEquals(world.get("orders")?.metadata.finalizers?.length, 1, "sent without our finalizer");
+    assertEquals(
+      world.get("orders")?.metadata.finalizers?.length,
+      1,
+      "the create was sent without the finalizer",
+    );
     await world.available("orders");
     assertEquals(world.cloud.databases().length, 1);
   }));
 
-for (const heard of [true, false]) {
-  Deno.test(`Seed 27644: no lookup of another account's, ${heard ? "heard of" : "unheard of"}, tells what a create of unknown outcome brought`, () =>
+for (const detected of [true, false]) {
+  Deno.test(`A lookup after ${detected ? "a detected" : "an undetected"} account switch does not resolve a create of unknown outcome`, () =>
     inWorld({ clientTokens: false, readLagMs: 0, effectBoundMs: 2_000, provisionMs: 100 }, async (world) => {
       world.start({ pollIntervalMs: 10 * MINUTE });
       await world.run(1_000);
       const { cloud, cluster } = world;
-      cloud.faults.loseAnswer("create");
+      cloud.faults.loseResponse("create");
       const down = { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } };
       cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: down });
       cluster.create("default", "orders");
-      await world.until("made", () => cloud.databases().length === 1);
+      await world.until("created", () => cloud.databases().length === 1);
       await world.run(1_000);
       const { account } = cloud.settings;
       cloud.configure({ account: "another" });
-      if (!heard) cloud.faults.add({ verbs: ["info"], forMs: MINUTE, fault: down });
-      await world.run(heard ? 5 * MINUTE : MINUTE);
-      assertEquals(cloud.ledger.createEffects().length, 1, "a second one was made");
-      if (heard) assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+      if (!detected) cloud.faults.add({ verbs: ["info"], forMs: MINUTE, fault: down });
+      await world.run(detected ? 5 * MINUTE : MINUTE);
+      assertEquals(cloud.ledger.createEffects().length, 1, "a duplicate database was created");
+      if (detected) assertEquals(world.condition("orders", "Synced"), "False/Conflict");
       cloud.configure({ account });
       await world.available("orders");
       assertEquals(cloud.ledger.createEffects().length, 1);
@@ -413,7 +412,7 @@ for (const heard of [true, false]) {
     }));
 }
 
-Deno.test("Seed 345137: a create of unknown outcome that was sent while the account went back unheard does not wait for the account heard of before", () =>
+Deno.test("A create sent after an undetected account switch does not wait for the previous account", () =>
   inWorld({ clientTokens: false, readLagMs: 0, effectBoundMs: 2_000, provisionMs: 100 }, async (world) => {
     const { cloud, cluster } = world;
     const { account } = cloud.settings;
@@ -428,32 +427,32 @@ Deno.test("Seed 345137: a create of unknown outcome that was sent while the acco
     assertEquals(cloud.databases().map((d) => d.account), [account]);
   }));
 
-Deno.test("Seed 13142: nothing is waited for any more once the operator has stopped, though deletes wait for a throttled cloud", () =>
+Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled provider", () =>
   inWorld({}, async (world) => {
     const process = world.start({ pollIntervalMs: MINUTE });
     const names = ["a", "b", "c", "d"];
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
     world.cloud.faults.refuse("list", throttledFor(600), 1);
-    await world.until("throttled", () => process.operator.site.scheduler.pauses > 0, 2 * MINUTE);
+    await world.until("throttled", () => process.operator.flagAccount.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
-    await world.run(10_000); // the CRD is asked again and again
+    await world.run(10_000); // Waiting deletes keep rechecking the CRD.
     assertEquals(await process.stop(), 0);
     assertEquals(world.cloud.databases().length, names.length);
   }));
 
-Deno.test("Seed 30607: who adopts a database sets no password while one of its last owner may still take effect", () =>
+Deno.test("An adopter sets no password while the previous owner's password change may still take effect", () =>
   inWorld({ effectBoundMs: 30_000 }, async (world) => {
     world.start({ callTimeoutMs: 1_000 });
     const { cloud, cluster } = world;
     cluster.create("default", "orders", { connectionSecretRef: {} });
     await world.available("orders");
-    await world.run(MINUTE); // no earlier process can have anything under way
+    await world.run(MINUTE); // Outlast the consistency window that follows startup.
     const id = world.get("orders")?.status?.providerId ?? "";
     cloud.faults.lateEffect("modify", 1, 20_000);
     cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     const asked = () => cloud.ledger.calls({ verb: "modify" }).length === 1;
-    await world.until("the password was asked for", asked);
+    await world.until("the password change is sent", asked);
     await world.run(1_500);
     cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
     cluster.delete("default", "orders");
@@ -463,13 +462,13 @@ Deno.test("Seed 30607: who adopts a database sets no password while one of its l
     await world.until("adopted", isReady, 5 * MINUTE);
     await world.run(MINUTE);
     const password = world.secrets.read("taken-connection")?.password ?? "";
-    assert(cloud.loginWorks(id, password), "the Secret does not log in");
+    assert(cloud.loginWorks(id, password), "the password in the Secret does not work");
   }));
 
 for (const named of [true, false]) {
   Deno.test(
-    `Seed 16426: what was looked at a moment before its resource manages is ${
-      named ? "adopted with its tags" : "nobody's, where the spec names it no more"
+    `Switching from ObserveOnly to Full during a read ${
+      named ? "adopts the database" : "creates a new database if providerId is removed"
     }`,
     () =>
       inWorld({ latencyMs: 2_000 }, async (world) => {
@@ -478,7 +477,7 @@ for (const named of [true, false]) {
         const { id } = cloud.insert({ name: "theirs" });
         await world.run(10_000);
         cluster.create("default", "orders", { managementPolicy: "ObserveOnly", providerId: id });
-        await world.until("looked at", () => cloud.ledger.calls({ verb: "get" }).length > 0);
+        await world.until("the read is sent", () => cloud.ledger.calls({ verb: "get" }).length > 0);
         cluster.edit("default", "orders", {
           managementPolicy: "Full",
           providerId: named ? id : undefined,

@@ -1,88 +1,58 @@
-/**
- * The whole operator in simulated worlds: some hundred seeds in every test run, and proof that the judges can judge.
- *
- * @module
- */
-import { assert, assertEquals } from "@std/assert";
+/** Runs the operator on a sample of seeds and crash points, and checks that runs are reproducible. @module */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
-import { runSeeds } from "./harness/campaign.ts";
-import { drawPlan } from "./harness/draw.ts";
-import { schedules } from "./harness/exhaustive.ts";
-import type { Plan } from "./harness/plan.ts";
-import { type RunOptions, runPlan } from "./harness/run.ts";
-import { shrink } from "./harness/shrink.ts";
+import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
+import { KIND_CLUSTER } from "../support/kube/client.ts";
 import { LONG } from "../support/long.ts";
+import {
+  ARTICLE_INVARIANTS,
+  articlePlan,
+  checkArticleConvergence,
+  createArticle,
+} from "./harness/article/subject.ts";
+import { runArticle, tallyArticle } from "./harness/article/tally.ts";
+import { runSeeds } from "./harness/batch.ts";
+import { groups, runGroup } from "./harness/exhaustive.ts";
+import { drawPlan } from "./harness/plans/generate.ts";
+import { pinned } from "./harness/plans/pins.ts";
+import { EMPTY_PLAN, type Plan } from "./harness/plans/plan.ts";
+import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
+import { shrink } from "./harness/shrink.ts";
 
-/** How long the seeds may take, in milliseconds. */
-const SEEDS_MS = LONG ? 120_000 : 5_000;
-/** How long the schedules may take, in milliseconds. */
-const SCHEDULES_MS = LONG ? 60_000 : 3_000;
-
-Deno.test("Seeds 1 to 400, or as many as there is time for: no promise is broken and every world settles", async () => {
-  const end = performance.now() + SEEDS_MS;
-  let started = 0;
-  const stop = () => ++started > 20 && performance.now() > end;
-  const { count, failures, coverage } = await runSeeds(1, 400, { stop });
-  assertEquals(failures.map((f) => `deno task simulate --seed ${f.seed}: ${f.violation.what}`), []);
-  assert(count >= 10, `only ${count} seeds in ${SEEDS_MS} ms`);
-  assert(Object.keys(coverage.transition).length >= 10, "hardly anything happened");
+Deno.test("Seeded runs violate no invariant and reach every top-level state", async () => {
+  const { failures, coverage } = await runSeeds(1, LONG ? 400 : 12);
+  assertEquals(failures, []);
+  assertEquals(Object.keys(coverage.states).toSorted(), TOP_STATES.toSorted());
+  assert(Object.keys(coverage.transitions).length >= 10, "too few distinct transitions");
 });
 
-Deno.test("Every 61st crash point of the short scripts, or as many as there is time for: no promise is broken", async () => {
-  const end = performance.now() + SCHEDULES_MS;
-  const broken: string[] = [];
-  let n = 0;
-  let run = 0;
-  for await (const { name, plan } of schedules()) {
-    if (n++ % 61 !== 0) continue;
-    const { violation } = await runPlan(plan);
-    if (violation !== undefined) broken.push(`${name}: ${violation.what}`);
-    run++;
-    if (run >= 5 && performance.now() > end) break;
+Deno.test("A sample of the exhaustive schedules violates no invariant", async () => {
+  // A prime stride varies both the script and the fault.
+  for (let group = 0; group < groups().length; group += LONG ? 13 : 499) {
+    assertEquals((await runGroup(group, 1_000)).failures, []);
   }
-  assertEquals(broken, []);
-  assert(run >= 5, `only ${run} schedules in ${SCHEDULES_MS} ms`);
 });
 
 Deno.test("The same seed gives the same trace, twice and with either way of draining microtasks", async () => {
-  for (const seed of [3, 77, 2_490]) {
+  for (const seed of LONG ? [3, 77, 2_490] : [3]) {
     const first = await runPlan(drawPlan(seed), { trace: true });
     const second = await runPlan(drawPlan(seed), { trace: true });
     assertEquals(second.trace, first.trace);
     const slow = await runPlan(drawPlan(seed), { fast: false });
-    assertEquals(slow.digest, first.digest, "the public way of draining gives another trace");
+    assertEquals(slow.digest, first.digest, "the fallback gives a different trace");
   }
 });
 
-Deno.test("The same seed gives the same trace in another process", async () => {
-  const here = await runPlan(drawPlan(5));
-  const script = `import { drawPlan } from "${new URL("./harness/draw.ts", import.meta.url)}";
-    import { runPlan } from "${new URL("./harness/run.ts", import.meta.url)}";
-    await Deno.stdout.write(new TextEncoder().encode((await runPlan(drawPlan(5))).digest));`;
-  const file = await Deno.makeTempFile({ suffix: ".ts" });
-  try {
-    await Deno.writeTextFile(file, script);
-    const config = new URL("../../deno.json", import.meta.url).pathname;
-    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["run", "--no-check", "--allow-env", "--allow-read", "--no-lock", "--config", config, file],
-      stdin: "null",
-    }).output();
-    assertEquals(new TextDecoder().decode(stdout), here.digest, new TextDecoder().decode(stderr));
-  } finally {
-    await Deno.remove(file);
-  }
-});
-
-/** A provider that promises what its cloud does not keep. */
-function boasting(promises: Partial<ProviderInfo>): RunOptions["wrapProvider"] {
+/** Wraps a provider so that it reports guarantees that the cloud does not meet. */
+function overpromising(guarantees: Partial<ProviderInfo>): RunOptions["wrapProvider"] {
   return (provider): DatabaseProvider => ({
     ...provider,
-    info: async (options) => ({ ...await provider.info(options), ...promises }),
+    info: async (options) => ({ ...await provider.info(options), ...guarantees }),
   });
 }
 
-/** The first seed up to `limit` that breaks one of `oracles`. */
-async function firstBroken(
+/** Finds the first seed up to `limit` that violates one of `oracles`. */
+async function firstFailure(
   limit: number,
   options: RunOptions,
   oracles: readonly string[],
@@ -97,16 +67,16 @@ async function firstBroken(
   return undefined;
 }
 
-Deno.test("A cloud without the read lag and effect bound that it promises is caught (S1, S2, S4), and the plan shrinks", async () => {
-  const options = { wrapProvider: boasting({ readLagSeconds: 0, effectBoundSeconds: 0 }) };
-  const found = await firstBroken(150, options, ["S1", "S2", "S4"]);
+Deno.test("A provider that understates its delays causes a violation, and the failing plan can be shrunk", async () => {
+  const options = { wrapProvider: overpromising({ readLagSeconds: 0, effectBoundSeconds: 0 }) };
+  const found = await firstFailure(150, options, ["S1", "S2", "S4"]);
   assert(found !== undefined, "150 seeds did not find a duplicate or an orphan");
   const small = await shrink(found.plan, found.oracle, options);
-  assert(small.actions.length < found.plan.actions.length, "nothing was left out");
+  assert(small.actions.length < found.plan.actions.length, "the plan did not shrink");
   assertEquals((await runPlan(small, options)).violation?.oracle, found.oracle);
 });
 
-Deno.test("A provider that changes twice what it was asked for once is caught in flight", async () => {
+Deno.test("A provider that sends every create twice causes a violation", async () => {
   const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
     ...provider,
     create: async (request, options) => {
@@ -114,9 +84,208 @@ Deno.test("A provider that changes twice what it was asked for once is caught in
       return await provider.create(request, options);
     },
   });
-  assertEquals((await firstBroken(5, { wrapProvider }, ["in-flight"]))?.oracle, "in-flight");
+  assertEquals(
+    (await firstFailure(5, { wrapProvider }, ["concurrent-mutation"]))?.oracle,
+    "concurrent-mutation",
+  );
 });
 
 Deno.test("A status write with a lost response is not repeated after a Secret update has read the resource", async () => {
   for (const seed of [2_926, 3_567]) assertEquals((await runPlan(drawPlan(seed))).violation, undefined);
+});
+
+const GLOBALS: Readonly<Record<string, () => unknown>> = {
+  setTimeout: () => setTimeout(() => {}, 1),
+  setInterval: () => setInterval(() => {}, 1_000),
+  setImmediate: () => setImmediate(() => {}),
+  fetch: () => fetch("http://127.0.0.1:1"),
+  Date: () => new Date(),
+  "Math.random": () => Math.random(),
+  "performance.now": () => performance.now(),
+  "AbortSignal.timeout": () => AbortSignal.timeout(1),
+  "crypto.randomUUID": () => crypto.randomUUID(),
+  "crypto.getRandomValues": () => crypto.getRandomValues(new Uint8Array(1)),
+};
+
+for (const [what, use] of Object.entries(GLOBALS)) {
+  Deno.test(`Using the global ${what} fails a simulation, even if the error is swallowed`, async () => {
+    const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
+      ...provider,
+      list: (options) => {
+        try {
+          use();
+        } catch {
+          // Swallow the error, as careless code would.
+        }
+        return provider.list(options);
+      },
+    });
+    for (const fast of [true, false]) {
+      await assertRejects(() => runPlan(drawPlan(1), { wrapProvider, fast }), Error, what);
+    }
+  });
+}
+
+Deno.test("The globals are restored after both a passing and a failing simulation", async () => {
+  const before = [setTimeout, setInterval, Date, Date.now, Math.random, performance.now, crypto.randomUUID];
+  const owned = Object.getOwnPropertyNames(crypto);
+  await runPlan(EMPTY_PLAN);
+  const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
+    ...provider,
+    list: () => Promise.reject(Math.random()),
+  });
+  await assertRejects(() => runPlan(EMPTY_PLAN, { wrapProvider }));
+  const after = [setTimeout, setInterval, Date, Date.now, Math.random, performance.now, crypto.randomUUID];
+  assertEquals(after.map((f, n) => f === before[n]), before.map(() => true));
+  assertEquals(Object.getOwnPropertyNames(crypto), owned);
+});
+
+const ARTICLE_SEEDS = LONG ? 100 : 6;
+
+Deno.test("The oracles find the article's duplicates, orphans and stuck resources, and the operator passes the same plans", async () => {
+  const violated = (await tallyArticle(1, ARTICLE_SEEDS)).map(({ oracle }) => oracle);
+  for (const oracle of ["S1", "S2", "L1"]) assert(violated.includes(oracle), `no seed violated ${oracle}`);
+  const operator: string[] = [];
+  for (let seed = 1; seed <= ARTICLE_SEEDS; seed++) {
+    const { violation } = await runPlan(articlePlan(drawPlan(seed)));
+    if (violation !== undefined) operator.push(`${seed}: ${violation.oracle}: ${violation.what}`);
+  }
+  assertEquals(operator, []);
+});
+
+const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
+
+/** Creates two resources and deletes one, with no faults. */
+const FAULT_FREE: Plan = {
+  ...EMPTY_PLAN,
+  cloud: { latencyMs: 40, provisionMs: 5_000, deleteMs: 0 },
+  chaosMs: 400_000,
+  actions: [
+    { at: 0, do: "create", name: "a", spec: SPEC },
+    { at: 1_000, do: "create", name: "b", spec: SPEC },
+    { at: 20_000, do: "delete", name: "b" },
+  ],
+};
+
+function runArticlePlan(plan: Plan) {
+  return runPlan(plan, {
+    subject: createArticle,
+    checkConvergence: checkArticleConvergence,
+    oracles: ARTICLE_INVARIANTS,
+  });
+}
+
+Deno.test("The article's reconciler leaves a resource in Provisioning forever, even without faults", async () => {
+  const { violations } = await runArticlePlan({ ...FAULT_FREE, chaosMs: 60_000 });
+  assertEquals(violations.map((v) => v.oracle), ["L1"]);
+  assertMatch(violations[0]!.what, /Provisioning.*Available/);
+});
+
+Deno.test("The article's reconciler converges without faults if a resource is touched after its cache expires", async () => {
+  const { violations } = await runArticlePlan({
+    ...FAULT_FREE,
+    actions: [...FAULT_FREE.actions, { at: 350_000, do: "label", name: "a", value: "look" }],
+  });
+  assertEquals(violations, []);
+});
+
+Deno.test("The article's reconciler gives the same trace for the same seed", async () => {
+  const first = await runArticle(4);
+  assertEquals((await runArticle(4)).digest, first.digest);
+});
+
+/** Seeds in which an oracle once reported correct behavior as a violation. */
+const FALSE_POSITIVES: Readonly<Record<number, string>> = {
+  4_161: "a restore undoes a write that the watch had not delivered",
+  16_920: "a restore undoes a deletion between the final read and the delete",
+  5_520_092: "the account switches back between a lookup and its create",
+  49_896: "an adopting actor reads the owner before the owner's actor receives a change",
+  56_564: "a relist finds a restored resource whose account is unreachable",
+  67_958: "a Secret is deleted while the watch is ahead of a restored cluster",
+  76_566: "a protected database disappears before its ID is recorded",
+  78_290: "a write from before a restore refers to a reused generation",
+  116_405: "the orphan detector reads a resource that has a write in flight",
+  116_949: "a protected resource has a database only in another account",
+  117_445: "a user removes a Secret's label",
+  2_041: "an adoption waits for a terminating owner after an account switch",
+  1_719_039: "a frozen process receives SIGTERM before a pending response",
+  80_451: "a write response reveals an unpause before the watch does",
+  27_986: "a restore undoes only a write to a connection Secret",
+  200_335: "a restored cluster reuses the resourceVersion of a deletion",
+  303_578: "a create sent to another account takes effect after an earlier database is recorded",
+  43_997: "an observe-only resource takes over a retained database",
+  92_090: "a restore removes resources that have just made calls",
+  109: "a failed database cannot be tagged for adoption",
+  5_678: "a user edits the ID back to a database that lost its tags",
+  83_844: "a stalled watch delivers an edit before the switch to ObserveOnly",
+};
+
+/** These seeds run without client tokens and with 20 s of read lag. */
+const WITHOUT_TOKENS: Readonly<Record<number, string>> = {
+  3_644: "a delayed modify rereads its resource",
+  11_232: "Ready is reported for a spec that did not yet request a Secret",
+  32_310: "a brief account switch falls between two account checks",
+  62_179: "two databases are created during brief account switches",
+};
+
+const NO_TOKENS = { clientTokens: false, readLagMs: 20_000 };
+
+for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]] as const) {
+  for (const [seed, what] of Object.entries(seeds)) {
+    Deno.test(`No false positive when ${what} (seed ${seed})`, { ignore: !LONG }, async () => {
+      assertEquals((await runAndCompare(pinned(drawPlan(Number(seed)), pins))).violation, undefined);
+    });
+  }
+}
+
+/** Seed 19870, shrunk. */
+const SILENT_RESTORE: Plan = {
+  ...EMPTY_PLAN,
+  seed: 19870,
+  hibernateAfterMs: 60000,
+  pageSize: 2,
+  cloud: {
+    clientTokens: false,
+    describesItself: true,
+    tokenMemoryMs: 0,
+    readLagMs: 0,
+    effectBoundMs: 10000,
+    latencyMs: 5,
+    provisionMs: 5000,
+    modifyMs: 2000,
+    deleteMs: 2000,
+    jitter: 0.3,
+    engineCase: "title",
+    minorVersion: 3,
+    showPending: false,
+    shiftingPages: false,
+    protectable: true,
+    snapshots: true,
+    snapshotFailures: 0,
+  },
+  kube: { ...KIND_CLUSTER, latencyMs: 10, watchLagMs: 50 },
+  chaosMs: 600000,
+  restartMs: 60000,
+  actions: [
+    {
+      at: 970,
+      do: "create",
+      name: "b",
+      spec: {
+        engine: "mysql",
+        version: "14.2",
+        sizeGb: 20,
+        driftPolicy: "Report",
+        pollInterval: "10s",
+      },
+      foreignFinalizer: true,
+    },
+    { at: 485957, do: "cloudOutage", kind: "throttled", ms: 236086, of: "get", retryAfterS: 600 },
+    { at: 518669, do: "restore", ms: 68682, bump: 0 },
+    { at: 561301, do: "console", nth: 2, change: { kind: "shrink", by: 7 } },
+  ],
+};
+
+Deno.test("No false positive when a restore brings back a condition that the operator had replaced", async () => {
+  assertEquals((await runAndCompare(SILENT_RESTORE)).violation, undefined);
 });

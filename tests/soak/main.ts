@@ -1,8 +1,7 @@
 /**
- * `deno task tool tests/soak/main.ts`: the operator on real parts, all of them killed at random under load, then judged.
+ * Runs a soak test: `deno task tool tests/soak/main.ts`. Exits with 1 on a violation and 2 on invalid flags.
  *
- * Exits 1 on a violation and 2 on bad flags. The seed decides which faults and deeds come in which order, not when
- * they meet: real processes have their own time.
+ * The seed determines the order of faults and user actions, but real processes make the timing vary.
  *
  * @module
  */
@@ -32,17 +31,19 @@ interface Flags {
 
 function parseFlags(args: readonly string[]): Flags {
   const program = new Command("deno task tool tests/soak/main.ts")
-    .description("Kills the operator, a real API server, etcd and a cloud at random under load, then judges.")
-    .option("--minutes <n>", "how long faults happen", number(0.1, 10_000), 5)
-    .option("--databases <n>", "how many resources there are", number(1, 20_000), 1_000)
-    .option("--rate <n>", "what users do in a second", number(0.1, 500), 20)
+    .description(
+      "Kills the operator, API server, etcd and cloud at random under load, and checks the invariants.",
+    )
+    .option("--minutes <n>", "length of the fault phase", number(0.1, 10_000), 5)
+    .option("--databases <n>", "number of resources", number(1, 20_000), 1_000)
+    .option("--rate <n>", "user actions per second", number(0.1, 500), 20)
     .option(
       "--seed <n>",
-      "decides which faults and deeds come (default: another each time)",
+      "seed for faults and user actions (default: random)",
       number(0, 2 ** 31),
     )
-    .option("--no-client-tokens", "a cloud that knows none")
-    .option("--leader-elect", "two operators, of which one acts (H1)", false);
+    .option("--no-client-tokens", "use a cloud without client tokens")
+    .option("--leader-elect", "run two operators with leader election", false);
   program.exitOverride();
   try {
     return program.parse([...args], { from: "user" }).opts<Flags>();
@@ -51,24 +52,23 @@ function parseFlags(args: readonly string[]): Flags {
   }
 }
 
-/** The figures of a run, for people. */
-export function reportLines({ figures, ...r }: SoakReport): string[] {
-  const { hits } = figures;
+export function reportLines({ stats, ...r }: SoakReport): string[] {
+  const { hits } = stats;
   return [
-    `resources ${r.resources}, databases ${r.databases} (more than resources: kept by deletionPolicy Retain)`,
-    `reported as left behind, for the API server removed the resource under the operator's finalizer: ${r.left}`,
-    `faults (${figures.faults.total}): ${figures.faults}`,
+    `resources ${r.resources}, databases ${r.databases} (including retained databases)`,
+    `orphans reported after a DELETE raced with the finalizer: ${r.left}`,
+    `faults (${stats.faults.total}): ${stats.faults}`,
     `kills of the operator: ${hits.kills}, ${hits.withCalls} with mutating calls in flight (${hits.callsInFlight} calls)`,
     ...(r.leases === undefined
       ? []
-      : [`leases lost by an operator that lived: ${r.leases.lost}; leaders: ${r.leases.leaders}`]),
-    `deeds of users (${figures.deeds.total}): ${figures.deeds}`,
-    `answers of the API server (0: none): ${figures.answers}`,
-    `calls to the cloud, as far as seen (${figures.calls.total}): ${figures.calls}`,
-    `effects in the cloud, as far as seen (${figures.effects.total}): ${figures.effects}`,
-    `settled ${r.settledAfter === undefined ? "never" : `${r.settledAfter.toFixed(1)} s`} after the faults`,
+      : [`Leases lost by a running operator: ${r.leases.lost}; leaders: ${r.leases.leaders}`]),
+    `user actions (${stats.actions.total}): ${stats.actions}`,
+    `API server responses (0 means none): ${stats.responses}`,
+    `observed cloud calls (${stats.calls.total}): ${stats.calls}`,
+    `observed cloud changes (${stats.effects.total}): ${stats.effects}`,
+    `time to converge: ${r.convergedAfter === undefined ? "never" : `${r.convergedAfter.toFixed(1)} s`}`,
     `memory of the operator: ${r.peakMiB.toFixed(0)} MiB at most, ${r.endMiB.toFixed(0)} MiB at the end`,
-    `lines in its log at warn: ${r.warnings}`,
+    `warnings logged: ${r.warnings}`,
   ];
 }
 
@@ -95,10 +95,10 @@ if (import.meta.main) {
   if (leaderElect) again.push("--leader-elect");
   say(
     stop.signal.aborted
-      ? "interrupted: nothing was judged"
+      ? "interrupted before the final checks"
       : report.violations.length === 0
       ? "0 violations"
-      : `${report.violations.length} violations; again with: deno task tool tests/soak/main.ts ${
+      : `${report.violations.length} violations; to repeat: deno task tool tests/soak/main.ts ${
         again.join(" ")
       }`,
   );

@@ -1,46 +1,18 @@
-/**
- * What must have come once the faults are over: the world as the specs ask (L1, L2, S2), then silence (S5).
- *
- * @module
- */
+/** The soak's final checks: convergence (L1, L2, S2), no writes while idle (S5), and a clean log. @module */
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import type { CloudRecord } from "../../src/providers/simulated/types.ts";
-
-/** UIDs of resources whose database the operator reported as left behind, by its log. */
-export function reportedOrphans(log: string): Set<string> {
-  const lines = log.split("\n").filter((line) => line.includes(ORPHAN));
-  return new Set(lines.map((line) => (JSON.parse(line) as { readonly uid: string }).uid));
-}
-
-/** What the operator says of a database without resource (rule 22). */
-const ORPHAN = '"A database has no resource any more; it is reported and not deleted"';
-/** What it says of the same database as its resource goes. */
-const GONE = '"A resource is gone while its database may live; see the orphans"';
-
-/** Whether lines of a log tell that their process ended because it lost the lease, which is right (H1). */
-export function lostLease(lines: string): boolean {
-  return /"msg":"Lost the lease"|^error: The lease was lost/m.test(lines);
-}
-
-/** Lines of the operator's log that nothing excuses. */
-export function alarming(log: string, isExcused: (uid: string) => boolean): string[] {
-  return log.split("\n").filter((line) =>
-    /ActorFailed|"level":"error"|Uncaught|unhandled/i.test(line) && !lostLease(line) &&
-    !([ORPHAN, GONE].some((words) => line.includes(words)) &&
-      isExcused((JSON.parse(line) as { readonly uid: string }).uid))
-  );
-}
+import type { LogCode } from "../../src/telemetry/log.ts";
 
 /**
- * What of the world is not as it should be, one sentence each. `isExcused`: the database of that UID may be left, for
- * its resource was removed under the operator's finalizer, and the operator has said so.
+ * Lists the ways in which the system has not converged. `isExempt` allows a reported orphan whose resource
+ * was removed despite the finalizer.
  */
-export function unsettled(
+export function convergenceProblems(
   objects: readonly ExternalDatabase[],
   databases: readonly CloudRecord[],
   isForeign: (id: string) => boolean,
-  isExcused: (uid: string) => boolean,
+  isExempt: (uid: string) => boolean,
 ): string[] {
   const problems: string[] = [];
   const byId = new Map(databases.map((d) => [d.id, d]));
@@ -53,7 +25,7 @@ export function unsettled(
   for (const { id, state, tags } of databases) {
     const uid = tags[TAG.uid];
     if (isForeign(id) || (uid !== undefined && uids.has(uid))) continue;
-    if (tags[TAG.retained] !== undefined || (uid !== undefined && isExcused(uid))) continue;
+    if (tags[TAG.retained] !== undefined || (uid !== undefined && isExempt(uid))) continue;
     problems.push(`${id} (${state}) outlives its resource ${tags[TAG.crName]} (${uid})`);
   }
   return problems;
@@ -61,8 +33,8 @@ export function unsettled(
 
 function problemOf(object: ExternalDatabase, byId: ReadonlyMap<string, CloudRecord>): string | undefined {
   const { metadata, spec, status } = object;
-  const ready = words(object, "Ready");
-  const synced = words(object, "Synced");
+  const ready = condition(object, "Ready");
+  const synced = condition(object, "Synced");
   if (metadata.deletionTimestamp !== undefined) return `is still being deleted: ${synced}`;
   if (metadata.finalizers?.includes(FINALIZER) !== true) return "has no finalizer";
   if (status?.observedGeneration !== metadata.generation) {
@@ -70,7 +42,7 @@ function problemOf(object: ExternalDatabase, byId: ReadonlyMap<string, CloudReco
   }
   const record = byId.get(status.providerId ?? "");
   if (record === undefined) return `has no database ${status.providerId ?? ""}: ${synced}`;
-  if (record.tags[TAG.uid] !== metadata.uid) return `${record.id} is of ${record.tags[TAG.uid]}`;
+  if (record.tags[TAG.uid] !== metadata.uid) return `${record.id} belongs to ${record.tags[TAG.uid]}`;
   if (record.state !== "Available") return `${record.id} is ${record.state}: ${synced}`;
   if (record.version !== spec.version || record.sizeGb < spec.sizeGb) {
     return `${record.version}, ${record.sizeGb} GiB, not ${spec.version}, ${spec.sizeGb} GiB: ${synced}`;
@@ -80,18 +52,44 @@ function problemOf(object: ExternalDatabase, byId: ReadonlyMap<string, CloudReco
   return undefined;
 }
 
-function words(object: ExternalDatabase, type: "Ready" | "Synced"): string {
+function condition(object: ExternalDatabase, type: "Ready" | "Synced"): string {
   const c = object.status?.conditions?.find((c) => c.type === type);
   return c === undefined ? "none" : `${c.status}/${c.reason}`;
 }
 
-/** The resources that changed between two lists, with what changed last. */
+/** Describes the resources that differ between two lists. */
 export function changes(before: readonly ExternalDatabase[], after: readonly ExternalDatabase[]): string[] {
   const versions = new Map(before.map((o) => [o.metadata.uid, o.metadata.resourceVersion]));
-  const told = after
+  const changed = after
     .filter((o) => versions.get(o.metadata.uid) !== o.metadata.resourceVersion)
-    .map((o) => `${o.metadata.name} changed: Synced ${words(o, "Synced")}`);
+    .map((o) => `${o.metadata.name} changed: Synced ${condition(o, "Synced")}`);
   const left = new Set(after.map((o) => o.metadata.uid));
-  for (const o of before) if (!left.has(o.metadata.uid)) told.push(`${o.metadata.name} went`);
-  return told;
+  for (const o of before) if (!left.has(o.metadata.uid)) changed.push(`${o.metadata.name} was removed`);
+  return changed;
+}
+
+function hasCode(text: string, code: LogCode): boolean {
+  return text.includes(`"code":"${code}"`);
+}
+
+function uidOf(line: string): string {
+  return (JSON.parse(line) as { readonly uid: string }).uid;
+}
+
+/** Returns the UIDs whose databases the log reports as orphans. */
+export function reportedOrphans(log: string): Set<string> {
+  return new Set(log.split("\n").filter((line) => hasCode(line, "OrphanFound")).map(uidOf));
+}
+
+export function lostLease(log: string): boolean {
+  return hasCode(log, "LeaseLost");
+}
+
+/** Returns the error lines of a log, except those for lost Leases and exempt orphans. */
+export function unexpectedErrors(log: string, isExempt: (uid: string) => boolean): string[] {
+  const isExemptOrphan = (line: string) =>
+    (hasCode(line, "OrphanFound") || hasCode(line, "PossibleOrphan")) && isExempt(uidOf(line));
+  return log.split("\n").filter((line) =>
+    /ActorFailed|"level":"error"|Uncaught|unhandled/i.test(line) && !lostLease(line) && !isExemptOrphan(line)
+  );
 }

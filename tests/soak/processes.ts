@@ -1,46 +1,38 @@
-/**
- * The parts of a soak, each a process of its own that may be killed: the operator and the cloud. The cluster's are in
- * tests/e2e/support/kube.ts.
- *
- * @module
- */
+/** Runs the operator and the cloud as processes that the soak test can kill and restart. @module */
 import { usageOf } from "../../bench/process.ts";
-import { denoArgs } from "../unit/cli/support.ts";
-import { eventually } from "../support/eventually.ts";
 import { endBackground, startBackground } from "../e2e/support/process.ts";
+import { eventually } from "../support/eventually.ts";
+import { denoArgs } from "../unit/cli/support.ts";
 
-/** Whether a process runs; a dead one that nobody has reaped does not. */
-export function runs(pid: number): boolean {
+/** Returns whether a process is running. A zombie is not. */
+export function isRunning(pid: number): boolean {
   try {
     if (!/^\d+ \(.*\) [ZX] /s.test(Deno.readTextFileSync(`/proc/${pid}/stat`))) return true;
-    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1; // its last threads still hold its ports
+    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1; // Remaining threads still hold its ports.
   } catch {
-    return false; // it has no entry any more
+    return false;
   }
 }
 
-/** What a {@linkcode Part} runs. */
-export interface PartOptions {
+export interface ComponentOptions {
   readonly name: string;
-  /** Holds its log and pid files. */
+  /** Directory for the log and pid files. */
   readonly dir: string;
-  /** Added to its environment. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Arguments of `main.ts`, asked at each start with the number of starts before. */
+  /** Returns the arguments for `main.ts`, given the number of earlier starts. */
   readonly args: (starts: number) => readonly string[];
   readonly permissions: readonly string[];
-  /** Resolves with true once it serves. */
   readonly ready: () => Promise<boolean>;
 }
 
-/** A process of `main.ts` that is killed and started again. */
-export class Part {
+export class Component {
   #pid: number | undefined;
   #starts = 0;
-  /** The highest memory that one of its processes had, in MiB. */
+  #logOffset = 0;
+  /** Peak memory use across restarts. */
   peakMiB = 0;
 
-  constructor(private readonly options: PartOptions) {}
+  constructor(private readonly options: ComponentOptions) {}
 
   get name(): string {
     return this.options.name;
@@ -50,20 +42,21 @@ export class Part {
     return this.#starts;
   }
 
-  /** Starts it and waits until it serves. */
+  /** Starts the process and waits until it is ready. */
   async start(): Promise<void> {
     const { name, dir, env = {}, args, permissions, ready } = this.options;
+    this.#logOffset = (await this.tail(Infinity)).length;
     this.#pid = await startBackground({
       name,
       dir,
-      command: "env", // which becomes what it runs, under the same pid
+      command: "env", // `env` execs the command, so the pid stays the same.
       args: [
         ...Object.entries(env).map(([key, value]) => `${key}=${value}`),
         ...[Deno.execPath(), ...denoArgs(args(this.#starts++), permissions)],
       ],
     });
     await eventually(
-      `the ${name} serves`,
+      `the ${name} is ready`,
       async () => {
         if (!this.alive) throw new Error(`Starting the ${name} failed: ${await this.tail()}`);
         return await ready().catch(() => false);
@@ -73,12 +66,11 @@ export class Part {
     );
   }
 
-  /** Whether its process runs. */
   get alive(): boolean {
-    return this.#pid !== undefined && runs(this.#pid);
+    return this.#pid !== undefined && isRunning(this.#pid);
   }
 
-  /** Looks at its memory; in MiB, 0 when it does not run. */
+  /** Updates the peak and returns the current memory use in MiB, or 0 if the process is not running. */
   measure(): number {
     if (this.#pid === undefined || !this.alive) return 0;
     try {
@@ -86,23 +78,27 @@ export class Part {
       if (usage.peakMiB > this.peakMiB) this.peakMiB = usage.peakMiB;
       return usage.rssMiB;
     } catch {
-      return 0; // it ended in between
+      return 0; // The process has just exited.
     }
   }
 
-  /** SIGKILL, and waits until it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     this.measure();
     this.#pid = undefined;
     await endBackground(this.options.dir, this.options.name);
   }
 
-  /** Freezes or wakes it. */
   signal(signal: "SIGSTOP" | "SIGCONT"): void {
     if (this.#pid !== undefined && this.alive) Deno.kill(this.#pid, signal);
   }
 
-  /** The end of its log. */
+  /** Returns the log since the latest start. */
+  async currentLog(): Promise<string> {
+    return (await this.tail(Infinity)).slice(this.#logOffset);
+  }
+
+  /** Returns the last lines of the log. */
   async tail(lines = 10): Promise<string> {
     const log = await Deno.readTextFile(`${this.options.dir}/${this.options.name}.log`).catch(() => "");
     return log.trimEnd().split("\n").slice(-lines).join("\n");

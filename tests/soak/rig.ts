@@ -1,30 +1,29 @@
 /**
- * The parts of a soak: a cluster that writes down who did what, the operator behind a proxy, the cloud with its file.
+ * Sets up a soak test: a cluster with an audit log, operators behind a proxy, and a persistent cloud.
  *
  * @module
  */
 import { GROUP, PLURAL } from "../../src/api/constants.ts";
 import { type Kube, startKube } from "../e2e/support/kube.ts";
 import { freePorts } from "../e2e/support/process.ts";
-import { Part } from "./processes.ts";
+import { Component } from "./processes.ts";
 import { TcpProxy } from "./proxy.ts";
 
-/** Poll period of the operator, in milliseconds: the shortest that it takes. */
+/** The shortest poll interval that the operator accepts. */
 export const POLL_MS = 10_000;
-/** How many calls to the cloud an operator makes at once: its default. */
+/** The default of `--concurrency`. */
 export const CONCURRENCY = 64;
 
-/** What the cloud is like: slow, forgetful, and late. */
+/** Flags for a slow and unreliable cloud. */
 const CLOUD = [
   ...["--latency=250ms", "--provision-time=2s", "--modify-time=1s", "--delete-time=1s", "--read-lag=2s"],
   ...["--effect-bound=5s", "--lose-answers=0.05", "--late-effects=0.01", "--fail-before=0.02"],
   "--fail-after=0.01",
 ];
-/** Names of the operators, which their identities begin with. */
+/** Pod names, which prefix the Lease holder identities. */
 const OPERATORS = ["operator", "standby"] as const;
-/** Where two operators settle who acts. */
 const LEASE = { namespace: "default", name: "soak" } as const;
-/** What is kept when something broke. */
+/** Files to keep after a violation. */
 const KEPT = [
   ...OPERATORS.map((name) => `${name}.log`),
   "cloud.log",
@@ -35,7 +34,7 @@ const KEPT = [
   "effects.log",
 ];
 
-/** Every write of a resource with its body: who did what, when a violation is to be explained. */
+/** Logs every write to a resource, to help diagnose violations. */
 const AUDIT_POLICY = JSON.stringify({
   apiVersion: "audit.k8s.io/v1",
   kind: "Policy",
@@ -77,27 +76,24 @@ export async function startAuditedKube(): Promise<
   }
 }
 
-/** What runs beside the cluster. */
 export interface Rig {
-  /** One; or two of which one acts. */
-  readonly operators: readonly Part[];
-  /** The one that acts, as far as the API server can be asked. */
-  readonly leader: () => Promise<Part | undefined>;
-  readonly cloud: Part;
+  readonly operators: readonly Component[];
+  /** Returns the current leader, or `undefined` if it is unknown. */
+  readonly leader: () => Promise<Component | undefined>;
+  readonly cloud: Component;
   readonly cloudUrl: string;
-  /** Between operator and API server. */
+  /** The proxy between the operators and the API server. */
   readonly proxy: TcpProxy;
 }
 
-/** What a {@linkcode Rig} is like. */
 export interface RigOptions {
   readonly seed: number;
   readonly clientTokens: boolean;
-  /** Two operators and a Lease in place of one operator without. */
+  /** Runs two operators with leader election instead of one. */
   readonly leaderElect: boolean;
 }
 
-/** Makes operators, cloud and proxy; only the proxy runs. */
+/** Creates the operators, cloud and proxy. Only the proxy is started. */
 export function makeRig(kube: Kube, options: RigOptions): Rig {
   const { dir } = kube;
   const [cloudPort, ...operatorPorts] = freePorts(options.leaderElect ? 3 : 2) as [number, number];
@@ -105,7 +101,7 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
   const proxy = new TcpProxy(Number(new URL(kube.url).port));
   const config = Deno.readTextFileSync(kube.kubeconfig).replace(kube.url, `https://127.0.0.1:${proxy.port}`);
   Deno.writeTextFileSync(`${dir}/proxied.kubeconfig`, config);
-  const cloud = new Part({
+  const cloud = new Component({
     name: "cloud",
     dir,
     args: (starts) => [
@@ -115,13 +111,13 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
       ...CLOUD,
     ],
     permissions: ["--allow-env", "--allow-read", `--allow-write=${dir}`, "--allow-net=127.0.0.1"],
-    ready: () => answers(`${cloudUrl}/admin/settings`),
+    ready: () => responds(`${cloudUrl}/admin/settings`),
   });
   const lease = options.leaderElect
     ? ["--leader-elect", `--lease-namespace=${LEASE.namespace}`, `--lease-name=${LEASE.name}`]
     : ["--no-leader-elect"];
   const operators = operatorPorts.map((port, i) =>
-    new Part({
+    new Component({
       name: OPERATORS[i]!,
       dir,
       env: { POD_NAME: OPERATORS[i]! },
@@ -133,12 +129,12 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
         `--concurrency=${CONCURRENCY}`,
       ],
       permissions: ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"],
-      ready: () => answers(`http://127.0.0.1:${port}/healthz`),
+      ready: () => responds(`http://127.0.0.1:${port}/healthz`),
     })
   );
   const leader = async () => {
     if (!options.leaderElect) return operators[0];
-    const holder = await leaseHolder(kube).catch(() => undefined); // the API server may be away
+    const holder = await leaseHolder(kube).catch(() => undefined); // The API server may be down.
     return operators.find(({ name }) => holder?.startsWith(`${name}_`));
   };
   return { operators, leader, cloud, cloudUrl, proxy };
@@ -146,24 +142,24 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
 
 async function leaseHolder(kube: Kube): Promise<string | undefined> {
   const { namespace, name } = LEASE;
-  const answer = await kube.fetch(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`, {
+  const response = await kube.fetch(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`, {
     signal: AbortSignal.timeout(2_000),
   });
-  const lease = await answer.json() as { readonly spec?: { readonly holderIdentity?: string } };
+  const lease = await response.json() as { readonly spec?: { readonly holderIdentity?: string } };
   return lease.spec?.holderIdentity;
 }
 
-/** Copies the logs and the cloud's file to a directory of their own, and returns its path. */
+/** Copies the logs and the cloud's state to a new directory, and returns its path. */
 export async function keepLogs(kube: Kube): Promise<string> {
   const kept = await Deno.makeTempDir({ prefix: "externaldatabase-soak-" });
   for (const name of KEPT) {
-    await Deno.copyFile(`${kube.dir}/${name}`, `${kept}/${name}`).catch(() => {}); // never written
+    await Deno.copyFile(`${kube.dir}/${name}`, `${kept}/${name}`).catch(() => {}); // The file may not exist.
   }
   return kept;
 }
 
-async function answers(url: string): Promise<boolean> {
-  const answer = await fetch(url, { signal: AbortSignal.timeout(2_000) });
-  await answer.body?.cancel();
-  return answer.ok;
+async function responds(url: string): Promise<boolean> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(2_000) });
+  await response.body?.cancel();
+  return response.ok;
 }

@@ -1,6 +1,6 @@
 /**
- * A soak: the operator, a real Kubernetes API and the simulated cloud, each a process of its own, killed at random
- * under load; then the judgement. tests/e2e/soak runs a short one.
+ * The soak test. It runs the operator, a real API server and the simulated cloud as processes, kills them at
+ * random under load, and then checks that the system converges.
  *
  * @module
  */
@@ -8,62 +8,59 @@ import { type Random, seededRandom } from "../../src/util/random.ts";
 import { installCrd } from "../e2e/support/crd.ts";
 import { freshNamespace, type Kube } from "../e2e/support/kube.ts";
 import { Chaos } from "./chaos.ts";
-import { type Figures, noFigures } from "./figures.ts";
-import { alarming, changes, lostLease, reportedOrphans, unsettled } from "./oracles.ts";
+import { CloudMonitor } from "./cloud_monitor.ts";
+import { changes, convergenceProblems, lostLease, reportedOrphans, unexpectedErrors } from "./oracles.ts";
 import { pause } from "./pause.ts";
-import type { Part } from "./processes.ts";
+import type { Component } from "./processes.ts";
 import { CONCURRENCY, keepLogs, makeRig, POLL_MS, type Rig, startAuditedKube } from "./rig.ts";
+import { emptyStats, type Stats } from "./stats.ts";
 import { Users } from "./users.ts";
-import { Witness } from "./witness.ts";
 
-/** What a soak is. */
 export interface SoakOptions {
   readonly minutes: number;
   readonly databases: number;
   readonly seed: number;
-  /** What users do in a second. */
+  /** User actions per second. */
   readonly rate: number;
   readonly clientTokens: boolean;
-  /** Two operators, of which one acts. */
+  /** Runs two operators with leader election instead of one. */
   readonly leaderElect: boolean;
-  /** Told what happens, with seconds since the start. */
+  /** Prints a progress line. */
   readonly say: (line: string) => void;
-  /** Ends it early: everything is still ended, nothing is judged. */
+  /** Stops all processes early and skips the final checks. */
   readonly signal: AbortSignal;
 }
 
-/** What came out. */
 export interface SoakReport {
   readonly violations: readonly string[];
-  readonly figures: Figures;
-  /** Seconds from the end of the faults until all was as the specs ask; undefined: not within the bound. */
-  readonly settledAfter: number | undefined;
+  readonly stats: Stats;
+  /** Seconds from the end of the faults until convergence, or `undefined` on timeout. */
+  readonly convergedAfter: number | undefined;
   readonly resources: number;
   readonly databases: number;
-  /** Databases whose resource the API server removed under the operator's finalizer, each reported by the operator. */
+  /** Number of reported orphans whose resource was removed despite the finalizer. */
   readonly left: number;
   readonly peakMiB: number;
   readonly endMiB: number;
   readonly warnings: number;
-  /** With two operators: how many processes acted, one after the other, and how many lost the lease and lived. */
+  /** Number of successive leaders, and of running processes that lost the Lease. */
   readonly leases: { readonly leaders: number; readonly lost: number } | undefined;
 }
 
-/** How long all may take to come right after the faults, in milliseconds: five of the longest backoffs. */
-const SETTLE_MS = 300_000;
-/** Between two words on what is still not right, in milliseconds. */
-const TELL_MS = 20_000;
-/** Between two looks at the cloud's books, in milliseconds: less than a database lives. */
-const LOOK_MS = 400;
+/** Time allowed for convergence: five maximum backoffs. */
+const CONVERGENCE_LIMIT_MS = 300_000;
+/** Interval between progress lines while waiting for convergence. */
+const PROGRESS_MS = 20_000;
+/** Interval between polls of the cloud. It is shorter than the lifetime of any database. */
+const MONITOR_MS = 400;
 const FOREIGN = 20;
 const SHOWN = 20;
 
 const NO_FAULTS = { loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 };
 
-/** Runs a soak to its end. */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const started = performance.now();
-  const told: SoakOptions = {
+  const timestamped: SoakOptions = {
     ...options,
     say: (line) =>
       options.say(`${((performance.now() - started) / 1_000).toFixed(1).padStart(6)} s  ${line}`),
@@ -71,14 +68,14 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { kube, end } = await startAuditedKube();
   try {
     await installCrd(kube);
-    return await new Soak(kube, told).run();
+    return await new Soak(kube, timestamped).run();
   } finally {
     await end();
   }
 }
 
 class Soak {
-  readonly #figures = noFigures();
+  readonly #stats = emptyStats();
   readonly #violations: string[] = [];
   readonly #random: Random;
   readonly #rig: Rig;
@@ -104,30 +101,30 @@ class Soak {
   async #run(): Promise<SoakReport> {
     const { say, databases: count, minutes, rate, signal } = this.options;
     const namespace = await freshNamespace(this.kube, "soak");
-    const users = new Users(this.kube, namespace, count, this.#random, this.#figures);
-    const witness = new Witness(this.#rig.cloudUrl, {
-      figures: this.#figures,
-      asked: users.asked,
+    const users = new Users(this.kube, namespace, count, this.#random, this.#stats);
+    const monitor = new CloudMonitor(this.#rig.cloudUrl, {
+      stats: this.#stats,
+      deleteRequested: users.deleteRequested,
       log: `${this.kube.dir}/effects.log`,
       leaderElect: this.options.leaderElect,
       concurrency: CONCURRENCY,
       violation: this.#violation,
     });
     await this.#rig.cloud.start();
-    await witness.addForeign(FOREIGN);
+    await monitor.addForeign(FOREIGN);
     for (const operator of this.#rig.operators) await operator.start();
     const chaos = new Chaos(
-      { ...this.#rig, kube: this.kube, witness },
+      { ...this.#rig, kube: this.kube, monitor },
       seededRandom(this.options.seed + 1),
-      this.#figures,
+      this.#stats,
       say,
       (what) => this.#violation("rig", what),
     );
     const watched = new AbortController();
-    const watching = this.#watch(witness, chaos, watched.signal);
+    const watching = this.#watch(monitor, chaos, watched.signal);
     const faults = new AbortController();
     const over = AbortSignal.any([faults.signal, signal]);
-    say(`${count} resources are created under faults`);
+    say(`creating ${count} resources under faults`);
     const load = (async () => {
       await users.createAll(over);
       await users.churn(rate, over);
@@ -136,123 +133,123 @@ class Soak {
     await pause(minutes * 60_000, signal);
     faults.abort();
     await Promise.all([load, chaosRun]);
-    say(`the faults are over: ${this.#figures.faults.total} of them`);
+    say(`the fault phase ended after ${this.#stats.faults.total} faults`);
     try {
-      return await this.#judge(users, witness);
+      return await this.#verify(users, monitor);
     } finally {
       watched.abort();
       await watching;
     }
   }
 
-  async #judge(users: Users, witness: Witness): Promise<SoakReport> {
+  async #verify(users: Users, monitor: CloudMonitor): Promise<SoakReport> {
     const { say, signal } = this.options;
     const begin = performance.now();
-    let settledAfter: number | undefined;
-    let calm = false;
+    let convergedAfter: number | undefined;
+    let prepared = false;
     let objects: Awaited<ReturnType<Users["list"]>> = [];
     let problems: readonly string[] = [];
-    let toldAt = begin;
+    let reportedAt = begin;
     let left: ReadonlySet<string> = new Set();
-    while (!signal.aborted && performance.now() - begin < SETTLE_MS) {
+    while (!signal.aborted && performance.now() - begin < CONVERGENCE_LIMIT_MS) {
       try {
-        if (!calm) {
-          await witness.configure(NO_FAULTS);
+        if (!prepared) {
+          await monitor.configure(NO_FAULTS);
           await users.resumeAll();
-          calm = await users.createAll(signal) === 0;
-        } // Names that were still going are made again once they are gone: a world of all names is the end.
+          prepared = await users.createAll(signal) === 0;
+        } // Recreate the resources that were still terminating.
         else if (objects.length < this.options.databases) await users.createAll(signal);
         objects = await users.list();
         const reported = reportedOrphans(await this.#logs());
         left = new Set([...reported].filter((uid) => users.removedAtOnce.has(uid)));
-        const databases = await witness.databases();
-        problems = unsettled(objects, databases, (id) => witness.isForeign(id), (uid) => left.has(uid));
-        if (calm && problems.length === 0 && objects.length === this.options.databases) {
-          settledAfter = (performance.now() - begin) / 1_000;
+        const databases = await monitor.databases();
+        problems = convergenceProblems(
+          objects,
+          databases,
+          (id) => monitor.isForeign(id),
+          (uid) => left.has(uid),
+        );
+        if (prepared && problems.length === 0 && objects.length === this.options.databases) {
+          convergedAfter = (performance.now() - begin) / 1_000;
           break;
         }
-        if (performance.now() - toldAt > TELL_MS) {
-          toldAt = performance.now();
+        if (performance.now() - reportedAt > PROGRESS_MS) {
+          reportedAt = performance.now();
           say(
-            `${problems.length} problems are left, such as: ${
-              problems[0] ?? "names that are to be made again"
-            }`,
+            `${problems.length} problems remain, such as: ${problems[0] ?? "resources to recreate"}`,
           );
         }
       } catch (error) {
-        say(`looking again: ${error instanceof Error ? error.message : error}`);
+        say(`retrying after: ${error instanceof Error ? error.message : error}`);
       }
       await pause(1_000, signal);
     }
-    if (settledAfter === undefined && !signal.aborted) {
-      this.#violation("L1", `not settled, ${objects.length} resources, ${problems.length} problems`);
+    if (convergedAfter === undefined && !signal.aborted) {
+      this.#violation("L1", `not converged: ${objects.length} resources, ${problems.length} problems`);
       for (const problem of problems.slice(0, SHOWN)) this.#violation("L1", problem);
       if (problems.length > SHOWN) this.#violation("L1", `and ${problems.length - SHOWN} more`);
     } else if (!signal.aborted) {
-      say(`all is as the specs ask, ${settledAfter?.toFixed(1)} s after the faults`);
-      await this.#silence(users, witness);
+      say(`converged ${convergedAfter?.toFixed(1)} s after the faults`);
+      await this.#checkIdle(users, monitor);
     }
     const log = await this.#logs();
-    // Nothing crashed, whatever the outcome.
-    for (const line of alarming(log, (uid) => left.has(uid)).slice(0, SHOWN)) {
+    for (const line of unexpectedErrors(log, (uid) => left.has(uid)).slice(0, SHOWN)) {
       this.#violation("crash", line.slice(0, 500));
     }
     return {
       left: left.size,
       violations: this.#violations,
-      figures: this.#figures,
-      settledAfter,
+      stats: this.#stats,
+      convergedAfter,
       resources: objects.length,
-      databases: signal.aborted ? 0 : (await witness.databases()).length - FOREIGN,
+      databases: signal.aborted ? 0 : (await monitor.databases()).length - FOREIGN,
       peakMiB: Math.max(...this.#rig.operators.map((operator) => operator.peakMiB)),
       endMiB: this.#endMiB,
       warnings: log.split("\n").filter((l) => l.includes('"level":"warn"')).length,
-      leases: this.options.leaderElect ? { leaders: witness.leaders, lost: this.#leasesLost } : undefined,
+      leases: this.options.leaderElect ? { leaders: monitor.leaders, lost: this.#leasesLost } : undefined,
     };
   }
 
-  /** S5: two poll periods in which nothing is written and nothing is changed. */
-  async #silence(users: Users, witness: Witness): Promise<void> {
+  /** Checks that nothing is written or changed for two poll intervals (S5). */
+  async #checkIdle(users: Users, monitor: CloudMonitor): Promise<void> {
     const { say, signal } = this.options;
     const before = await users.list();
-    const { mark } = await witness.mutationsSince(0);
+    const { mark } = await monitor.mutationsSince(0);
     await pause(2.2 * POLL_MS, signal);
     if (signal.aborted) return;
     for (const what of changes(before, await users.list()).slice(0, SHOWN)) this.#violation("S5", what);
-    for (const what of (await witness.mutationsSince(mark)).calls.slice(0, SHOWN)) {
+    for (const what of (await monitor.mutationsSince(mark)).calls.slice(0, SHOWN)) {
       this.#violation("S5", what);
     }
     this.#endMiB = Math.max(...this.#rig.operators.map((operator) => operator.measure()));
-    say("two poll periods passed in silence");
+    say("the idle check is complete");
   }
 
-  /** What the operators have said since the start. */
   async #logs(): Promise<string> {
     return (await Promise.all(this.#rig.operators.map((operator) => operator.tail(Infinity)))).join("\n");
   }
 
-  /** Reads the cloud's books and the operator's health until the signal aborts. */
-  async #watch(witness: Witness, chaos: Chaos, signal: AbortSignal): Promise<void> {
+  /** Monitors the cloud and the processes until the signal aborts. */
+  async #watch(monitor: CloudMonitor, chaos: Chaos, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await witness.look().catch(() => {}); // it is being killed; the next look catches up
+      await monitor.poll().catch(() => {}); // The cloud may be down. The next poll catches up.
       for (const operator of this.#rig.operators) {
         operator.measure();
         this.#revive(operator, "operator", chaos);
       }
       this.#revive(this.#rig.cloud, "cloud", chaos);
-      await pause(LOOK_MS, signal);
+      await pause(MONITOR_MS, signal);
     }
     await chaos.idle();
   }
 
-  /** Starts what ended by itself, as a kubelet does; only who lost the lease may end so (H1). */
-  #revive(part: Part, target: "operator" | "cloud", chaos: Chaos): void {
-    if (part.alive) return;
-    chaos.occupy(target, `restart of the ${part.name}`, async () => {
-      const last = await part.tail(5);
-      if (this.options.leaderElect && lostLease(last)) this.#leasesLost++;
-      else this.#violation("crash", `the ${part.name} ended by itself: ${last}`);
-      await part.start();
+  /** Restarts an exited process, as a kubelet would. Losing the Lease is the only valid reason to exit. */
+  #revive(component: Component, target: "operator" | "cloud", chaos: Chaos): void {
+    if (component.alive) return;
+    chaos.occupy(target, `restart of the ${component.name}`, async () => {
+      if (this.options.leaderElect && lostLease(await component.currentLog())) this.#leasesLost++;
+      else this.#violation("crash", `the ${component.name} exited unexpectedly: ${await component.tail(5)}`);
+      await component.start();
     });
   }
 

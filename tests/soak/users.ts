@@ -1,35 +1,35 @@
 /**
- * Users of the API server: they create, edit, annotate, pause, delete and re-create at a bounded rate, and take every
- * answer as it comes, for the server is killed under them.
+ * Generates user traffic at a fixed rate. It tolerates failed requests, because the API server can be down.
  *
  * @module
  */
+import { delay } from "@std/async";
 import { ANNOTATION, GROUP, KIND, PLURAL, VERSION } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import type { Random } from "../../src/util/random.ts";
 import type { Kube } from "../e2e/support/kube.ts";
-import type { Figures } from "./figures.ts";
+import type { Stats } from "./stats.ts";
 
-/** How long a request may take, in milliseconds. */
+/** Request timeout. */
 const LIMIT_MS = 10_000;
-/** Requests in flight at most. */
+/** Maximum number of concurrent requests. */
 const IN_FLIGHT = 32;
 const FINAL_VERSION = 9;
 
-interface Answer {
+interface ApiResponse {
   readonly status: number;
   // deno-lint-ignore no-explicit-any
   readonly body: any;
 }
 
-/** What users want of one name; only ever grows, as databases do. */
-interface Wish {
+/** The requested size and version of a resource. Both only increase. */
+interface DesiredSpec {
   sizeGb: number;
   minor: number;
 }
 
-/** The deeds and how often they are drawn, in parts of their sum. */
-const DEEDS: readonly (readonly [Deed, number])[] = [
+/** Actions and their relative weights. */
+const ACTIONS: readonly (readonly [Action, number])[] = [
   ["grow", 30],
   ["upgrade", 10],
   ["reconcile", 20],
@@ -41,19 +41,26 @@ const DEEDS: readonly (readonly [Deed, number])[] = [
   ["replace", 6],
 ];
 
-type Deed = "grow" | "upgrade" | "reconcile" | "label" | "pause" | "resume" | "retain" | "delete" | "replace";
+type Action =
+  | "grow"
+  | "upgrade"
+  | "reconcile"
+  | "label"
+  | "pause"
+  | "resume"
+  | "retain"
+  | "delete"
+  | "replace";
 
-/** Some people with kubectl. */
 export class Users {
-  /** UIDs of resources whose deletion was asked for. */
-  readonly asked = new Set<string>();
+  /** UIDs of the resources that users have tried to delete. */
+  readonly deleteRequested = new Set<string>();
   /**
-   * UIDs of resources that the API server removed at once when they were deleted, or may have, for it did not answer.
-   * It looks at the finalizers when a DELETE begins and removes the object some moments later, whatever was written
-   * in between (src/statechart/vanished.ts): then no finalizer holds the resource of a database that is being made.
+   * UIDs of resources that a DELETE removed immediately, or may have. The API server checks finalizers only
+   * when a DELETE starts, so it can remove a resource whose finalizer was added in the meantime.
    */
   readonly removedAtOnce = new Set<string>();
-  readonly #wishes = new Map<string, Wish>();
+  readonly #desired = new Map<string, DesiredSpec>();
   readonly #path: string;
   #serial = 0;
 
@@ -62,12 +69,12 @@ export class Users {
     readonly namespace: string,
     private readonly count: number,
     private readonly random: Random,
-    private readonly figures: Figures,
+    private readonly stats: Stats,
   ) {
     this.#path = `/apis/${GROUP}/${VERSION}/namespaces/${namespace}/${PLURAL}`;
   }
 
-  /** Creates every name that is not there. Resolves with the number of those that are still missing. */
+  /** Creates all missing resources and returns the number that failed. */
   async createAll(signal: AbortSignal): Promise<number> {
     const names = Array.from({ length: this.count }, (_, i) => `db-${i}`);
     let missing = 0;
@@ -81,12 +88,12 @@ export class Users {
     return missing;
   }
 
-  /** Does things, `rate` a second, until the signal aborts. */
+  /** Performs `rate` random actions per second until the signal aborts. */
   async churn(rate: number, signal: AbortSignal): Promise<void> {
     const open = new Set<Promise<void>>();
     while (!signal.aborted) {
-      await new Promise((resolve) => setTimeout(resolve, 1_000 / rate));
-      if (open.size >= IN_FLIGHT) continue; // the server is slow or away: no more than this waits for it
+      await delay(1_000 / rate);
+      if (open.size >= IN_FLIGHT) continue; // The server is slow or down.
       const one = this.#act(`db-${Math.floor(this.random.next() * this.count)}`);
       open.add(one);
       void one.finally(() => open.delete(one));
@@ -94,7 +101,7 @@ export class Users {
     await Promise.all(open);
   }
 
-  /** Lets every resource go on that is paused. Rejects while the server is away. */
+  /** Resumes every paused resource. Rejects if the server is down. */
   async resumeAll(): Promise<void> {
     for (const { metadata, spec } of await this.list()) {
       if (!spec.paused) continue;
@@ -105,7 +112,6 @@ export class Users {
     }
   }
 
-  /** Every resource. Rejects while the server is away. */
   async list(): Promise<ExternalDatabase[]> {
     const { status, body } = await this.#request("GET", this.#path);
     if (status !== 200) throw new Error(`Listing the resources failed with ${status}`);
@@ -113,67 +119,72 @@ export class Users {
   }
 
   async #act(name: string): Promise<void> {
-    const deed = this.#draw();
-    const status = await this.#do(name, deed);
-    this.figures.deeds.add(deed);
-    this.figures.answers.add(String(status));
+    const action = this.#draw();
+    const status = await this.#do(name, action);
+    this.stats.actions.add(action);
+    this.stats.responses.add(String(status));
     if (status !== 404) return;
-    this.figures.deeds.add("create");
-    this.figures.answers.add(String((await this.#create(name)).status));
+    this.stats.actions.add("create");
+    this.stats.responses.add(String((await this.#create(name)).status));
   }
 
-  #draw(): Deed {
-    let at = this.random.next() * DEEDS.reduce((sum, [, weight]) => sum + weight, 0);
-    for (const [deed, weight] of DEEDS) {
+  #draw(): Action {
+    let at = this.random.next() * ACTIONS.reduce((sum, [, weight]) => sum + weight, 0);
+    for (const [action, weight] of ACTIONS) {
       at -= weight;
-      if (at < 0) return deed;
+      if (at < 0) return action;
     }
     return "grow";
   }
 
-  async #do(name: string, deed: Deed): Promise<number> {
-    const wish = this.#wishOf(name);
+  async #do(name: string, action: Action): Promise<number> {
+    const desired = this.#desiredFor(name);
     const annotate = (key: string) => ({ metadata: { annotations: { [key]: `${++this.#serial}` } } });
-    switch (deed) {
+    switch (action) {
       case "grow":
-        wish.sizeGb += 1 + Math.floor(this.random.next() * 5);
-        return (await this.#merge(name, { spec: { sizeGb: wish.sizeGb } })).status;
+        desired.sizeGb += 1 + Math.floor(this.random.next() * 5);
+        return (await this.#merge(name, { spec: { sizeGb: desired.sizeGb } })).status;
       case "upgrade":
-        wish.minor = Math.min(wish.minor + 1, FINAL_VERSION);
-        return (await this.#merge(name, { spec: { version: `14.${wish.minor}` } })).status;
+        desired.minor = Math.min(desired.minor + 1, FINAL_VERSION);
+        return (await this.#merge(name, { spec: { version: `14.${desired.minor}` } })).status;
       case "reconcile":
         return (await this.#merge(name, annotate(ANNOTATION.reconcile))).status;
       case "label":
         return (await this.#merge(name, annotate("example.com/note"))).status;
       case "pause":
       case "resume":
-        return (await this.#merge(name, { spec: { paused: deed === "pause" } })).status;
+        return (await this.#merge(name, { spec: { paused: action === "pause" } })).status;
       case "retain":
         return (await this.#merge(name, { spec: { deletionPolicy: "Retain" } })).status;
       case "delete":
         return await this.#delete(name);
       case "replace": {
         const status = await this.#delete(name);
-        if (status === 200) await this.#create(name); // mostly 409: it is still terminating
+        if (status === 200) await this.#create(name); // Usually 409, because it is still terminating.
         return status;
       }
     }
   }
 
-  #wishOf(name: string): Wish {
-    const wish = this.#wishes.get(name) ?? { sizeGb: 20, minor: 2 };
-    this.#wishes.set(name, wish);
-    return wish;
+  #desiredFor(name: string): DesiredSpec {
+    const desired = this.#desired.get(name) ?? { sizeGb: 20, minor: 2 };
+    this.#desired.set(name, desired);
+    return desired;
   }
 
-  #create(name: string): Promise<Answer> {
-    const wish: Wish = { sizeGb: 20, minor: 2 };
-    this.#wishes.set(name, wish);
+  #create(name: string): Promise<ApiResponse> {
+    const desired: DesiredSpec = { sizeGb: 20, minor: 2 };
+    this.#desired.set(name, desired);
     return this.#request("POST", this.#path, {
       apiVersion: `${GROUP}/${VERSION}`,
       kind: KIND,
       metadata: { name },
-      spec: { engine: "postgres", version: `14.${wish.minor}`, sizeGb: wish.sizeGb, ifExists: "Create" },
+      spec: {
+        engine: "postgres",
+        version: `14.${desired.minor}`,
+        sizeGb: desired.sizeGb,
+        ifExists: "Create",
+      },
     });
   }
 
@@ -181,27 +192,32 @@ export class Users {
     const { status, body } = await this.#request("GET", `${this.#path}/${name}`);
     if (status !== 200) return status;
     const { uid } = body.metadata;
-    this.asked.add(uid); // before it is sent: the answer may be lost
-    const answer = await this.#request("DELETE", `${this.#path}/${name}`, { preconditions: { uid } });
-    const unknown = answer.status === 0 || answer.status >= 500;
-    if (unknown || answer.body?.kind === "Status" && answer.status === 200) this.removedAtOnce.add(uid);
-    return answer.status;
+    this.deleteRequested.add(uid); // Record this first, because the response may be lost.
+    const response = await this.#request("DELETE", `${this.#path}/${name}`, { preconditions: { uid } });
+    const unknown = response.status === 0 || response.status >= 500;
+    if (unknown || response.body?.kind === "Status" && response.status === 200) this.removedAtOnce.add(uid);
+    return response.status;
   }
 
-  #merge(name: string, patch: unknown): Promise<Answer> {
+  #merge(name: string, patch: unknown): Promise<ApiResponse> {
     return this.#request("PATCH", `${this.#path}/${name}`, patch, "application/merge-patch+json");
   }
 
-  /** One request; status 0 when there was no answer. */
-  async #request(method: string, path: string, body?: unknown, type = "application/json"): Promise<Answer> {
+  /** Sends a request. Status 0 means that there was no response. */
+  async #request(
+    method: string,
+    path: string,
+    body?: unknown,
+    type = "application/json",
+  ): Promise<ApiResponse> {
     try {
-      const answer = await this.kube.fetch(path, {
+      const response = await this.kube.fetch(path, {
         method,
         signal: AbortSignal.timeout(LIMIT_MS),
         ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { "content-type": type } }),
       });
-      const text = await answer.text();
-      return { status: answer.status, body: text.startsWith("{") ? JSON.parse(text) : undefined };
+      const text = await response.text();
+      return { status: response.status, body: text.startsWith("{") ? JSON.parse(text) : undefined };
     } catch {
       return { status: 0, body: undefined };
     }

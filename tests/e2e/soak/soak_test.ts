@@ -1,24 +1,19 @@
-/**
- * A short soak, as `deno task tool tests/soak/main.ts` runs it for as long as one likes.
- *
- * @module
- */
+/** Runs one-minute soak tests. Use `deno task tool tests/soak/main.ts` for longer runs. @module */
 import { assert, assertEquals } from "@std/assert";
-import { mapFlags } from "../../unit/cli/support.ts";
 import { LONG } from "../../support/long.ts";
+import { mapFlags } from "../../unit/cli/support.ts";
 
 const MAIN = new URL("../../soak/main.ts", import.meta.url).pathname;
-/** Deadline of the whole run, in milliseconds; it comes to rest within its own bounds long before. */
 const LIMIT_MS = 480_000;
 
 Deno.test(
-  "C1, C3, W2, W3, W6: for a minute the operator, API server, etcd, cloud and network fail at random under load; then all is as the specs ask",
+  "The system converges after random failures of the operator, API server, etcd, cloud and network",
   { ignore: !LONG },
   () => soak("--minutes=1", "--databases=200", "--seed=1"),
 );
 
 Deno.test(
-  "H1: for a minute the same strikes two operators, of which one acts; who is replaced sends nothing more",
+  "With two replicas under random failures, a replaced leader sends no more mutations",
   { ignore: !LONG },
   () => soak("--minutes=1", "--databases=100", "--rate=10", "--seed=2", "--leader-elect"),
 );
@@ -31,7 +26,7 @@ async function soak(...flags: string[]): Promise<void> {
     stdout: "piped",
     stderr: "piped",
   }).spawn();
-  const timer = setTimeout(() => child.kill("SIGINT"), LIMIT_MS); // it ends what it started
+  const timer = setTimeout(() => child.kill("SIGINT"), LIMIT_MS); // On SIGINT, the soak stops its child processes.
   try {
     const { code, stdout, stderr } = await child.output();
     const text = new TextDecoder();

@@ -1,13 +1,9 @@
-/**
- * `--subject article`: the published reconciler that this project set out from, in the operator's worlds.
- *
- * @module
- */
+/** `--subject article`: simulates the published reconciler that inspired this project. @module */
+import { say } from "../../../tools/say.ts";
 import { runArticle, tallyArticle } from "../harness/article/tally.ts";
 import type { Flags } from "./flags.ts";
-import { say } from "../../../tools/say.ts";
 
-/** Runs seeds, or one with its trace, and says which promises broke. Exits 1 when one did, which is what it is for. */
+/** Runs many seeds, or one seed with its trace. Returns exit code 1 if an invariant was violated. */
 export async function article({ seed, seeds, from }: Flags): Promise<number> {
   if (seed !== undefined) {
     const { trace, violations } = await runArticle(seed, { trace: true });
@@ -18,9 +14,9 @@ export async function article({ seed, seeds, from }: Flags): Promise<number> {
     return violations.length === 0 ? 0 : 1;
   }
   const tally = await tallyArticle(from, seeds);
-  for (const { oracle, seeds: broken, what } of tally) {
-    say(`${oracle}: ${broken.length} of ${seeds} seeds, first ${broken[0]}: ${what}`);
-    say(`  deno task simulate --subject article --seed ${broken[0]}`);
+  for (const { oracle, seeds: failed, what } of tally) {
+    say(`${oracle}: ${failed.length} of ${seeds} seeds, first ${failed[0]}: ${what}`);
+    say(`  deno task simulate --subject article --seed ${failed[0]}`);
   }
   if (tally.length === 0) say(`${seeds} seeds: no violation`);
   return tally.length === 0 ? 0 : 1;

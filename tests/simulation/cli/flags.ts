@@ -1,14 +1,9 @@
-/**
- * The flags of `deno task simulate`.
- *
- * @module
- */
+/** The flags of `deno task simulate`. @module */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "../../../src/api/duration.ts";
-import { parsePin, type Pins } from "../harness/pins.ts";
 import { whole } from "../../../tools/flags.ts";
+import { parsePin, type Pins } from "../harness/plans/pins.ts";
 
-/** What was asked for. */
 export interface Flags {
   readonly seeds: number;
   readonly from: number;
@@ -25,7 +20,7 @@ export interface Flags {
   readonly subject: "operator" | "article";
 }
 
-/** Passes what `parse` throws on as a wrong flag. */
+/** Converts errors from `parse` into flag errors. */
 function parsed<T>(parse: (text: string) => T): (text: string) => T {
   return (text) => {
     try {
@@ -36,42 +31,45 @@ function parsed<T>(parse: (text: string) => T): (text: string) => T {
   };
 }
 
-/** Reads the flags. Throws commander's errors, which carry an exit code. */
+/** Parses the flags. Throws commander's errors, which carry an exit code. */
 export function parseFlags(args: readonly string[]): Flags {
   const program = new Command("deno task simulate")
-    .description("Runs the whole operator in simulated worlds of faults, and judges every step.")
+    .description("Runs the operator in seeded fault simulations and checks its invariants at every step.")
     .option("--seeds <n>", "how many seeds to run", whole(1), 1_000)
-    .option("--from <seed>", "the first of them", whole(0), 1)
-    .option("--seed <seed>", "run one seed and print everything that happened", whole(0))
-    .option("--plan <file>", "run one plan from a JSON file, - for stdin, and print everything that happened")
+    .option("--from <seed>", "first seed", whole(0), 1)
+    .option("--seed <seed>", "run one seed and print its trace", whole(0))
+    .option("--plan <file>", "run a plan from a JSON file (- for stdin) and print its trace")
     .addOption(
-      new Option("--tokens <yes|no|drawn>", "whether the provider honours client tokens")
+      new Option("--tokens <yes|no|drawn>", "whether the provider supports client tokens")
         .choices(["yes", "no", "drawn"]).default("drawn"),
     )
-    .option("--read-lag <duration>", "how long its lists may miss a new database", parsed(parseDuration))
+    .option("--read-lag <duration>", "how long a list may omit a new database", parsed(parseDuration))
     .option(
       "--pin <setting=value>",
-      "any other setting of the simulated cloud, in place of what the seed draws (again for more)",
+      "override a setting of the simulated cloud (repeatable)",
       (text: string, pins: Pins) => ({ ...pins, ...parsed(parsePin)(text) }),
       {},
     )
     .addOption(
       new Option(
         "--subject <operator|article>",
-        "what is run: the article's is the reconciler known to be bad",
+        "controller to simulate; article is a reconciler with known bugs",
       )
         .choices(["operator", "article"]).default("operator"),
     )
     .option("--workers <n>", "how many threads run seeds", whole(1), navigator.hardwareConcurrency)
-    .option("--shrink", "with --seed: find a smaller plan that breaks the same promise, and print it")
-    .option("--exhaustive", "every crash point of short scripts × another fault, in place of seeds")
+    .option("--shrink", "with --seed: find and print a smaller plan with the same violation")
+    .option(
+      "--exhaustive",
+      "instead of seeds, combine every crash point of short scripts with one other fault",
+    )
     .option("--sample <n>", "with --exhaustive: about one schedule in n", whole(1), 1)
-    .option("--coverage", "print which fault struck in which state, and the transitions")
+    .option("--coverage", "print the actions, states, transitions and reasons that occurred")
     .option(
       "--strict",
-      "fail too when a fault met a state that is excused from it, or one did not that is not",
+      "also fail if a top-level state or a common reason never occurred",
     )
-    .option("--digests", "print a hash of everything that happened for each seed")
+    .option("--digests", "print a hash of each seed's trace")
     .exitOverride();
   const { tokens, readLag, pin, ...rest } = program.parse([...args], { from: "user" })
     .opts<Omit<Flags, "pins"> & { tokens: string; readLag?: number; pin: Pins }>();
@@ -81,7 +79,7 @@ export function parseFlags(args: readonly string[]): Flags {
     ...pin,
   };
   if (rest.exhaustive && Object.keys(pins).length > 0) {
-    program.error("error: --exhaustive tries tokens and read lags of its own; it takes no pins");
+    program.error("error: --exhaustive cannot be combined with --tokens, --read-lag or --pin");
   }
   return { ...rest, pins };
 }

@@ -1,13 +1,9 @@
-/**
- * A piece of a campaign that one worker does at a time, and what it brings.
- *
- * @module
- */
-import { type Batch, runSeeds } from "../harness/campaign.ts";
+/** The unit of work that is sent to a worker. @module */
+import { type Batch, runSeeds } from "../harness/batch.ts";
 import { groups, runGroup } from "../harness/exhaustive.ts";
-import type { Pins } from "../harness/pins.ts";
+import type { Pins } from "../harness/plans/pins.ts";
 
-/** Some seeds, or some schedules of the exhaustive mode. */
+/** A range of seeds, or a group of schedules in exhaustive mode. */
 export type Job =
   | {
     readonly kind: "seeds";
@@ -18,13 +14,12 @@ export type Job =
   }
   | { readonly kind: "schedules"; readonly group: number; readonly sample: number };
 
-/** What a job is called where it fails as a whole. */
+/** Describes a job for error messages. */
 export function nameOf(job: Job): string {
   if (job.kind === "seeds") return `seeds ${job.from} to ${job.from + job.count - 1}`;
   return `the schedules "${groups()[job.group]?.name}"`;
 }
 
-/** Does it. */
 export async function runJob(job: Job): Promise<Batch> {
   if (job.kind === "schedules") return await runGroup(job.group, job.sample);
   const { from, count, pins, digests } = job;

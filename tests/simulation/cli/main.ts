@@ -1,29 +1,29 @@
 /**
- * `deno task simulate`: the whole operator in simulated worlds, each drawn from one number.
+ * `deno task simulate`: runs the operator in seeded simulations.
  *
- * Exits 1 on a violation, with the command that replays it, and 2 on bad flags.
+ * Exits with 1 on a violation, after printing the command that replays it, and with 2 on invalid flags.
  *
  * @module
  */
-import { type Batch, Tally } from "../harness/campaign.ts";
-import { runAndCompare } from "../harness/compare.ts";
-import { drawPlan } from "../harness/draw.ts";
-import { sampledGroups } from "../harness/exhaustive.ts";
-import { pinFlags, pinned } from "../harness/pins.ts";
-import type { Plan } from "../harness/plan.ts";
-import { shrink } from "../harness/shrink.ts";
-import { article } from "./article.ts";
 import { exitCodeOf } from "../../../tools/flags.ts";
 import { say } from "../../../tools/say.ts";
+import { type Batch, Tally } from "../harness/batch.ts";
+import { coverageGaps, formatCoverage } from "../harness/coverage.ts";
+import { sampledGroups } from "../harness/exhaustive.ts";
+import { drawPlan } from "../harness/plans/generate.ts";
+import { pinFlags, pinned } from "../harness/plans/pins.ts";
+import type { Plan } from "../harness/plans/plan.ts";
+import { runAndCompare } from "../harness/run.ts";
+import { shrink } from "../harness/shrink.ts";
+import { article } from "./article.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import type { Job } from "./job.ts";
 import { runJobs } from "./pool.ts";
 import { Progress } from "./progress.ts";
-import { coverageProblems, report } from "./report.ts";
 
-/** Seeds that a worker runs between two reports. */
+/** Seeds per job. */
 const BATCH = 5;
-/** Failures shown in full. */
+/** Maximum number of failures to print. */
 const SHOWN = 20;
 
 async function main(args: readonly string[]): Promise<number> {
@@ -48,7 +48,7 @@ async function replay(plan: Plan, flags: Flags): Promise<number> {
   let shown = plan;
   if (flags.shrink) {
     const { violation } = await runAndCompare(plan, { digest: false });
-    if (violation === undefined) say("Nothing breaks; there is nothing to shrink");
+    if (violation === undefined) say("The plan has no violation, so there is nothing to shrink");
     else shown = await shrink(plan, violation.oracle);
   }
   const result = await runAndCompare(shown, { trace: true });
@@ -61,7 +61,6 @@ async function replay(plan: Plan, flags: Flags): Promise<number> {
   return 1;
 }
 
-/** All of a campaign, in pieces. */
 function jobsOf({ exhaustive, sample, seeds, from, pins, digests = false }: Flags): Job[] {
   if (exhaustive) return sampledGroups(sample).map((group) => ({ kind: "schedules", group, sample }));
   return Array.from({ length: Math.ceil(seeds / BATCH) }, (_, n) => ({
@@ -74,22 +73,22 @@ function jobsOf({ exhaustive, sample, seeds, from, pins, digests = false }: Flag
 }
 
 async function campaign(flags: Flags): Promise<number> {
-  const begun = performance.now();
+  const startedAt = performance.now();
   const jobs = jobsOf(flags);
   const progress = flags.exhaustive
     ? new Progress(jobs.length, "groups of schedules")
     : new Progress(flags.seeds, "seeds");
   const tally = new Tally();
-  let broken = 0;
+  let failed = 0;
   const take = (batch: Batch) => {
     tally.add(batch);
     for (const { name, violation, replay } of batch.failures) {
-      if (++broken > SHOWN) continue;
+      if (++failed > SHOWN) continue;
       progress.clear();
       say(`${name}: ${violation.oracle}: ${violation.what} (at ${Math.round(violation.at / 1_000)} s)`);
       say(`  ${replay}`);
     }
-    progress.add(flags.exhaustive ? 1 : batch.count, broken);
+    progress.add(flags.exhaustive ? 1 : batch.count, failed);
   };
   try {
     await runJobs(jobs, flags, take);
@@ -104,14 +103,22 @@ async function campaign(flags: Flags): Promise<number> {
     a.localeCompare(b, "en", { numeric: true })
   );
   for (const [name, digest] of digests) say(`${name} ${digest}`);
-  const uncovered = flags.strict ? coverageProblems(batch.coverage, batch.count) : [];
-  report(batch, {
-    seconds: (performance.now() - begun) / 1_000,
-    what: flags.exhaustive ? "schedules" : "seeds",
-    coverage: flags.coverage === true,
-    uncovered,
-  });
-  return broken === 0 && uncovered.length === 0 ? 0 : 1;
+  if (flags.coverage) formatCoverage(batch.coverage).forEach((line) => say(line));
+  const uncovered = flags.strict ? coverageGaps(batch.coverage) : [];
+  if (uncovered.length > 0) say(`Never reached: ${uncovered.join(", ")}`);
+  say(summary(batch, flags.exhaustive ? "schedules" : "seeds", (performance.now() - startedAt) / 1_000));
+  return failed === 0 && uncovered.length === 0 ? 0 : 1;
+}
+
+function summary(
+  { count, failures, virtualMs, convergedAfterMs: settledAfterMs }: Batch,
+  unit: string,
+  seconds: number,
+): string {
+  const speed = `${(count / seconds).toFixed(1)}/s, ${Math.round(virtualMs / 3_600_000)} h of virtual time`;
+  const slowest = `slowest convergence ${Math.round(settledAfterMs / 1_000)} s`;
+  const result = failures.length === 0 ? "no violation" : `${failures.length} violations`;
+  return `${count} ${unit} in ${seconds.toFixed(1)} s (${speed}), ${slowest}: ${result}`;
 }
 
 if (import.meta.main) Deno.exit(await main(Deno.args));

@@ -1,27 +1,18 @@
-/**
- * Does jobs on several threads.
- *
- * @module
- */
-import type { Batch } from "../harness/campaign.ts";
+/** Runs jobs on worker threads. @module */
+import type { Batch } from "../harness/batch.ts";
 import { type Job, nameOf, runJob } from "./job.ts";
 
-/** A job that takes longer, in milliseconds, has hung or lost its worker: one that ends itself says nothing. */
+/** A worker that exits raises no event, so only a timeout can detect it. */
 const DEADLINE_MS = 300_000;
 
-/** What a {@linkcode runJobs} may be told. */
 export interface PoolOptions {
   readonly workers: number;
-  /** @default the worker that does jobs */
+  /** The worker's entry point. Defaults to `worker.ts`. */
   readonly module?: URL;
-  /** @default 300_000 */
   readonly deadlineMs?: number;
 }
 
-/**
- * Does all jobs, each worker the next when it has done its last; `take` is given what each brings. Rejects when a
- * worker dies or does not answer, with the job that it had.
- */
+/** Runs all jobs and passes each result to `take`. Rejects if a worker crashes or times out. */
 export async function runJobs(
   jobs: readonly Job[],
   { workers, module = new URL("./worker.ts", import.meta.url), deadlineMs = DEADLINE_MS }: PoolOptions,
@@ -50,7 +41,7 @@ export async function runJobs(
         forget();
         job = jobs[next++];
         if (job === undefined) return resolve();
-        deadline = setTimeout(() => fail(`no answer within ${deadlineMs / 1_000} s`), deadlineMs);
+        deadline = setTimeout(() => fail(`no response within ${deadlineMs / 1_000} s`), deadlineMs);
         deadlines.add(deadline);
         worker.postMessage(job);
       };
@@ -62,7 +53,7 @@ export async function runJobs(
         event.preventDefault();
         fail(event.message);
       };
-      worker.onmessageerror = () => fail("its answer could not be read");
+      worker.onmessageerror = () => fail("its response could not be read");
       feed();
     });
   try {

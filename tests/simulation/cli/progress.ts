@@ -1,50 +1,45 @@
-/**
- * How far a campaign is: a bar where a person watches, a line every half a minute where not.
- *
- * @module
- */
+/** Shows progress as a bar on a terminal, and as periodic lines otherwise. @module */
 import { write } from "../../../tools/say.ts";
 
-/** Time between two lines where nobody watches, in milliseconds. */
+/** Interval between lines when stderr is not a terminal. */
 const LINE_MS = 30_000;
-/** Time between two drawings of the bar, in milliseconds. */
+/** Interval between redraws on a terminal. */
 const BAR_MS = 200;
 const WIDTH = 24;
 
-/** Tells of the way from nothing to `total` things called `what`. */
 export class Progress {
-  readonly #begun = performance.now();
+  readonly #startedAt = performance.now();
   readonly #terminal = Deno.stderr.isTerminal();
   #done = 0;
-  #told: number;
+  #printedAt: number;
 
   constructor(private readonly total: number, private readonly what: string) {
-    this.#told = this.#begun;
+    this.#printedAt = this.#startedAt;
   }
 
-  /** `done` more are done, `broken` of all so far broke a promise. */
-  add(done: number, broken: number): void {
+  /** Records `done` more completed runs. `broken` is the total number of failed runs. */
+  add(done: number, failed: number): void {
     this.#done += done;
     const now = performance.now();
-    if (now - this.#told < (this.#terminal ? BAR_MS : LINE_MS)) return;
-    this.#told = now;
-    const line = progressLine(this.#done, this.total, (now - this.#begun) / 1_000, this.what, broken);
+    if (now - this.#printedAt < (this.#terminal ? BAR_MS : LINE_MS)) return;
+    this.#printedAt = now;
+    const line = progressLine(this.#done, this.total, (now - this.#startedAt) / 1_000, this.what, failed);
     write(Deno.stderr, this.#terminal ? `\r\x1b[K${line}` : `${line}\n`);
   }
 
-  /** Room for other lines. */
+  /** Erases the bar so that other output can be printed. */
   clear(): void {
     if (this.#terminal) write(Deno.stderr, "\r\x1b[K");
   }
 }
 
-/** One line: bar, count, rate and time left. */
+/** Formats the bar, count, rate and remaining time. */
 export function progressLine(
   done: number,
   total: number,
   seconds: number,
   what: string,
-  broken: number,
+  failed: number,
 ): string {
   const part = total === 0 ? 1 : done / total;
   const full = Math.round(WIDTH * part);
@@ -52,7 +47,7 @@ export function progressLine(
   const left = done === 0 ? "?" : clock((total - done) / rate);
   return `${"█".repeat(full)}${"░".repeat(WIDTH - full)} ${done} of ${total} ${what} (${
     Math.floor(100 * part)
-  } %), ${rate.toFixed(1)}/s, ${left} left, ${broken === 0 ? "no violation" : `${broken} broken`}`;
+  } %), ${rate.toFixed(1)}/s, ${left} left, ${failed === 0 ? "no violation" : `${failed} failed`}`;
 }
 
 function clock(seconds: number): string {

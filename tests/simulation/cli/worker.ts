@@ -1,8 +1,4 @@
-/**
- * One worker of `deno task simulate`: does the jobs that it is sent.
- *
- * @module
- */
+/** Entry point of a worker thread of `deno task simulate`. @module */
 import { type Job, runJob } from "./job.ts";
 
 const scope = self as unknown as {

@@ -1,53 +1,59 @@
-/**
- * What a run met: which faults struck which states, which transitions, which failures of which effects; so that a
- * campaign can say what it never tried.
- *
- * @module
- */
+/** Counts what happened in simulation runs, to show which behavior the seeds exercise. @module */
+import { type Reason, TOP_STATES } from "../../../src/statechart/vocabulary.ts";
 
-/** Kinds of things that are counted. */
-export const COVERED = [
-  /** `fault|state`: a fault struck a CR while its actor was there. */
-  "strike",
-  /** `fault`: a world in which it struck. */
-  "world",
-  /** A deed of the plan. */
-  "deed",
-  /** `from⇒to` */
-  "transition",
-  /** `effect class` */
-  "failure",
-  /** A judgement that was not made, with the reason. */
-  "excused",
-  /** What was compared to the run without faults. */
-  "compared",
-] as const;
-/** One of them. */
-export type Covered = (typeof COVERED)[number];
+const KINDS = ["actions", "states", "transitions", "reasons", "exemptions", "compared"] as const;
+type Kind = (typeof KINDS)[number];
 
-/** Counts by kind and word. */
+/** Reasons that any thousand seeds are expected to reach. */
+const COMMON_REASONS: readonly Reason[] = [
+  "Conflict",
+  "CreateFailed",
+  "DatabaseExists",
+  "DatabaseFailed",
+  "DeleteFailed",
+  "DeletionProtected",
+  "DriftNotRepairable",
+  "DriftReported",
+  "ExternalMissing",
+  "MassAbsence",
+  "ObserveFailed",
+  "Paused",
+  "ProviderUnavailable",
+  "SecretConflict",
+  "SnapshotFailed",
+  "Throttled",
+  "Unauthorized",
+  "UpdateFailed",
+];
+
 export class Coverage {
-  readonly counts = Object.fromEntries(COVERED.map((kind) => [kind, {}])) as Record<
-    Covered,
+  readonly counts = Object.fromEntries(KINDS.map((kind) => [kind, {}])) as Record<
+    Kind,
     Record<string, number>
   >;
 
-  /** Counts one. */
-  add(kind: Covered, word: string, times = 1): void {
-    this.counts[kind][word] = (this.counts[kind][word] ?? 0) + times;
+  add(kind: Kind, name: string, times = 1): void {
+    this.counts[kind][name] = (this.counts[kind][name] ?? 0) + times;
   }
 
-  /** Adds another's counts. */
   merge(counts: Coverage["counts"]): void {
-    for (const kind of COVERED) {
-      for (const [word, times] of Object.entries(counts[kind])) this.add(kind, word, times);
+    for (const kind of KINDS) {
+      for (const [name, times] of Object.entries(counts[kind])) this.add(kind, name, times);
     }
   }
+}
 
-  /** The run is over: counts each fault that struck in it once. */
-  endOfWorld(): void {
-    for (const fault of new Set(Object.keys(this.counts.strike).map((cell) => cell.split("|")[0] ?? ""))) {
-      this.add("world", fault);
-    }
-  }
+/** Returns the top-level states and common reasons that never occurred. */
+export function coverageGaps({ states, reasons }: Coverage["counts"]): string[] {
+  return [
+    ...TOP_STATES.filter((state) => !(state in states)),
+    ...COMMON_REASONS.filter((reason) => !(reason in reasons)),
+  ];
+}
+
+export function formatCoverage(counts: Coverage["counts"]): string[] {
+  return KINDS.map((kind) => {
+    const entries = Object.entries(counts[kind]).map(([name, times]) => `${name} ${times}`);
+    return `${kind}: ${entries.toSorted().join(", ") || "none"}`;
+  });
 }

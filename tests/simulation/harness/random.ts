@@ -1,13 +1,12 @@
 /**
- * One seed, many streams: each part of a world draws from its own, so that a change of one part's script leaves the
- * others' luck as it was (which is what makes shrinking work).
+ * Derives independent random streams from one seed. Changing one part of a plan then leaves the randomness of
+ * the other parts unchanged, which makes shrinking possible.
  *
  * @module
  */
 import { type Random, seededRandom } from "../../../src/util/random.ts";
 
-/** A source with the draws that scripts are made of. */
-export class Dice implements Random {
+export class Rng implements Random {
   readonly #random: Random;
 
   constructor(seed: number, stream: string) {
@@ -21,29 +20,27 @@ export class Dice implements Random {
     return this.#random.next();
   }
 
-  /** True with probability `p`. */
+  /** Returns true with probability `p`. */
   chance(p: number): boolean {
     return p > 0 && this.next() < p;
   }
 
-  /** A whole number from `min` to `max`, both included. */
+  /** Returns an integer from `min` to `max`, inclusive. */
   int(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1));
   }
 
-  /** A number from `min` to `max`. */
   between(min: number, max: number): number {
     return min + this.next() * (max - min);
   }
 
-  /** One of `items`. */
   pick<T>(items: readonly T[]): T {
     const item = items[Math.floor(this.next() * items.length)];
-    if (item === undefined) throw new Error("Picking from nothing");
+    if (item === undefined) throw new Error("Cannot pick from an empty list");
     return item;
   }
 
-  /** One of the keys, as likely as its weight. */
+  /** Picks a key with probability proportional to its weight. */
   weighted<K extends string>(weights: Readonly<Record<K, number>>): K {
     const entries = Object.entries(weights) as [K, number][];
     let at = this.next() * entries.reduce((sum, [, w]) => sum + w, 0);

@@ -1,86 +1,74 @@
-/**
- * Runs one plan to its end and says what went wrong, if anything did.
- *
- * @module
- */
-import type { LogCode } from "../../../src/telemetry/log.ts";
+/** Runs one plan under the oracles, which are the checks of the operator's invariants. @module */
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import type { EventRecord } from "../../../src/kube/port.ts";
-import { Budget } from "./budget.ts";
-import { type End, Ends } from "./compare.ts";
+import type { LogCode } from "../../../src/telemetry/log.ts";
 import { Coverage } from "./coverage.ts";
-import { drive } from "./drain.ts";
-import { Ending, type Judge, unsettledProblems } from "./ending.ts";
-import { Honesty } from "./honesty.ts";
-import type { Plan } from "./plan.ts";
-import { Safety } from "./safety.ts";
-import { Strikes } from "./strikes.ts";
-import { tokenProblem } from "./tokens.ts";
+import { Budget } from "./oracles/call_budget.ts";
+import { tokenProblem } from "./oracles/client_tokens.ts";
+import { checkOperatorConvergence, type ConvergenceCheck, FinalPhases } from "./oracles/final_phases.ts";
+import { comparable, differences, type Outcome, Outcomes, withoutFaults } from "./oracles/outcomes.ts";
+import { RetryTracker } from "./oracles/retries.ts";
+import { SafetyOracle } from "./oracles/safety.ts";
+import { StatusOracle } from "./oracles/status.ts";
+import type { Plan } from "./plans/plan.ts";
 import { Trace } from "./trace.ts";
-import { World, type WorldObserver, type WorldOptions } from "./world.ts";
+import { perform } from "./world/actions.ts";
+import { drive } from "./world/event_loop.ts";
+import { World, type WorldObserver, type WorldOptions } from "./world/world.ts";
 
-/** What broke. */
 export interface Violation {
-  /** The rule or promise. */
+  /** An invariant from docs/safety.md, such as S1, or the name of a narrower check. */
   readonly oracle: string;
   readonly what: string;
-  /** Milliseconds after the beginning. */
+  /** Milliseconds since the start of the run. */
   readonly at: number;
 }
 
-/** How a run ended. */
 export interface RunResult {
   readonly violation: Violation | undefined;
-  /** The first of each oracle, in order of time; more than one only with {@linkcode RunOptions.promises}. */
+  /** The first violation of each oracle. There are several only with {@linkcode RunOptions.oracles}. */
   readonly violations: readonly Violation[];
   readonly trace: readonly string[];
-  /** A hash of everything that happened. */
+  /** A hash of the trace. */
   readonly digest: string;
   readonly steps: number;
   /** Calls that the first process made before faults ended. */
   readonly calls: number;
   readonly coverage: Coverage["counts"];
-  /** Virtual milliseconds. */
+  /** Virtual duration of the run. */
   readonly ms: number;
-  /** Milliseconds from the end of all faults until the world was as the specs ask. */
-  readonly settledAfterMs: number | undefined;
-  /** What became of each resource's name. */
-  readonly ends: ReadonlyMap<string, End>;
+  /** Time from the end of the faults until convergence. */
+  readonly convergedAfterMs: number | undefined;
+  /** The final state, by resource name. */
+  readonly outcomes: ReadonlyMap<string, Outcome>;
 }
 
-/** What {@linkcode runPlan} takes beside the plan. */
 export interface RunOptions extends WorldOptions {
-  /** Keeps the trace's lines, not only their hash. @default false */
+  /** Whether to keep the trace. @default false */
   readonly trace?: boolean;
-  /** Hashes everything that happens, which a campaign without an interest in it is spared. @default true */
+  /** Whether to hash the trace. @default true */
   readonly digest?: boolean;
-  /** @default true */
+  /** Whether to drain microtasks with Deno's internal API. @default true */
   readonly fast?: boolean;
-  /** Given the world before its first step, and what ends the run with a violation: how a script written by hand acts and judges. */
+  /** Called before the first step, so that a test can script the run and report violations. */
   readonly onWorld?: (world: World, fail: (oracle: string, what: string) => void) => void;
-  /** Told of each Event that a process records. */
+  /** Called for each Kubernetes Event. */
   readonly onEvent?: (event: EventRecord) => void;
-  /** For a subject that promises less than the operator: the only oracles that count, and a run goes on after the first. @default all */
-  readonly promises?: ReadonlySet<string> | undefined;
-  /** Says what is not as it should be. @default {@linkcode unsettled} */
-  readonly judge?: Judge | undefined;
+  /** Enables only these oracles, and continues after a violation. By default, any violation ends the run. */
+  readonly oracles?: ReadonlySet<string> | undefined;
+  /** Replaces the default convergence check. */
+  readonly checkConvergence?: ConvergenceCheck | undefined;
 }
 
-/** No world needs more steps: a loop that never rests. */
+/** A run that takes more steps is in a hot loop. */
 const MAX_STEPS = 400_000;
-/** Runs a plan. */
+
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const trace = new Trace(options.trace ?? false, options.digest ?? true);
   const violations: Violation[] = [];
-  const { promises } = options;
-  // deno-lint-ignore prefer-const -- the observer needs the world, and the world the observer
-  let world: World;
-  // deno-lint-ignore prefer-const -- as above
-  let safety: Safety | undefined;
-  // deno-lint-ignore prefer-const -- as above
-  let honesty: Honesty | undefined;
+  const { oracles } = options;
   const fail = (oracle: string, what: string) => {
-    const counts = promises === undefined ? violations.length === 0 : promises.has(oracle);
+    const counts = oracles === undefined ? violations.length === 0 : oracles.has(oracle);
     if (counts && !violations.some((v) => v.oracle === oracle)) {
       violations.push({ oracle, what, at: Math.round(world.time) });
     }
@@ -88,124 +76,123 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
   };
   const budget = new Budget();
   const coverage = new Coverage();
-  const strikes = new Strikes(() => world, coverage);
-  const ends = new Ends();
+  const retries = new RetryTracker();
+  const outcomes = new Outcomes();
   let calls = 0;
-  // After a restore without a raised version stale lists, too, go back: for each CR that they show as it was (L4).
+  // After a restore without a revision bump, a stale list can also roll a resource back.
   let wasRestored = false;
-  const wentBack = new Set<string>();
+  const rolledBack = new Set<string>();
   const observer: WorldObserver = {
-    say: (who, line) => {
-      if (who === "fate" && line.startsWith("refused: ")) ends.refused();
-      trace.add(world?.time ?? 0, who, line);
-    },
-    deed: (deed) => {
-      ends.deed(world, deed);
-      coverage.add("deed", deed.do);
-      strikes.deed(deed);
+    trace: (who, line) => trace.add(world.time, who, line),
+    refused: () => outcomes.refused(),
+    action: (action) => {
+      outcomes.action(world, action);
+      coverage.add("actions", action.do);
     },
     call: (p, what) => {
-      if (p.name === "p1" && !world.calm && !what.startsWith("lease ")) calls++;
+      if (p.name === "p1" && !world.faultsEnded && !what.startsWith("lease ")) calls++;
       trace.add(world.time, p.name, `→ ${what}`);
-      honesty?.call(p, what);
+      statusOracle.call(p, what);
       budget.count(world.time, () => world.store.all().length);
     },
-    answer: (p, what, outcome, result) => {
-      strikes.answer(p, what, result);
+    response: (p, what, outcome) => {
       if (trace.on) trace.add(world.time, p.name, `← ${what}: ${outcome}`);
     },
     mutation: (p, m) => {
       budget.mutation(world.time, m.verb, m.target);
-      return safety?.sent.mutation(p, m) ?? (() => {});
+      return safety.mutations.mutation(p, m);
     },
     log: (p, level, message, fields) => {
       if (trace.on) trace.add(world.time, p.name, `${level} ${message} ${JSON.stringify(fields ?? {})}`);
-      safety?.bindings.told("a log line", () => `${message} ${JSON.stringify(fields ?? {})}`);
+      safety.secrets.checkForPasswords("a log line", () => `${message} ${JSON.stringify(fields ?? {})}`);
       const code = fields?.code;
-      if (code === "OperationFailed") {
-        coverage.add("failure", `${fields?.["operation"]} ${fields?.["class"]}`);
-      }
+      retries.onLog(fields);
       if (fields?.["class"] === "bug" || (code !== undefined && DEFECTS.includes(code))) {
-        fail("F4", `${message}: ${fields?.["error"] ?? ""}`);
+        fail("operator-bug", `${message}: ${fields?.["error"] ?? ""}`);
       }
-      // Rule 22: the read that proves an orphan was answered in this very moment.
       const uid = String(fields?.["uid"]);
-      if (wasRestored && code === "ResourceRestored") wentBack.add(uid);
+      if (wasRestored && code === "ResourceRestored") rolledBack.add(uid);
       const alive = code === "OrphanFound" && world.store.byUid(uid) !== undefined;
-      if (alive && safety?.books.isTainted(uid, "restored") === false) {
-        fail("rule 22", `${fields?.["providerId"]} is called an orphan though ${fields?.["name"]} lives`);
+      if (alive && !safety.ledger.isTainted(uid, "restored")) {
+        fail(
+          "false-orphan",
+          `${fields?.["providerId"]} is reported as an orphan, but ${fields?.["name"]} exists`,
+        );
       }
     },
     event: (p, e) => {
       trace.add(world.time, p.name, `Event ${e.reason} ${e.regarding.metadata.name}: ${e.note}`);
-      safety?.bindings.told("an Event", () => e.note);
+      safety.secrets.checkForPasswords("an Event", () => e.note);
       options.onEvent?.(e);
     },
     transition: (p, t) => {
-      coverage.add("transition", `${t.from ?? "·"}⇒${t.to ?? "·"}`);
-      strikes.transition(p, t);
+      coverage.add("transitions", `${t.from ?? "·"}⇒${t.to ?? "·"}`);
+      if (t.to !== undefined) coverage.add("states", t.to);
       const name = t.object.metadata.name;
       trace.add(world.time, p.name, `${name}: ${t.from ?? "·"} ⇒ ${t.to ?? "·"} (${t.event}, ${t.reason})`);
     },
     stopped: (p) => {
-      // A request for the lease that is under way then ends by its own deadline.
+      // A Lease request in flight may still hold its timeout timer.
       const timers = Math.max(0, p.clock.pending - (plan.lease ?? plan.replicas === 2 ? 1 : 0));
       if (timers > 0 || p.openCalls > 0) {
-        fail("wait", `${p.name} has ended with ${timers} timers and ${p.openCalls} calls left`);
+        fail("shutdown", `${p.name} exited with ${timers} timers and ${p.openCalls} calls pending`);
       }
     },
-    died: (p, why) => {
-      strikes.died(p, why);
-      ends.died();
-      trace.add(world.time, p.name, `dies: ${why}`);
+    exited: (p, why) => {
+      outcomes.exited();
+      trace.add(world.time, p.name, `exits: ${why}`);
     },
     restored: (uids, secrets) => {
       wasRestored = true;
-      safety?.books.restored(uids);
-      safety?.bindings.restored(secrets);
+      safety.ledger.restored(uids);
+      safety.secrets.restored(secrets);
     },
-    accountSwitched: () => safety?.books.accountSwitched(),
+    accountSwitched: () => safety.ledger.accountSwitched(),
   };
-  world = new World(plan, observer, options);
-  safety = new Safety(world, fail, coverage, (effect, before) => strikes.effect(effect, before));
-  const judged = safety;
-  honesty = new Honesty(
+  const world: World = new World(plan, perform, observer, options);
+  const safety = new SafetyOracle(world, fail, coverage);
+  const statusOracle = new StatusOracle(
     world,
     fail,
-    (id) => judged.books.wasTouched(id, 2 * plan.pollMs),
-    (uid) => judged.books.isTainted(uid, "restored") || wentBack.has(uid),
+    (id) => safety.ledger.wasTouched(id, 2 * plan.pollMs),
+    (uid) => safety.ledger.isTainted(uid, "restored") || rolledBack.has(uid),
   );
   world.store.listen((c) => {
-    strikes.changed(c.before, c.left ?? c.object);
+    retries.onWrite(c.before, c.object);
+    for (const { reason } of c.object.status?.conditions ?? []) coverage.add("reasons", reason);
     if (!trace.on) return;
     const { name } = c.object.metadata;
     trace.add(world.time, "kube", `${c.type} ${name} rv ${c.rv} by ${c.by}${describe(c.object)}`);
   });
   options.onWorld?.(world, fail);
-  const end = new Ending(plan, world, judged, fail, options.judge ?? unsettledProblems);
+  const end = new FinalPhases(
+    plan,
+    world,
+    safety,
+    retries,
+    fail,
+    options.checkConvergence ?? checkOperatorConvergence,
+  );
   let steps = 0;
   const onRejection = (event: PromiseRejectionEvent) => {
     event.preventDefault();
-    fail("F4", `a rejection that nobody handles: ${event.reason}`);
+    fail("operator-bug", `unhandled rejection: ${event.reason}`);
   };
   globalThis.addEventListener("unhandledrejection", onRejection);
   await drive(() => {
-    judged.check();
+    safety.check();
     if (budget.exceeded !== undefined) fail("S5", budget.exceeded);
     if (++steps > MAX_STEPS) {
       fail("S5", `more than ${MAX_STEPS} steps`);
       return false;
     }
-    if ((promises === undefined && violations.length > 0) || end.over) return false;
+    if ((oracles === undefined && violations.length > 0) || end.over) return false;
     if (!world.clock.step(world.origin + end.until)) end.next();
     return true;
-  }, options.fast === undefined ? {} : { fast: options.fast });
-  globalThis.removeEventListener("unhandledrejection", onRejection);
+  }, options).finally(() => globalThis.removeEventListener("unhandledrejection", onRejection));
   const tokens = tokenProblem(world.cloud.ledger);
-  if (tokens !== undefined) fail("rule 4", tokens);
-  strikes.finish();
-  coverage.endOfWorld();
-  const became = ends.of(world);
+  if (tokens !== undefined) fail("client-token", tokens);
+  const finalOutcomes = outcomes.of(world);
   world.end();
   return {
     violation: violations[0],
@@ -216,8 +203,8 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     calls,
     coverage: coverage.counts,
     ms: Math.round(world.time),
-    settledAfterMs: end.settledAfterMs,
-    ends: became,
+    convergedAfterMs: end.convergedAfterMs,
+    outcomes: finalOutcomes,
   };
 }
 
@@ -225,7 +212,7 @@ function describe({ metadata, status }: ExternalDatabase): string {
   const conditions = (status?.conditions ?? []).map((c) =>
     `${c.type} ${c.status}/${c.reason} ${JSON.stringify(c.message)}`
   );
-  const words = [
+  const parts = [
     `generation ${metadata.generation}`,
     metadata.deletionTimestamp === undefined ? "" : "deleting",
     metadata.finalizers?.join(",") ?? "no finalizer",
@@ -233,8 +220,41 @@ function describe({ metadata, status }: ExternalDatabase): string {
     status?.providerId,
     ...conditions,
   ];
-  return `: ${words.filter((w) => w).join(", ")}`;
+  return `: ${parts.filter((w) => w).join(", ")}`;
 }
 
 /** Codes that only a bug in the operator logs. */
 const DEFECTS: readonly LogCode[] = ["ActorCrashed", "DispatchFailed", "HandlerFailed", "OperatorFailed"];
+
+/** Runs a plan, and also without its faults if the runs are comparable. Any difference is a violation. */
+export async function runAndCompare(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
+  const result = await runPlan(plan, options);
+  const script = result.violation === undefined ? withoutFaults(plan) : undefined;
+  if (script === undefined) return result;
+  const { oracles: _, trace: _trace, ...rest } = options;
+  const baseline = await runPlan(script, { ...rest, digest: false });
+  const count = (word: string) => {
+    result.coverage.compared[word] = (result.coverage.compared[word] ?? 0) + 1;
+  };
+  if (baseline.violation !== undefined) {
+    return withViolation(result, baseline.violation.oracle, `without faults: ${baseline.violation.what}`);
+  }
+  let compared = false;
+  for (const name of comparable(plan)) {
+    const outcomes = [result.outcomes.get(name), baseline.outcomes.get(name)] as const;
+    if (outcomes[0] === undefined || outcomes[1] === undefined) continue;
+    const found = differences(name, outcomes[0], outcomes[1]);
+    count(found === undefined ? "skipped resources" : "resources");
+    compared ||= found !== undefined;
+    if (found !== undefined && found.length > 0) {
+      return withViolation(result, "same-outcome", found.join("; "));
+    }
+  }
+  if (compared) count("runs");
+  return result;
+}
+
+function withViolation(result: RunResult, oracle: string, what: string): RunResult {
+  const violation: Violation = { oracle, what, at: result.ms };
+  return { ...result, violation, violations: [violation] };
+}

@@ -1,17 +1,11 @@
-/**
- * Makes a plan smaller as long as the same oracle still fails: fewer deeds, fewer deaths, fewer kinds of faults.
- *
- * @module
- */
-import { KIND_CLUSTER, type KubeFaults } from "./kube_port.ts";
-import type { Plan } from "./plan.ts";
-import { runAndCompare } from "./compare.ts";
-import type { RunOptions } from "./run.ts";
+/** Minimizes a failing plan by removing actions, crashes and faults. @module */
+import { KIND_CLUSTER, type KubeFaults } from "../../support/kube/client.ts";
+import type { Plan } from "./plans/plan.ts";
+import { runAndCompare, type RunOptions } from "./run.ts";
 
-/** Runs that a shrink may take. */
 const MAX_RUNS = 600;
 
-/** The smallest plan found that fails the same oracle as `plan` does. */
+/** Returns the smallest plan found that still violates `oracle`. */
 export async function shrink(plan: Plan, oracle: string, options: RunOptions = {}): Promise<Plan> {
   let best = plan;
   let runs = 0;
@@ -50,9 +44,9 @@ type Simpler = (plan: Plan) => Partial<Plan>;
 function simplerWorlds(plan: Plan): Simpler[] {
   const simpler: Simpler[] = [];
   if (plan.replicas === 2) simpler.push(() => ({ replicas: 1 }));
-  if (plan.dooms.length > 0) simpler.push(() => ({ dooms: [] }));
-  plan.dooms.forEach((doom, i) => {
-    if (doom !== null) simpler.push((p) => ({ dooms: p.dooms.map((d, n) => n === i ? null : d) }));
+  if (plan.crashes.length > 0) simpler.push(() => ({ crashes: [] }));
+  plan.crashes.forEach((crashPoint, i) => {
+    if (crashPoint !== null) simpler.push((p) => ({ crashes: p.crashes.map((d, n) => n === i ? null : d) }));
   });
   for (const key of Object.keys(plan.kube) as (keyof KubeFaults)[]) {
     if (plan.kube[key] !== KIND_CLUSTER[key]) {

@@ -1,23 +1,17 @@
-/**
- * What happened in a world, line by line, and a hash of it that tells two runs apart.
- *
- * @module
- */
+/** Records the events of a run and hashes them, so that runs can be compared. @module */
 
-/** Collects lines. */
 export class Trace {
   readonly lines: string[] = [];
-  /** Somebody wants the lines or their hash: only then they need to be written. */
+  /** False if neither the lines nor the hash are needed. Callers can then skip formatting. */
   readonly on: boolean;
   #a = 0x811c9dc5;
   #b = 0x9e3779b9;
 
-  /** `keep` keeps the lines, `hash` their hash. */
   constructor(private readonly keep: boolean, hash = true) {
     this.on = keep || hash;
   }
 
-  /** Adds a line; `time` is in milliseconds after the beginning. */
+  /** Adds a line. `time` is in milliseconds since the start of the run. */
   add(time: number, who: string, what: string): void {
     if (!this.on) return;
     const line = `${(time / 1_000).toFixed(3).padStart(10)} ${who.padEnd(6)} ${what}`;
@@ -29,7 +23,7 @@ export class Trace {
     if (this.keep) this.lines.push(line);
   }
 
-  /** 64 bits, as hexadecimal text; empty where nobody wanted a hash. */
+  /** The 64-bit hash in hexadecimal, or an empty string if tracing is off. */
   get digest(): string {
     if (!this.on) return "";
     return [this.#a, this.#b].map((n) => (n >>> 0).toString(16).padStart(8, "0")).join("");

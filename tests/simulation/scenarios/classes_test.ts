@@ -1,9 +1,8 @@
 /**
- * Several accounts side by side: what befalls one disturbs no other, and no resource moves between them, wherever the
- * operator dies.
+ * Classes select different accounts. A failure in one account does not affect another, and no resource moves
+ * between them.
  *
- * Both accounts are parts of the world's one cloud, each blind to the other's databases, so that the judges of the
- * campaign count over both: a database that was made anew elsewhere is one too many (S1).
+ * The accounts are partitions of one simulated cloud, so the oracles detect duplicates across accounts.
  *
  * @module
  */
@@ -12,43 +11,41 @@ import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import { ClassError } from "../../../src/providers/from_class.ts";
 import { type Database, type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { ModelClasses } from "../harness/model_classes.ts";
-import { MINUTE, play, playAtEveryCrash, type Scene, SECOND, type Stage } from "./support.ts";
+import { ModelClasses } from "../../support/kube/classes.ts";
+import { MINUTE, runScenario, runWithCrashes, SECOND, type Setup, type Simulation } from "./support.ts";
 
-/** Says on a database which account it is in. */
+/** The tag that assigns a database to an account. */
 const ACCOUNT_TAG = "test/account";
 
-/** Accounts in one cloud. */
 class Accounts {
-  #stage: Stage | undefined;
+  #sim: Simulation | undefined;
   #classes: ModelClasses | undefined;
-  /** Accounts that do not answer. */
+  /** Accounts that are unreachable. */
   readonly down = new Set<string>();
-  /** The token that an account takes; absent: any. */
+  /** The token that each account requires, if any. */
   readonly tokens = new Map<string, string>();
 
-  get stage(): Stage {
-    assert(this.#stage !== undefined, "The stage is not set yet");
-    return this.#stage;
+  get sim(): Simulation {
+    assert(this.#sim !== undefined, "The scenario has not started");
+    return this.#sim;
   }
 
   get classes(): ModelClasses {
-    return this.#classes ??= new ModelClasses(this.stage.world.clock);
+    return this.#classes ??= new ModelClasses(this.sim.world.clock);
   }
 
-  set(stage: Stage): void {
-    this.#stage = stage;
+  set(sim: Simulation): void {
+    this.#sim = sim;
   }
 
   /** Names of an account's databases. */
   names(account: string): readonly string[] {
-    return this.stage.cloud.databases().filter((d) => d.tags[ACCOUNT_TAG] === account).map((d) => d.name)
+    return this.sim.cloud.databases().filter((d) => d.tags[ACCOUNT_TAG] === account).map((d) => d.name)
       .toSorted();
   }
 
-  /** The provider of an account. */
   provider(account: string, token: () => Promise<string | undefined>): DatabaseProvider {
-    const { cloud, clock } = this.stage.world;
+    const { cloud, clock } = this.sim.world;
     const inner = createSimulatedProvider(cloud, { clock, caller: account });
     const pass = async (id?: string) => {
       if (this.down.has(account)) throw new ProviderError("retryable", `The account "${account}" is down`);
@@ -84,7 +81,7 @@ class Accounts {
 const gold = { provider: "simulated", parameters: { account: "gold" } } as const;
 const silver = { provider: "simulated", parameters: { account: "silver" } } as const;
 
-/** What a process is given of the accounts of the run that it is in. */
+/** Returns class dependencies that delegate to the accounts of the current run. */
 function classesOf(current: () => Accounts): OperatorDeps["classes"] {
   return {
     ownNamespace: "operator-system",
@@ -97,130 +94,134 @@ function classesOf(current: () => Accounts): OperatorDeps["classes"] {
       patchStatus: (name, operations) => current().classes.patchStatus(name, operations),
       secret: (key) => current().classes.secret(key),
     },
-    provide: ({ parameters: { account }, credentials }) => {
+    createProvider: ({ parameters: { account }, credentials }) => {
       if (account === undefined) throw new ClassError("parameters.account is missing");
       return current().provider(account, async () => (await credentials?.())?.["token"]);
     },
   };
 }
 
-/** Runs a script among two accounts, the classes gold and silver; each run has its own. */
-async function among(
-  scene: Scene,
-  how: (scene: Scene, body: (stage: Stage) => Promise<void>) => Promise<unknown>,
-  script: (stage: Stage, accounts: Accounts) => Promise<void>,
+/** Runs a script with fresh accounts for the classes gold and silver. */
+async function withAccounts(
+  setup: Setup,
+  how: (setup: Setup, body: (sim: Simulation) => Promise<void>) => Promise<unknown>,
+  script: (sim: Simulation, accounts: Accounts) => Promise<void>,
 ): Promise<void> {
   let accounts = new Accounts();
   const deps = { classes: classesOf(() => accounts) };
-  await how({ ...scene, deps }, async (stage) => {
+  await how({ ...setup, deps }, async (sim) => {
     accounts = new Accounts();
-    accounts.set(stage);
+    accounts.set(sim);
     accounts.classes.apply("gold", gold);
     accounts.classes.apply("silver", silver);
-    await script(stage, accounts);
+    await script(sim, accounts);
   });
 }
 
-Deno.test("Classes: two accounts converge side by side, wherever the operator dies", () =>
-  among(
+Deno.test("Resources in two accounts converge independently", () =>
+  withAccounts(
     { minutes: 10 },
-    (scene, body) => playAtEveryCrash(scene, body, 12),
-    async (stage, accounts) => {
-      stage.create("a", { className: "gold" });
-      stage.create("b", { className: "silver" });
-      stage.create("c");
-      await stage.available(["a", "b", "c"], 3 * MINUTE);
-      stage.edit("a", { sizeGb: 40 });
-      stage.remove("b");
-      await stage.gone("b", 3 * MINUTE);
-      await stage.available(["a", "c"], 3 * MINUTE);
+    (setup, body) => runWithCrashes(setup, body, 12),
+    async (sim, accounts) => {
+      sim.create("a", { className: "gold" });
+      sim.create("b", { className: "silver" });
+      sim.create("c");
+      await sim.available(["a", "b", "c"], 3 * MINUTE);
+      sim.edit("a", { sizeGb: 40 });
+      sim.remove("b");
+      await sim.gone("b", 3 * MINUTE);
+      await sim.available(["a", "c"], 3 * MINUTE);
       assertEquals([accounts.names("gold"), accounts.names("silver")], [["a"], []]);
-      assertEquals(stage.database("a").sizeGb, 40);
-      assertEquals(stage.find("a")?.status?.className, "gold");
+      assertEquals(sim.database("a").sizeGb, 40);
+      assertEquals(sim.find("a")?.status?.className, "gold");
     },
   ));
 
-Deno.test("Classes: an outage of one account disturbs no other: creates, edits and deletes there go on as ever", () =>
-  among({ minutes: 20 }, play, async (stage, accounts) => {
-    stage.create(["a", "b"], { className: "gold" });
-    stage.create(["x", "y"], { className: "silver" });
-    await stage.available(["a", "b", "x", "y"]);
+Deno.test("An outage of one account does not delay work in another", () =>
+  withAccounts({ minutes: 20 }, runScenario, async (sim, accounts) => {
+    sim.create(["a", "b"], { className: "gold" });
+    sim.create(["x", "y"], { className: "silver" });
+    await sim.available(["a", "b", "x", "y"]);
     accounts.down.add("gold");
-    stage.create("c", { className: "gold" });
-    await stage.until("told", () => stage.condition("c", "Synced").startsWith("False"), 3 * MINUTE);
-    const told = stage.condition("x", "Synced");
-    stage.create("z", { className: "silver" });
-    const took = await stage.until("made", () => stage.condition("z", "Ready") === "True/Available", MINUTE);
+    sim.create("c", { className: "gold" });
+    await sim.until("reported", () => sim.condition("c", "Synced").startsWith("False"), 3 * MINUTE);
+    const synced = sim.condition("x", "Synced");
+    sim.create("z", { className: "silver" });
+    const took = await sim.until(
+      "created",
+      () => sim.condition("z", "Ready") === "True/Available",
+      MINUTE,
+    );
     assert(took < 5 * SECOND, `${took} ms`);
-    stage.edit("y", { sizeGb: 50 });
-    stage.remove("x");
-    await stage.gone("x", 10 * SECOND);
-    await stage.until("grown", () => stage.database("y").sizeGb === 50, 10 * SECOND);
-    assertEquals(told, "True/Available");
-    await stage.pause(5 * MINUTE);
-    for (const name of ["y", "z"]) assertEquals(stage.condition(name, "Synced"), "True/Available");
+    sim.edit("y", { sizeGb: 50 });
+    sim.remove("x");
+    await sim.gone("x", 10 * SECOND);
+    await sim.until("grown", () => sim.database("y").sizeGb === 50, 10 * SECOND);
+    assertEquals(synced, "True/Available");
+    await sim.advance(5 * MINUTE);
+    for (const name of ["y", "z"]) assertEquals(sim.condition(name, "Synced"), "True/Available");
     assertEquals(accounts.names("gold"), ["a", "b"]);
     accounts.down.delete("gold");
-    await stage.available(["a", "b", "c", "y", "z"], 5 * MINUTE);
+    await sim.available(["a", "b", "c", "y", "z"], 5 * MINUTE);
   }));
 
-Deno.test("Classes: another default class moves nothing, wherever the operator dies while it changes", () =>
-  among(
+Deno.test("Changing the default class during creation moves no database", () =>
+  withAccounts(
     { minutes: 12 },
-    (scene, body) => playAtEveryCrash(scene, body, 12),
-    async (stage, accounts) => {
+    (setup, body) => runWithCrashes(setup, body, 12),
+    async (sim, accounts) => {
       accounts.classes.apply("gold", gold, { isDefault: true });
-      accounts.classes.remove("silver"); // to be the newer one
-      await stage.pause(SECOND);
-      stage.create(["a", "b"]);
-      // In the middle of the creates.
-      await stage.pause(60);
+      accounts.classes.remove("silver"); // Recreated below, so that it is the newer class.
+      await sim.advance(SECOND);
+      sim.create(["a", "b"]);
+      // Change the default while the creates are in flight.
+      await sim.advance(60);
       accounts.classes.apply("silver", silver, { isDefault: true });
-      await stage.available(["a", "b"], 4 * MINUTE);
-      stage.create("c");
-      await stage.available(["a", "b", "c"], 4 * MINUTE);
+      await sim.available(["a", "b"], 4 * MINUTE);
+      sim.create("c");
+      await sim.available(["a", "b", "c"], 4 * MINUTE);
       assertEquals(accounts.names("silver").includes("c"), true);
-      const before = ["a", "b", "c"].map((n) => [stage.id(n), stage.find(n)?.status?.className]);
+      const before = ["a", "b", "c"].map((n) => [sim.id(n), sim.find(n)?.status?.className]);
       accounts.classes.apply("gold", gold, { isDefault: false });
       accounts.classes.apply("silver", silver, { isDefault: false });
-      await stage.pause(2 * MINUTE);
-      assertEquals(["a", "b", "c"].map((n) => [stage.id(n), stage.find(n)?.status?.className]), before);
-      for (const name of ["a", "b", "c"]) stage.remove(name);
-      for (const name of ["a", "b", "c"]) await stage.gone(name, 4 * MINUTE);
-      assertEquals(stage.cloud.databases(), []);
+      await sim.advance(2 * MINUTE);
+      assertEquals(["a", "b", "c"].map((n) => [sim.id(n), sim.find(n)?.status?.className]), before);
+      for (const name of ["a", "b", "c"]) sim.remove(name);
+      for (const name of ["a", "b", "c"]) await sim.gone(name, 4 * MINUTE);
+      assertEquals(sim.cloud.databases(), []);
     },
   ));
 
-Deno.test("Classes: credentials are rotated, and a class goes and comes back, wherever the operator dies", () =>
-  among(
+Deno.test("Resources survive credential rotation and the temporary deletion of their class", () =>
+  withAccounts(
     { minutes: 25 },
-    (scene, body) => playAtEveryCrash(scene, body, 12),
-    async (stage, accounts) => {
+    (setup, body) => runWithCrashes(setup, body, 12),
+    async (sim, accounts) => {
       const { classes, tokens } = accounts;
       tokens.set("gold", "one");
       classes.write("operator-system", "gold", { token: "one" });
       classes.apply("gold", { ...gold, credentialsSecretRef: { name: "gold" } });
-      stage.create(["a", "b"], { className: "gold" });
-      stage.create("x", { className: "silver" });
-      await stage.available(["a", "b", "x"], 4 * MINUTE);
+      sim.create(["a", "b"], { className: "gold" });
+      sim.create("x", { className: "silver" });
+      await sim.available(["a", "b", "x"], 4 * MINUTE);
       tokens.set("gold", "two");
-      await stage.pause(2 * MINUTE);
+      await sim.advance(2 * MINUTE);
       classes.write("operator-system", "gold", { token: "two" });
-      stage.edit("a", { sizeGb: 40 });
-      await stage.until("grown", () => stage.database("a").sizeGb === 40, 3 * MINUTE);
+      sim.edit("a", { sizeGb: 40 });
+      await sim.until("grown", () => sim.database("a").sizeGb === 40, 3 * MINUTE);
       classes.remove("gold");
-      await stage.pause(5 * SECOND);
-      const mark = stage.mark();
-      stage.remove("b");
-      await stage.until("told", () => stage.condition("b", "Synced") === "False/ClassMissing", 3 * MINUTE);
-      stage.create("c", { className: "gold" });
-      await stage.pause(3 * MINUTE);
-      assertEquals(stage.mutations(mark), []);
-      assertEquals(stage.condition("c", "Synced"), "False/ClassMissing");
-      assertEquals(stage.condition("x", "Synced"), "True/Available");
+      await sim.advance(5 * SECOND);
+      const mark = sim.mark();
+      sim.remove("b");
+      await sim.reports("b", "False/ClassMissing", 3 * MINUTE);
+      sim.create("c", { className: "gold" });
+      await sim.advance(3 * MINUTE);
+      assertEquals(sim.mutations(mark), []);
+      assertEquals(sim.condition("c", "Synced"), "False/ClassMissing");
+      assertEquals(sim.condition("x", "Synced"), "True/Available");
       classes.apply("gold", { ...gold, credentialsSecretRef: { name: "gold" } });
-      await stage.gone("b", 4 * MINUTE);
-      await stage.available(["a", "c", "x"], 4 * MINUTE);
+      await sim.gone("b", 4 * MINUTE);
+      await sim.available(["a", "c", "x"], 4 * MINUTE);
       assertEquals([accounts.names("gold"), accounts.names("silver")], [["a", "c"], ["x"]]);
     },
   ));

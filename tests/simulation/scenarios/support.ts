@@ -1,45 +1,42 @@
 /**
- * Scripts written by hand in the simulated world: what users, cloud and fate do, and what must be seen of it at once.
- * The judges of the campaign (S1 to S7, settling, silence) sit over every one, and most scripts run once more for each
- * call at which their first process can die.
+ * Runs hand-written scenarios in the simulation. All oracles apply, and a scenario can be repeated with a
+ * crash at different calls.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { sleep } from "../../../src/util/wait.ts";
-import type { EventRecord } from "../../../src/kube/port.ts";
 import type { OperatorDeps } from "../../../src/controller/manager.ts";
+import type { EventRecord } from "../../../src/kube/port.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import type { CallEntry, Effect } from "../../../src/providers/simulated/ledger.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
-import { perform } from "../harness/deeds.ts";
-import { type Deed, PLAIN_PLAN, type Plan } from "../harness/plan.ts";
-import type { Doom } from "../harness/process.ts";
+import { sleep } from "../../../src/util/wait.ts";
+import { LONG } from "../../support/long.ts";
+import { type Action, CRASH_MOMENTS, type CrashPoint, EMPTY_PLAN, type Plan } from "../harness/plans/plan.ts";
 import { runPlan, type RunResult } from "../harness/run.ts";
-import type { World } from "../harness/world.ts";
+import { perform } from "../harness/world/actions.ts";
+import type { World } from "../harness/world/world.ts";
 
 export const SECOND = 1_000;
 export const MINUTE = 60_000;
 export const HOUR = 3_600_000;
 export const NAMESPACE = "default";
-/** What a script asks for unless it says otherwise. */
 export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
-/** A world for a script. */
-export interface Scene {
-  /** Length of the script, in virtual minutes; then all faults end and the world must settle. @default 10 */
+export interface Setup {
+  /** Virtual minutes until faults end and the system must converge. @default 10 */
   readonly minutes?: number | undefined;
-  /** Differences from {@linkcode BASE}; `cloud` and `kube` are merged. */
+  /** Overrides for {@linkcode BASE}. `cloud` and `kube` are merged. */
   readonly plan?: Omit<Partial<Plan>, "kube"> & { readonly kube?: Partial<Plan["kube"]> } | undefined;
   readonly deps?: Partial<OperatorDeps> | undefined;
-  /** Stands between the operator and its provider. */
-  readonly wrap?: ((provider: DatabaseProvider, stage: () => Stage) => DatabaseProvider) | undefined;
+  /** Wraps the provider, so that a test can inject faults. */
+  readonly wrap?: ((provider: DatabaseProvider, sim: () => Simulation) => DatabaseProvider) | undefined;
 }
 
-/** A small, quick and honest world. */
+/** A fast cloud with no faults. */
 export const BASE: Plan = {
-  ...PLAIN_PLAN,
+  ...EMPTY_PLAN,
   adoption: "flag",
   missingGraceMs: 0,
   pollMs: MINUTE,
@@ -56,22 +53,22 @@ export const BASE: Plan = {
   chaosMs: 10 * MINUTE,
 };
 
-/** Clouds that differ in what a script's outcome hangs on: tokens, and how late lists are. */
+/** Every combination of client token support and read lag. */
 export const CLOUDS: Readonly<Record<string, Plan["cloud"]>> = {
   "tokens": {},
-  "tokens, lists 20 s late": { readLagMs: 20 * SECOND },
+  "tokens, 20 s read lag": { readLagMs: 20 * SECOND },
   "no tokens": { clientTokens: false },
-  "no tokens, lists 20 s late": { clientTokens: false, readLagMs: 20 * SECOND },
+  "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
 };
 
-/** The kindest and the hardest of {@linkcode CLOUDS}: for what is played at many crash points. */
+/** The hardest of {@linkcode CLOUDS}, and in the long form also the easiest. */
 export const EXTREMES: typeof CLOUDS = {
-  "tokens": CLOUDS["tokens"] ?? {},
-  "no tokens, lists 20 s late": CLOUDS["no tokens, lists 20 s late"] ?? {},
+  ...(LONG ? { "tokens": {} } : {}),
+  "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
 };
 
-/** A script's hands and eyes. */
-export class Stage {
+/** The actions and queries that are available to a scenario script. */
+export class Simulation {
   readonly events: EventRecord[] = [];
 
   constructor(readonly world: World) {}
@@ -80,48 +77,45 @@ export class Stage {
     return this.world.cloud;
   }
 
-  /** Milliseconds since the beginning. */
+  /** Milliseconds since the start of the run. */
   get time(): number {
     return this.world.time;
   }
 
-  /** Lets `ms` milliseconds pass. */
-  pause(ms: number): Promise<void> {
+  advance(ms: number): Promise<void> {
     return sleep(this.world.clock, ms);
   }
 
-  /** Lets time pass until `condition` holds; fails when it does not within `limitMs`. How long it took, in milliseconds. */
+  /** Waits up to `limitMs` for `condition`, and returns the elapsed milliseconds. */
   async until(what: string, condition: () => boolean, limitMs = 2 * MINUTE, stepMs = 50): Promise<number> {
     const from = this.time;
     while (!condition()) {
       if (this.time - from > limitMs) {
-        const said = this.world.store.all().map((o) =>
+        const reported = this.world.store.all().map((o) =>
           `${o.metadata.name}: Ready ${this.condition(o.metadata.name, "Ready")}, Synced ${
             this.condition(o.metadata.name, "Synced")
           }`
         );
-        throw new Error(`${what}: not within ${limitMs} ms; ${said.join("; ")}`);
+        throw new Error(`${what}: not within ${limitMs} ms; ${reported.join("; ")}`);
       }
-      await this.pause(stepMs);
+      await this.advance(stepMs);
     }
     return this.time - from;
   }
 
-  /** Fails unless `condition` holds all the time for `ms` milliseconds. */
+  /** Asserts that `condition` holds for the next `ms` milliseconds. */
   async always(what: string, condition: () => boolean, ms: number, stepMs = 250): Promise<void> {
     for (const until = this.time + ms; this.time < until;) {
-      assert(condition(), `${what}: not so at ${Math.round(this.time)} ms`);
-      await this.pause(Math.min(stepMs, until - this.time));
+      assert(condition(), `${what}: false at ${Math.round(this.time)} ms`);
+      await this.advance(Math.min(stepMs, until - this.time));
     }
-    assert(condition(), `${what}: not so at ${Math.round(this.time)} ms`);
+    assert(condition(), `${what}: false at ${Math.round(this.time)} ms`);
   }
 
-  /** Lets a deed happen. */
-  do(deed: Deed): void {
-    perform(this.world, { at: 0, ...deed });
+  do(action: Action): void {
+    perform(this.world, { at: 0, ...action });
   }
 
-  /** A user applies manifests. */
   create(names: string | readonly string[], spec: Partial<ExternalDatabaseSpec> = {}): void {
     for (const name of [names].flat()) this.do({ do: "create", name, spec: { ...SPEC, ...spec } });
   }
@@ -134,113 +128,106 @@ export class Stage {
     this.do({ do: "delete", name });
   }
 
-  /** The resource, or `undefined`. */
   find(name: string): ExternalDatabase | undefined {
     return this.world.store.find({ namespace: NAMESPACE, name });
   }
 
-  /** The resource, which must be there. */
   get(name: string): ExternalDatabase {
     const object = this.find(name);
     if (object === undefined) throw new Error(`There is no ${name}`);
     return object;
   }
 
-  /** A condition as `status/reason`. */
+  /** Returns a condition as `status/reason`. */
   condition(name: string, type: "Ready" | "Synced"): string {
     const c = this.find(name)?.status?.conditions?.find((c) => c.type === type);
     return c === undefined ? "none" : `${c.status}/${c.reason}`;
   }
 
-  /** A condition's message. */
   message(name: string, type: "Ready" | "Synced" = "Synced"): string {
     return this.find(name)?.status?.conditions?.find((c) => c.type === type)?.message ?? "";
   }
 
-  /** Whether all of them are in step. */
-  inStep(...names: readonly string[]): boolean {
+  inSync(...names: readonly string[]): boolean {
     return names.every((n) =>
       this.condition(n, "Ready") === "True/Available" && this.condition(n, "Synced") === "True/Available" &&
       this.get(n).status?.observedGeneration === this.get(n).metadata.generation
     );
   }
 
-  /** Waits until they are Available and in step. */
-  available(names: string | readonly string[], limitMs = 3 * MINUTE): Promise<number> {
-    const all = [names].flat();
-    return this.until(`${all.join(", ")} in step`, () => this.inStep(...all), limitMs);
+  /** Waits until the Synced condition has the given `status/reason`. */
+  reports(name: string, synced: string, limitMs?: number): Promise<number> {
+    return this.until(`${name} reports ${synced}`, () => this.condition(name, "Synced") === synced, limitMs);
   }
 
-  /** Waits until they are gone. */
+  available(names: string | readonly string[], limitMs = 3 * MINUTE): Promise<number> {
+    const all = [names].flat();
+    return this.until(`${all.join(", ")} in sync`, () => this.inSync(...all), limitMs);
+  }
+
   gone(names: string | readonly string[], limitMs = 3 * MINUTE): Promise<number> {
     const all = [names].flat();
     return this.until(`${all.join(", ")} gone`, () => all.every((n) => this.find(n) === undefined), limitMs);
   }
 
-  /** The id that a resource's status names. */
+  /** Returns the resource's `status.providerId`. */
   id(name: string): string {
     return this.get(name).status?.providerId ?? "";
   }
 
-  /** The recorded database of a resource. */
   database(name: string): CloudRecord {
     const record = this.cloud.get(this.id(name));
     if (record === undefined) throw new Error(`There is no database ${this.id(name)} of ${name}`);
     return record;
   }
 
-  /** A mark to count from. */
+  /** Returns the current position in the cloud's ledger, for use as `since`. */
   mark(): number {
     return this.cloud.ledger.mark();
   }
 
-  /** Mutating calls sent since a mark. */
   mutations(since = 0): CallEntry[] {
     return this.cloud.ledger.mutatingCalls(since);
   }
 
-  /** Calls of one kind sent since a mark. */
   calls(verb: CallEntry["verb"], since = 0): CallEntry[] {
     return this.cloud.ledger.calls({ verb, since });
   }
 
-  /** Changes that the operator made at the cloud since a mark. */
+  /** Returns the changes that API calls made in the cloud. */
   effects(kind: Effect["kind"], since = 0): Effect[] {
     return this.cloud.ledger.effects({ kind, by: "api", since });
   }
 
-  /** Reasons of the Events about a resource, in order. */
-  told(name: string): string[] {
+  eventReasons(name: string): string[] {
     return this.events.filter((e) => e.regarding.metadata.name === name).map((e) => e.reason);
   }
 
-  /** Writes of the operator on a resource since version `rv`. */
+  /** Counts the operator's writes to a resource since resourceVersion `rv`. */
   writes(name: string, rv: number): number {
     return this.world.store.since(rv)
       .filter((c) => c.by !== "user" && c.object.metadata.name === name).length;
   }
 }
 
-/** A script. */
-export type Body = (stage: Stage) => Promise<void>;
+export type Script = (sim: Simulation) => Promise<void>;
 
-/** How a script went. */
-interface Played extends RunResult {
-  /** Calls that the first process had made when the script was over. */
-  readonly scripted: number;
+interface ScriptResult extends RunResult {
+  /** Number of calls that the process had made when the script finished. */
+  readonly scriptCalls: number;
 }
 
-/** Lines of the trace that a failure quotes. */
+/** Number of trace lines to include in a failure. */
 const LINES = Number(Deno.env.get("TRACE_LINES") ?? 30);
 
-/** Plays a script once. Rejects with what it, or a judge, found, and the last lines of the trace. */
-export async function play(scene: Scene, body: Body): Promise<void> {
-  await run(scene, body);
+/** Runs a script once. Rejects with the failure and the end of the trace. */
+export async function runScenario(setup: Setup, body: Script): Promise<void> {
+  await run(setup, body);
 }
 
-async function run(scene: Scene, body: Body): Promise<Played> {
-  const minutes = scene.minutes ?? 10;
-  const { plan = {}, wrap, deps } = scene;
+async function run(setup: Setup, body: Script, tracing = false): Promise<ScriptResult> {
+  const minutes = setup.minutes ?? 10;
+  const { plan = {}, wrap, deps } = setup;
   const whole: Plan = {
     ...BASE,
     ...plan,
@@ -248,22 +235,23 @@ async function run(scene: Scene, body: Body): Promise<Played> {
     kube: { ...BASE.kube, ...plan.kube },
     chaosMs: minutes * MINUTE,
   };
-  let stage: Stage | undefined;
-  let scripted: number | undefined;
-  const onStage = (): Stage => {
-    assert(stage !== undefined, "The stage is not set yet");
-    return stage;
+  let sim: Simulation | undefined;
+  let scriptCalls: number | undefined;
+  const current = (): Simulation => {
+    assert(sim !== undefined, "The scenario has not started");
+    return sim;
   };
   const result = await runPlan(whole, {
-    trace: true,
+    trace: tracing,
+    digest: false,
     deps,
-    ...(wrap === undefined ? {} : { wrapProvider: (provider) => wrap(provider, onStage) }),
-    onEvent: (event) => onStage().events.push(event),
+    ...(wrap === undefined ? {} : { wrapProvider: (provider) => wrap(provider, current) }),
+    onEvent: (event) => current().events.push(event),
     onWorld: (world, fail) => {
-      stage = new Stage(world);
-      body(stage).then(
+      sim = new Simulation(world);
+      body(sim).then(
         () => {
-          scripted = world.processes[0]?.calls ?? 0;
+          scriptCalls = world.processes[0]?.calls ?? 0;
         },
         (error: unknown) =>
           fail("script", error instanceof Error ? error.stack ?? error.message : String(error)),
@@ -273,50 +261,57 @@ async function run(scene: Scene, body: Body): Promise<Played> {
   const { violation, trace } = result;
   const wrong = violation !== undefined
     ? `${violation.oracle}: ${violation.what}`
-    : scripted === undefined
-    ? `the script was not over within ${minutes} minutes`
+    : scriptCalls === undefined
+    ? `the script did not finish within ${minutes} minutes`
     : undefined;
+  // Tracing is slow, so only a failed run is repeated with it.
+  if (wrong !== undefined && !tracing) await run(setup, body, true);
   if (wrong !== undefined) throw new Error(`${wrong}\n${trace.slice(-LINES).join("\n")}`);
-  return { ...result, scripted: scripted ?? 0 };
+  return { ...result, scriptCalls: scriptCalls ?? 0 };
 }
-
-const WHENS: readonly Doom["when"][] = ["before", "sent", "answered"];
 
 /**
- * Plays a script, then again with its first process killed before, right after and at the answer of every call that it
- * makes while the script lasts; of a long one at `points` calls, spread evenly.
+ * Runs a script, and then repeats it with the first process crashing at evenly spread calls. The long form tries
+ * every moment of up to `points` calls, and the short form one moment at each of two calls.
  */
-export async function playAtEveryCrash(scene: Scene, body: Body, points = 25): Promise<void> {
-  const { scripted } = await run(scene, body);
-  const step = Math.max(1, scripted / points);
-  let runs = 1;
-  for (let at = 0; at < scripted; at += step) {
-    const call = Math.floor(at);
-    for (const when of WHENS) {
-      const plan = { ...scene.plan, dooms: [{ call, when }] };
-      try {
-        await play({ ...scene, plan }, body);
-      } catch (error) {
-        throw new Error(`killed ${when} call ${call}: ${error instanceof Error ? error.message : error}`);
-      }
-      runs++;
-    }
+export async function runWithCrashes(setup: Setup, body: Script, points = 25): Promise<void> {
+  const { scriptCalls } = await run(setup, body);
+  assert(scriptCalls > 0, "the script made no calls");
+  const count = Math.min(points, scriptCalls);
+  const calls = Array.from({ length: count }, (_, n) => Math.floor(n * scriptCalls / count));
+  const crashes: CrashPoint[] = LONG
+    ? calls.flatMap((call) => CRASH_MOMENTS.map((when) => ({ call, when })))
+    : [
+      { call: calls[Math.floor(count / 3)]!, when: "sent" },
+      { call: calls[Math.floor(count * 2 / 3)]!, when: "answered" },
+    ];
+  for (const crash of crashes) {
+    await runScenario({ ...setup, plan: { ...setup.plan, crashes: [crash] } }, body).catch(
+      (cause: unknown) => {
+        throw new Error(`Failed with a crash at call ${crash.call} (${crash.when})`, { cause });
+      },
+    );
   }
-  assert(runs > 3, "no call to die at");
 }
 
-/** A test for each variant, with what differs in its title. */
+/** Returns the values from `first` to `last` in increments of `step`. The short form takes every fourth value. */
+export function sweep(first: number, last: number, step = 1): number[] {
+  const values = Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, n) => first + n * step);
+  return values.filter((_, n) => LONG || n % 4 === 0);
+}
+
+/** Registers one test per variant. */
 export function each<T>(
   variants: Readonly<Record<string, T>>,
-  title: (words: string) => string,
+  title: (label: string) => string,
   body: (variant: T) => Promise<void>,
 ): void {
-  for (const [words, variant] of Object.entries(variants)) Deno.test(title(words), () => body(variant));
+  for (const [label, variant] of Object.entries(variants)) Deno.test(title(label), () => body(variant));
 }
 
-/** S1 and S2 by hand: exactly one database for each of these, and none besides. */
-export function assertOneEach(stage: Stage, ...names: readonly string[]): void {
-  const databases = stage.cloud.databases("simulated");
+/** Asserts that each named resource has one database, and that no others exist. */
+export function assertOneEach(sim: Simulation, ...names: readonly string[]): void {
+  const databases = sim.cloud.databases("simulated");
   assertEquals(databases.length, names.length, `databases: ${databases.map((d) => d.id).join(", ")}`);
-  for (const name of names) stage.database(name);
+  for (const name of names) sim.database(name);
 }

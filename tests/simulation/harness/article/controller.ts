@@ -1,28 +1,26 @@
 /**
- * What controller-runtime does around a reconciler, as its defaults are: an informer that lists and watches, a work
- * queue that holds each key once, one worker, and retries by key (5 ms doubled up to 1,000 s) under a common rate (10 a
- * second, 100 at once). Its own relist of all objects comes every ten hours, beyond any run.
+ * Emulates controller-runtime's defaults: an informer, a deduplicating work queue, one worker and
+ * rate-limited retries. The ten-hour resync is omitted because no run lasts that long.
  *
- * Where a choice was open, the kinder one was taken: a list is never older than what was seen, a relist hands every
- * object to the reconciler again, and a work item is not given up at SIGTERM.
+ * Unspecified behavior favors the reconciler: lists are never stale, a relist requeues every object, and
+ * SIGTERM does not cancel the current reconcile.
  *
  * @module
  */
 import { type ExternalDatabase, keyText } from "../../../../src/api/schema.ts";
-import { growingMs } from "../../../../src/util/backoff.ts";
+import { exponentialMs } from "../../../../src/util/backoff.ts";
 import { sleep } from "../../../../src/util/wait.ts";
 import { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
 
-/** `ItemExponentialFailureRateLimiter`. */
+/** Defaults of client-go's `ItemExponentialFailureRateLimiter`. */
 const RETRY = { baseMs: 5, capMs: 1_000_000 };
-/** `BucketRateLimiter`. */
+/** Defaults of client-go's `BucketRateLimiter`. */
 const RATE = { perSecond: 10, burst: 100 };
-/** client-go's first wait before it lists again. */
+/** client-go's initial delay before a relist. */
 const RELIST_MS = 800;
-/** client-go asks for 5 to 10 minutes. */
+/** client-go uses a watch timeout of 5 to 10 minutes. */
 const WATCH_SECONDS = 600;
 
-/** The article's reconciler and its manager. */
 export class ArticleController {
   readonly #o: ReconcilerOptions;
   readonly #reconciler: Reconciler;
@@ -31,7 +29,7 @@ export class ArticleController {
   readonly #failures = new Map<string, number>();
   readonly #bucket: { tokens: number; at: number };
   readonly #stopping = new AbortController();
-  /** What the calls of a work item hang on. */
+  /** Cancels the calls of the current reconcile. */
   readonly #calls = new AbortController();
   #seen = 0;
   #wake: () => void = () => {};
@@ -48,7 +46,7 @@ export class ArticleController {
     return this.#informer;
   }
 
-  /** Takes work until the signal aborts, then resolves; what is in hand goes on until {@linkcode drain} ends it. */
+  /** Processes the queue until the signal aborts. The current reconcile continues until {@linkcode drain}. */
   async run(signal: AbortSignal): Promise<void> {
     const running = AbortSignal.any([signal, this.#stopping.signal]);
     this.#working = this.#work(running);
@@ -58,7 +56,7 @@ export class ArticleController {
     ]);
   }
 
-  /** Takes no new work; what is in hand may end within `graceMs`. */
+  /** Stops taking work and waits up to `graceMs` for the current reconcile. */
   async drain(graceMs: number): Promise<void> {
     this.#stopping.abort(new Error("The manager is stopping"));
     const over = new AbortController();
@@ -72,13 +70,13 @@ export class ArticleController {
     while (!signal.aborted) {
       try {
         const { items, resourceVersion } = await cluster.list({ signal });
-        if (Number(resourceVersion) < this.#seen) throw new Error("The list is older than what was seen");
+        if (Number(resourceVersion) < this.#seen) throw new Error("The list is stale");
         this.#replace(items);
         this.#seen = Number(resourceVersion);
-        // A watch that the server ends goes on where it was: that delivers nothing, as in client-go.
+        // As in client-go, a watch that the server closes resumes without a relist.
         while (!signal.aborted) await this.#follow(signal);
       } catch {
-        await sleep(clock, RELIST_MS, signal).catch(() => {}); // the informer's own retry; an abort ends the loop
+        await sleep(clock, RELIST_MS, signal).catch(() => {});
       }
     }
   }
@@ -130,7 +128,7 @@ export class ArticleController {
     }
   }
 
-  /** Whether the item is to be tried again. */
+  /** Returns whether the object must be requeued. */
   #reconcile(object: ExternalDatabase): Promise<boolean> {
     const { signal } = this.#calls;
     return this.#reconciler.reconcile(object, signal).then((r) => r.requeue ?? false, () => true);
@@ -140,11 +138,11 @@ export class ArticleController {
     const { clock } = this.#o;
     const n = this.#failures.get(key) ?? 0;
     this.#failures.set(key, n + 1);
-    const ms = Math.max(growingMs(RETRY, n), this.#reserve());
+    const ms = Math.max(exponentialMs(RETRY, n), this.#reserve());
     clock.setTimeout(() => this.#add(key), ms);
   }
 
-  /** Takes a token; milliseconds until it is there. */
+  /** Takes a rate limiter token and returns the milliseconds until it is available. */
   #reserve(): number {
     const now = this.#o.clock.monotonic();
     const { tokens, at } = this.#bucket;

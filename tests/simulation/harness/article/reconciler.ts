@@ -1,13 +1,11 @@
 /**
- * The reconciler that this project set out from, as it was published ("the complete production-grade reconciler"), over
- * the same ports: a known-bad subject. It is kept faithful, faults included; tests show which of them the operator
- * closes. What controller-runtime does around it is `controller.ts`.
+ * A faithful port, bugs included, of the reconciler in the article that inspired this project. It shows that
+ * the oracles detect real bugs, and that the operator does not have them.
  *
  * @module
  */
 import { FINALIZER } from "../../../../src/api/constants.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../../../src/api/schema.ts";
-import type { Clock } from "../../../../src/util/clock.ts";
 import type { Cluster, JsonPatchOperation } from "../../../../src/kube/port.ts";
 import {
   type CreateRequest,
@@ -15,8 +13,12 @@ import {
   type DatabaseProvider,
   ProviderError,
 } from "../../../../src/providers/provider.ts";
+import type { Clock } from "../../../../src/util/clock.ts";
 
-/** `ctrl.Result`; an error is thrown, and then controller-runtime ignores the result, `RequeueAfter` too. */
+/**
+ * Equivalent of `ctrl.Result`. It has no `RequeueAfter`, which controller-runtime ignores when there is an
+ * error.
+ */
 export interface Result {
   readonly requeue?: boolean;
 }
@@ -24,16 +26,14 @@ export interface Result {
 /** The article's cache: five minutes, write-through. */
 const CACHE_TTL_MS = 300_000;
 
-/** What the reconciler works with. */
 export interface ReconcilerOptions {
   readonly cluster: Cluster;
   readonly provider: DatabaseProvider;
   readonly clock: Clock;
-  /** Tags that its databases get, so that judges know whose they are. It reads none. @default none */
+  /** Returns tags that let the oracles identify a database's owner. By default there are none. */
   readonly tags?: ((object: ExternalDatabase) => Readonly<Record<string, string>>) | undefined;
 }
 
-/** `Reconcile` and what it calls. */
 export class Reconciler {
   readonly #o: ReconcilerOptions;
   readonly #cache = new Map<string, { readonly database: Database; readonly until: number }>();
@@ -42,7 +42,7 @@ export class Reconciler {
     this.#o = options;
   }
 
-  /** Reconciles one object as the informer's cache holds it; rejects where the article returns an error. */
+  /** Reconciles one cached object. Rejects where the article's code returns an error. */
   async reconcile(object: ExternalDatabase, signal: AbortSignal): Promise<Result> {
     const finalizers = object.metadata.finalizers ?? [];
     if (object.metadata.deletionTimestamp === undefined) {
@@ -90,7 +90,7 @@ export class Reconciler {
     try {
       made = await provider.create(request as CreateRequest, { signal });
     } catch (error) {
-      await this.#updateStatus(object, { ...object.status, state: "Failed" }, signal).catch(() => {}); // `_ =`
+      await this.#updateStatus(object, { ...object.status, state: "Failed" }, signal).catch(() => {}); // The article ignores this error.
       throw error;
     }
     const status = { providerId: made.id, state: made.state, endpoint: made.endpoint };
@@ -125,7 +125,7 @@ export class Reconciler {
     this.#cache.delete(keyText(object.metadata));
   }
 
-  /** `r.Update`: under the resourceVersion that was read. */
+  /** Equivalent of `r.Update`, which fails if the resourceVersion has changed. */
   async #update(
     object: ExternalDatabase,
     finalizers: readonly string[],
@@ -137,9 +137,9 @@ export class Reconciler {
     ], { signal });
   }
 
-  /** `r.Status().Update`. */
+  /** Equivalent of `r.Status().Update`, which omits empty fields. */
   async #updateStatus(object: ExternalDatabase, status: object, signal: AbortSignal): Promise<void> {
-    const value = Object.fromEntries(Object.entries(status).filter(([, v]) => v !== undefined)); // omitempty
+    const value = Object.fromEntries(Object.entries(status).filter(([, v]) => v !== undefined));
     await this.#o.cluster.patchStatus(keyOf(object), [
       testVersion(object),
       { op: "add", path: "/status", value },

@@ -1,6 +1,6 @@
 /**
- * The article's reconciler as a subject of the simulation, and what it is judged by: only what the article itself
- * promises, in worlds from which everything is taken that it never spoke of.
+ * Adapts the article's reconciler to the simulation. It is checked only against the article's own claims,
+ * using only the features and faults that the article discusses.
  *
  * @module
  */
@@ -8,27 +8,25 @@ import { FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import type { OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { CallOptions, DatabaseProvider } from "../../../../src/providers/provider.ts";
-import type { Action, Plan } from "../plan.ts";
-import type { Problem } from "../ending.ts";
-import type { Subject } from "../subject.ts";
-import { ACCOUNT, type World } from "../world.ts";
+import type { Problem } from "../oracles/final_phases.ts";
+import type { Plan, TimedAction } from "../plans/plan.ts";
+import type { Subject } from "../world/subject.ts";
+import { ACCOUNT, type World } from "../world/world.ts";
 import { ArticleController } from "./controller.ts";
 
 /**
- * The article's own promises: no second database, no orphan, a finalizer that stays "until the external dependency is
- * successfully removed", the state that the spec asks for, and no calls for what is in step.
+ * The article claims no duplicates, no orphans, no early finalizer removal, no idle calls, and convergence.
  */
-export const ARTICLE_PROMISES: ReadonlySet<string> = new Set(["S1", "S2", "S4", "S5", "L1"]);
+export const ARTICLE_INVARIANTS: ReadonlySet<string> = new Set(["S1", "S2", "S4", "S5", "L1"]);
 
-/** Makes the article's operator. */
 export function createArticle({ cluster, provider, clock }: OperatorDeps): Subject {
-  const gateway = { mutationsInFlight: 0 };
+  let mutationsInFlight = 0;
   const counted = <A extends unknown[], T>(send: (...args: A) => Promise<T>) => async (...args: A) => {
-    gateway.mutationsInFlight++;
+    mutationsInFlight++;
     try {
       return await send(...args);
     } finally {
-      gateway.mutationsInFlight--;
+      mutationsInFlight--;
     }
   };
   const counting: DatabaseProvider = {
@@ -48,9 +46,11 @@ export function createArticle({ cluster, provider, clock }: OperatorDeps): Subje
   return {
     run: (signal) => controller.run(signal),
     drain: (graceMs) => controller.drain(graceMs),
-    gateway,
+    get mutationsInFlight() {
+      return mutationsInFlight;
+    },
     supervisor: {
-      get keepers() {
+      get runners() {
         return [...objects.values()].map((object) => ({ object }));
       },
       get size() {
@@ -66,7 +66,7 @@ export function createArticle({ cluster, provider, clock }: OperatorDeps): Subje
   };
 }
 
-/** A plan without what the article does not speak of: nothing that is left out can be held against it. */
+/** Removes from a plan everything that the article does not discuss. */
 export function articlePlan(plan: Plan): Plan {
   return {
     ...plan,
@@ -81,12 +81,12 @@ export function articlePlan(plan: Plan): Plan {
       minorVersion: null,
     },
     kube: { ...plan.kube, silentWatch: 0 },
-    actions: growing(plan.actions.filter((a) => SPOKEN_OF.has(a.do))),
+    actions: growing(plan.actions.filter((a) => ARTICLE_ACTIONS.has(a.do))),
   };
 }
 
-/** What users, the cluster, the cloud and fate may do to it. No one's hand at the console, no policy, no pause, no adoption. */
-const SPOKEN_OF: ReadonlySet<Action["do"]> = new Set([
+/** Excludes manual changes in the cloud, policies, pausing and adoption. */
+const ARTICLE_ACTIONS: ReadonlySet<TimedAction["do"]> = new Set([
   "create",
   "edit",
   "delete",
@@ -104,8 +104,10 @@ const SPOKEN_OF: ReadonlySet<Action["do"]> = new Set([
 /** Versions that clouds offer, oldest first. */
 const VERSIONS = ["14", "14.2", "15", "15.1", "16"];
 
-/** The specs of the article's three fields, and none that asks a cloud to shrink or to go back, which none does. */
-function growing(actions: readonly Action[]): Action[] {
+/**
+ * Limits specs to the article's three fields, and removes shrinks and downgrades, which no cloud supports.
+ */
+function growing(actions: readonly TimedAction[]): TimedAction[] {
   const asked = new Map<string, { sizeGb: number; version: number }>();
   const grown = <T extends Partial<ExternalDatabaseSpec>>(
     name: string,
@@ -119,7 +121,7 @@ function growing(actions: readonly Action[]): Action[] {
     asked.set(name, after);
     return { sizeGb: after.sizeGb, version: VERSIONS[after.version] ?? version };
   };
-  return actions.flatMap((a): Action[] => {
+  return actions.flatMap((a): TimedAction[] => {
     if (a.do === "create") {
       const { engine } = a.spec;
       return [{ at: a.at, do: "create", name: a.name, spec: { engine, ...grown(a.name, a.spec) } }];
@@ -130,12 +132,12 @@ function growing(actions: readonly Action[]): Action[] {
   });
 }
 
-/** What of the world is not as the article says it will be. */
-export function judgeArticle(world: World): Problem[] {
+/** Lists the ways in which the article's reconciler has not converged. */
+export function checkArticleConvergence(world: World): Problem[] {
   const problems: Problem[] = [];
   const all = world.store.all();
   const late = (what: string) => problems.push({ oracle: "L1", what });
-  if (world.working === undefined) late("no process works");
+  if (world.working === undefined) late("no process is reconciling");
   for (const object of all) {
     const what = object.metadata.deletionTimestamp === undefined
       ? liveProblem(world, object)
@@ -147,7 +149,7 @@ export function judgeArticle(world: World): Problem[] {
   const uids = new Set(all.map((o) => o.metadata.uid));
   for (const { id, state, tags } of world.cloud.databases(ACCOUNT)) {
     if (uids.has(tags[TAG.uid] ?? "")) continue;
-    problems.push({ oracle: "S2", what: `${id} (${state}) outlives its CR ${tags[TAG.crName]}` });
+    problems.push({ oracle: "S2", what: `${id} (${state}) outlives its resource ${tags[TAG.crName]}` });
   }
   return problems;
 }
@@ -159,7 +161,7 @@ function liveProblem(world: World, { spec, status, metadata }: ExternalDatabase)
   if (record === undefined) return `has a database that is gone: ${status.state}`;
   if (record.state !== "Available") return `has a database that is ${record.state}`;
   if (status.state !== record.state) {
-    return `is stuck ${status.state}, though its database is ${record.state}`;
+    return `is stuck in ${status.state}, but its database is ${record.state}`;
   }
   if (status.endpoint !== record.endpoint) return "does not have its database's endpoint";
   if (record.sizeGb === spec.sizeGb && record.version === spec.version) return undefined;

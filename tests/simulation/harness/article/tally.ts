@@ -1,33 +1,27 @@
-/**
- * Runs seeds with the article's reconciler, and counts which of its promises it broke.
- *
- * @module
- */
-import { drawPlan } from "../draw.ts";
+/** Runs seeds against the article's reconciler and groups the violations by oracle. @module */
+import { drawPlan } from "../plans/generate.ts";
 import { type RunOptions, runPlan, type RunResult } from "../run.ts";
-import { ARTICLE_PROMISES, articlePlan, createArticle, judgeArticle } from "./subject.ts";
+import { ARTICLE_INVARIANTS, articlePlan, checkArticleConvergence, createArticle } from "./subject.ts";
 
-/** One promise, as the seeds broke it. */
-export interface Broken {
+export interface OracleFailures {
   readonly oracle: string;
-  /** Seeds that broke it, in order. */
+  /** The failing seeds, in ascending order. */
   readonly seeds: readonly number[];
-  /** What was seen in the first of them. */
+  /** The violation in the first failing seed. */
   readonly what: string;
 }
 
-/** Runs one seed with the article's reconciler. */
 export function runArticle(seed: number, options: RunOptions = {}): Promise<RunResult> {
   return runPlan(articlePlan(drawPlan(seed)), {
     ...options,
     subject: createArticle,
-    judge: judgeArticle,
-    promises: ARTICLE_PROMISES,
+    checkConvergence: checkArticleConvergence,
+    oracles: ARTICLE_INVARIANTS,
   });
 }
 
-/** Runs `count` seeds from `from`; the promises in the order of their names. */
-export async function tallyArticle(from: number, count: number): Promise<Broken[]> {
+/** Runs `count` seeds starting at `from`. The result is sorted by oracle. */
+export async function tallyArticle(from: number, count: number): Promise<OracleFailures[]> {
   const broken = new Map<string, { oracle: string; seeds: number[]; what: string }>();
   for (let seed = from; seed < from + count; seed++) {
     for (const { oracle, what } of (await runArticle(seed)).violations) {

@@ -1,0 +1,199 @@
+/**
+ * Checks the three phases that follow the faults: the system converges, then stays idle, then shuts down
+ * cleanly.
+ *
+ * @module
+ */
+import { TAG } from "../../../../src/api/constants.ts";
+import { UNREAD_PERIODS } from "../../../../src/statechart/conditions.ts";
+import type { Plan } from "../plans/plan.ts";
+import type { SimulatedProcess } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import { confirmAbsences, convergenceProblems, countActors } from "./liveness.ts";
+import type { RetryTracker } from "./retries.ts";
+import type { SafetyOracle } from "./safety.ts";
+
+/** A way in which the system has not converged. */
+export interface Problem {
+  readonly oracle: "L1" | "S2";
+  readonly what: string;
+}
+
+export type ConvergenceCheck = (world: World, safety: SafetyOracle) => readonly Problem[];
+
+const MINUTE = 60_000;
+/**
+ * Time allowed for convergence after the faults end (L1). It covers two stalled watches and two maximum
+ * backoffs.
+ */
+export const CONVERGENCE_LIMIT_MS = 45 * MINUTE;
+/**
+ * Returns the convergence deadline. A restore combined with an account switch needs longer: a relist finds
+ * the restored resource within 30 minutes, and Ready turns Unknown three polls after that.
+ */
+function deadlineOf({ chaosMs, pollMs, actions }: Plan): number {
+  const unread = (["restore", "switchAccount"] as const).every((what) => actions.some((a) => a.do === what));
+  return chaosMs + CONVERGENCE_LIMIT_MS + (unread ? 2 + UNREAD_PERIODS * 1.1 : 2) * pollMs;
+}
+/** How often a simulated administrator confirms absences and lifts deletion protection. */
+const ADMIN_INTERVAL_MS = 3 * MINUTE;
+/** Interval between convergence checks. */
+const STEP_MS = 10_000;
+/** Time allowed for shutdown after SIGTERM. It equals the pod's grace period. */
+const SHUTDOWN_MS = 60_000;
+/** Length of the idle phase, in poll intervals. */
+const IDLE_POLLS = 5;
+/** Limit on calls per poll interval during the idle phase. */
+const CALLS_PER_POLL = { perResource: 8, base: 40 } as const;
+
+export function checkOperatorConvergence(world: World, safety: SafetyOracle): Problem[] {
+  return convergenceProblems(world, safety).map((what) => ({ oracle: "L1", what }));
+}
+
+export class FinalPhases {
+  over = false;
+  convergedAfterMs: number | undefined;
+  /** When to call {@linkcode next}, in milliseconds since the start of the run. */
+  until: number;
+  #convergedSince: number | undefined;
+  #idle: IdleBaseline | undefined;
+  /** The process that received SIGTERM. */
+  #stopping: SimulatedProcess | undefined;
+  #nextAdminAt: number;
+  #seenChanges = 0;
+
+  constructor(
+    private readonly plan: Plan,
+    private readonly world: World,
+    private readonly safety: SafetyOracle,
+    private readonly retries: RetryTracker,
+    private readonly fail: (oracle: string, what: string) => void,
+    private readonly checkConvergence: ConvergenceCheck,
+  ) {
+    this.until = plan.chaosMs + 1_000;
+    this.#nextAdminAt = plan.chaosMs + ADMIN_INTERVAL_MS;
+  }
+
+  /** Runs the check of the current phase. */
+  next(): void {
+    if (this.#stopping !== undefined) return this.#checkShutdown(this.#stopping);
+    if (this.#idle !== undefined) return this.#checkIdle(this.#idle);
+    const { time } = this.world;
+    const problems = this.checkConvergence(this.world, this.safety);
+    const changes = this.#changes();
+    if (problems.length > 0 || changes > this.#seenChanges) this.#convergedSince = undefined;
+    else this.#convergedSince ??= time;
+    this.#seenChanges = changes;
+    this.world.store.installCrd();
+    // The system stayed converged for a full poll interval, so a poll has found nothing to do.
+    if (this.#convergedSince !== undefined && time - this.#convergedSince > this.plan.pollMs * 1.1 + MINUTE) {
+      this.convergedAfterMs = this.#convergedSince - this.plan.chaosMs;
+      this.#idle = {
+        rv: this.world.store.rv,
+        secrets: this.world.kube.secrets.rv,
+        mutations: this.#mutations(),
+        calls: this.#calls(),
+      };
+      this.until = time + IDLE_POLLS * this.plan.pollMs;
+      this.world.observer.trace("world", "converged; the idle phase begins");
+      return;
+    }
+    if (time > deadlineOf(this.plan)) {
+      if (problems.length === 0) this.fail("L1", "the system does not stay converged");
+      for (const [oracle, some = []] of Object.entries(Object.groupBy(problems, (p) => p.oracle))) {
+        this.fail(oracle, some.map((p) => p.what).join("; "));
+      }
+      this.over = true;
+      return;
+    }
+    if (time >= this.#nextAdminAt) {
+      this.#nextAdminAt += ADMIN_INTERVAL_MS;
+      confirmAbsences(this.world, String(time));
+      for (const { id, state, protected: p, tags } of this.world.cloud.databases()) {
+        const wanted = state !== "Failed" &&
+          this.world.store.byUid(tags[TAG.uid] ?? "")?.spec.deletionProtection === true;
+        if (p && !wanted) this.world.cloud.edit(id, { protected: false });
+      }
+    }
+    this.until = time + STEP_MS;
+  }
+
+  /** Counts all changes to databases, including those that the cloud made automatically. */
+  #changes(): number {
+    return this.world.cloud.ledger.effects().length;
+  }
+
+  /** Counts mutating calls, except deletes of protected databases, which are retried indefinitely. */
+  #mutations(): number {
+    return this.world.cloud.ledger.mutatingCalls().filter((c) => c.outcome !== "DeletionProtected").length;
+  }
+
+  #calls(): number {
+    return this.world.processes.reduce((sum, p) => sum + p.calls, 0);
+  }
+
+  #checkIdle(before: IdleBaseline): void {
+    const { store, working } = this.world;
+    const sent = this.#mutations() - before.mutations;
+    if (sent > 0) {
+      this.fail("S5", `${sent} mutating calls while in sync`);
+      this.over = true;
+      return;
+    }
+    if (this.#changes() > this.#seenChanges) { // The cloud changed a database, so wait for convergence again.
+      this.#idle = undefined;
+      this.until = this.world.time + STEP_MS;
+      return;
+    }
+    const changes = store.since(before.rv).filter((c) => !this.retries.isRetrying(c.before))
+      .map((c) => `${c.object.metadata.name} by ${c.by}`);
+    if (changes.length > 0) this.fail("S5", `resources written while in sync: ${changes.join(", ")}`);
+    const secrets = this.world.kube.secrets.since(before.secrets).map((c) =>
+      `${c.object.metadata.name} by ${c.by}`
+    );
+    if (secrets.length > 0) this.fail("S5", `Secrets written while in sync: ${secrets.join(", ")}`);
+    this.#checkLeaks(before);
+    if (working === undefined || this.over) return;
+    this.#stopping = working;
+    working.stop();
+    this.until = this.world.time + SHUTDOWN_MS;
+  }
+
+  /** Checks for leaked actors, timers and calls. */
+  #checkLeaks(before: IdleBaseline): void {
+    const { store, working } = this.world;
+    const live = store.all().length;
+    if (working === undefined) {
+      this.over = true;
+      return this.fail("L1", "no process is reconciling");
+    }
+    const actors = countActors(this.world);
+    if (actors !== live) this.fail("L1", `${actors} actors for ${live} resources`);
+    if (working.clock.pending > 3 * live + 20) {
+      this.fail("S5", `${working.clock.pending} timers for ${live} resources`);
+    }
+    if (working.openCalls > live + 4) this.fail("S5", `${working.openCalls} calls are still in flight`);
+    const calls = this.#calls() - before.calls;
+    const limit = IDLE_POLLS * (CALLS_PER_POLL.perResource * live + CALLS_PER_POLL.base) *
+      Math.max(1, this.plan.pollMs / MINUTE);
+    if (calls > limit) {
+      this.fail("S5", `${calls} calls in ${IDLE_POLLS} idle poll intervals for ${live} resources`);
+    }
+  }
+
+  #checkShutdown(process: SimulatedProcess): void {
+    if (process.alive) {
+      this.fail("shutdown", `${process.name} is still running ${SHUTDOWN_MS / 1_000} s after SIGTERM`);
+    }
+    this.over = true;
+  }
+}
+
+/** Counters at the start of the idle phase. */
+interface IdleBaseline {
+  readonly rv: number;
+  /** The latest resourceVersion of any Secret. */
+  readonly secrets: number;
+  readonly mutations: number;
+  readonly calls: number;
+}

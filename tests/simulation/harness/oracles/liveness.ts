@@ -1,0 +1,432 @@
+/**
+ * Defines convergence (L1, L2): every resource matches its spec or reports why it needs a user's help.
+ *
+ * @module
+ */
+import { ownerUid } from "../../../../src/actor/connection_secret/secret.ts";
+import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
+import { isOlderVersion } from "../../../../src/api/resource_version.ts";
+import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
+import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
+import { secretName } from "../../../../src/statechart/binding.ts";
+import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
+import { isNew } from "../../../../src/statechart/model/resource.ts";
+import { ofAnotherCluster } from "../../../support/kube/client.ts";
+import { isLabelled } from "../../../support/kube/secrets.ts";
+import type { Subject } from "../world/subject.ts";
+import { ACCOUNT, OTHER_ACCOUNT, type World } from "../world/world.ts";
+import type { SafetyOracle } from "./safety.ts";
+import { requestsSecret, secretProblem } from "./secrets.ts";
+
+/** Lists the ways in which the system has not converged. */
+export function convergenceProblems(world: World, safety: SafetyOracle): string[] {
+  const problems = cacheProblems(world);
+  // The process remembers the account after a status wipe or a cluster restore, and still reports a mismatch.
+  const elsewhere = (o: ExternalDatabase) =>
+    o.status?.account === undefined &&
+    (safety.ledger.isTainted(o.metadata.uid, "account") ||
+      (safety.ledger.isTainted(o.metadata.uid, "restored") && switchesAccount(world))) &&
+    condition(o, "Synced") === "False/Conflict" && isAccountMismatch(o);
+  const uids = new Set<string>();
+  for (const object of world.store.all()) {
+    uids.add(object.metadata.uid);
+    if (elsewhere(object)) continue;
+    const problem = object.metadata.deletionTimestamp === undefined
+      ? liveProblem(world, safety, object)
+      : deletionProblem(world, object);
+    if (problem !== undefined) problems.push(`${object.metadata.name}: ${problem}`);
+  }
+  for (const record of world.cloud.databases(ACCOUNT)) {
+    const uid = record.tags[TAG.uid];
+    if (uid === undefined || uids.has(uid) || record.tags[TAG.retained] !== undefined) continue;
+    if (ofAnotherCluster(record.tags) || safety.provenance.isCopy(record.id)) continue;
+    if (safety.ledger.disowned.has(record.id)) continue;
+    if (mustBeCleanedUp(world, safety, uid, record)) {
+      problems.push(`${record.id} (${record.state}) outlives ${record.tags[TAG.crName]}, which vanished`);
+    }
+    if (safety.ledger.isTainted(uid, "forced", "account", "looksNew", "left", "abandoned", "restored")) {
+      continue;
+    }
+    problems.push(`${record.id} (${record.state}) outlives its resource ${record.tags[TAG.crName]}`);
+  }
+  return problems;
+}
+
+function switchesAccount({ plan }: World): boolean {
+  return plan.actions.some((a) => a.do === "switchAccount");
+}
+
+/**
+ * Counts the leader's actors. After an account switch, actors of vanished resources are excluded, because
+ * they may wait forever for the account that received their create.
+ */
+export function countActors(world: World): number {
+  const { supervisor } = world.working?.operator ?? {};
+  if (supervisor === undefined) return 0;
+  const waiting = [...supervisor.runners].filter((k) =>
+    world.store.byUid(k.object.metadata.uid) === undefined
+  );
+  return supervisor.size - (switchesAccount(world) ? waiting.length : 0);
+}
+
+/**
+ * Returns whether the operator must delete the database of a resource that vanished during creation (S2). It
+ * must if the creating process is still running and the ID was never recorded.
+ */
+function mustBeCleanedUp(world: World, safety: SafetyOracle, uid: string, { state }: CloudRecord): boolean {
+  const vanished = safety.ledger.vanished.get(uid);
+  if (vanished === undefined || vanished.writer !== world.working?.name || state === "Deleting") return false;
+  if (world.working.view.mayHaveRecordedId(uid)) return false; // The ID may have been recorded.
+  const { spec, status } = vanished.object;
+  return !safety.ledger.hasRecordedId(uid) && status?.incarnation === undefined && !spec.paused &&
+    policiesOf(vanished.object).deletion === "Delete" && spec.providerId === undefined &&
+    !safety.ledger.isTainted(uid, "account", "looksNew", "restored") &&
+    !world.plan.actions.some((a) => a.do === "deleteCrd");
+}
+
+/** Lists changes that the operator has not received yet. Detecting a stalled watch takes minutes. */
+function cacheProblems(world: World): string[] {
+  const reflector = world.working?.operator.reflector;
+  if (reflector === undefined) return ["no process is reconciling"];
+  const all = world.store.all();
+  // Throttling can delay polls for minutes after the faults end.
+  const listedAt = world.working?.operator.poller?.listedAt;
+  const agoMs = (world.working?.clock.monotonic() ?? 0) - (listedAt ?? 0);
+  if (listedAt !== undefined && agoMs > world.time - world.plan.chaosMs) {
+    return ["no poll has completed since the faults ended"];
+  }
+  const old = all.filter((o) =>
+    reflector.get(o.metadata.uid)?.metadata.resourceVersion !== o.metadata.resourceVersion
+  );
+  const problems = old.map((o) =>
+    `${o.metadata.name}: version ${o.metadata.resourceVersion} was not received`
+  );
+  // A restore can undo a write before the watch delivers it. Only the periodic relist detects this.
+  for (const { metadata } of all) {
+    const held = world.working?.operator.supervisor.latest?.(metadata.uid);
+    if (held !== undefined && isOlderVersion(metadata.resourceVersion, held.metadata.resourceVersion)) {
+      problems.push(
+        `${metadata.name}: cached version ${held.metadata.resourceVersion} no longer exists`,
+      );
+    }
+  }
+  // The actor of a vanished resource keeps running until it has cleaned up the database.
+  const actors = countActors(world);
+  if (actors !== all.length) problems.push(`${actors} actors for ${all.length} resources`);
+  const { secretInformer: bindings } = world.working?.operator ?? {};
+  if (bindings?.listed) problems.push(...secretCacheProblems(world, bindings));
+  if (reflector.size !== all.length) {
+    problems.push(`${reflector.size} resources are cached, not ${all.length}`);
+  }
+  return problems;
+}
+
+/** Lists the resources whose cached connection Secrets are out of date. */
+function secretCacheProblems(
+  { store, kube }: World,
+  bindings: NonNullable<Subject["secretInformer"]>,
+): string[] {
+  const versions = (owner: SecretOwner) =>
+    bindings.of(owner).map((s) => s.kind === "ours" ? `${s.name} ${s.uid} ${s.resourceVersion}` : s.kind);
+  const secrets = kube.secrets.all().filter(isLabelled);
+  return store.all().flatMap(({ metadata }) => {
+    const { name, namespace, uid } = metadata;
+    const actual = secrets.filter((s) => s.metadata.namespace === namespace && ownerUid(s) === uid)
+      .map(({ metadata: m }) => `${m.name} ${m.uid} ${m.resourceVersion}`);
+    const cached = versions(metadata);
+    return actual.length === cached.length && actual.every((v) => cached.includes(v))
+      ? []
+      : [`${name}: its Secrets (${actual.join(", ")}) were not received`];
+  });
+}
+
+/** Returns whether the resource is blocked by a create of unknown outcome in another account. */
+function isCreatedElsewhere(world: World, object: ExternalDatabase): boolean {
+  return object.status?.providerId === undefined && switchesAccount(world) &&
+    condition(object, "Synced").endsWith("/Conflict");
+}
+
+function deletionProblem(world: World, object: ExternalDatabase): string | undefined {
+  if (!object.metadata.finalizers?.includes(FINALIZER)) return undefined;
+  const recorded = world.cloud.get(object.status?.providerId ?? "");
+  if (
+    condition(object, "Ready").endsWith("/ExternalMissing") && recorded?.account === ACCOUNT &&
+    object.status?.account === ACCOUNT
+  ) return `reports ${recorded.id} as missing, but it exists`;
+  if (object.spec.paused) return undefined;
+  const { status } = object;
+  const synced = condition(object, "Synced");
+  // Protection and unsupported snapshots may block a deletion only while a database exists.
+  const mine = world.cloud.presentByUid().get(object.metadata.uid) ?? [];
+  const exists = recorded !== undefined || mine.some((d) => d.account === ACCOUNT);
+  const held = exists && object.spec.deletionProtection === true && synced.endsWith("/DeletionProtected");
+  if (held) return undefined;
+  if (isAmbiguous(world, object) && mine.length > 1) return undefined;
+  const { snapshots } = world.cloud.settings;
+  if (exists && !snapshots && synced.endsWith("/SnapshotUnsupported")) return undefined;
+  if (status?.account === undefined && isCreatedElsewhere(world, object)) return undefined;
+  // An account mismatch blocks the deletion, and must be reported.
+  if (status?.account !== undefined && status.account !== ACCOUNT) return expectReason(object, "Conflict");
+  const record = world.cloud.get(status?.providerId ?? "");
+  if (record !== undefined && record.tags[TAG.uid] !== object.metadata.uid) return undefined;
+  return `is still being deleted: ${condition(object, "Synced")}`;
+}
+
+function liveProblem(world: World, safety: SafetyOracle, object: ExternalDatabase): string | undefined {
+  const { spec, status, metadata } = object;
+  const observes = isObserveOnly(object);
+  if (!observes && !metadata.finalizers?.includes(FINALIZER)) {
+    return spec.paused && isNew(object) ? undefined : "has no finalizer";
+  }
+  if (status?.observedGeneration !== metadata.generation) {
+    return `observedGeneration ${status?.observedGeneration}, not ${metadata.generation}: ${
+      condition(object, "Synced")
+    }`;
+  }
+  if (spec.paused) return expectReason(object, "Paused");
+  if (status.account !== undefined && status.account !== ACCOUNT) {
+    // If the operator cannot read the database, Ready must turn Unknown.
+    const readable = world.cloud.get(status.providerId ?? "")?.account === ACCOUNT;
+    // A Secret-related reason also implies that the database is usable.
+    if (!readable && /^True|\/Secret/.test(condition(object, "Ready"))) {
+      return "is reported as usable, but its database cannot be read";
+    }
+    return expectReason(object, "Conflict");
+  }
+  if (observes) return observedProblem(world, safety, object);
+  if (status.providerId === undefined) {
+    if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
+    if (isAmbiguous(world, object)) return undefined;
+    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter(({ tags }) =>
+      tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
+      (tags[TAG.uid] ?? metadata.uid) !== metadata.uid
+    );
+    if (existing !== undefined && spec.ifExists !== "Create") {
+      return spec.ifExists === "Adopt" && more.length === 0
+        ? adoptionProblem(world, safety, object, existing.id)
+        : expectReason(object, "DatabaseExists");
+    }
+    if (isCreatedElsewhere(world, object)) return undefined;
+    if (isSecretTaken(world, object)) return expectReason(object, "SecretConflict");
+    return `has no database: ${condition(object, "Synced")}`;
+  }
+  if (spec.providerId !== undefined && spec.providerId !== status.providerId) {
+    return adoptionProblem(world, safety, object, spec.providerId);
+  }
+  if (status.repointingTo !== undefined) return `is still repointing: ${condition(object, "Synced")}`;
+  const record = world.cloud.get(status.providerId);
+  if (record === undefined || record.account !== ACCOUNT) {
+    return policiesOf(object).missing === "Report" || taggedWith(world, metadata.uid).length > 0
+      ? expectReason(object, "ExternalMissing", "MassAbsence")
+      : `its database ${status.providerId} is gone: ${condition(object, "Synced")}`;
+  }
+  return databaseProblem(world, safety, object, record);
+}
+
+/** Checks that an observe-only resource reports the state of its database. */
+function observedProblem(world: World, safety: SafetyOracle, object: ExternalDatabase): string | undefined {
+  const { spec, status } = object;
+  const id = status?.observeOnly ? spec.providerId : status?.providerId ?? spec.providerId;
+  const record = world.cloud.get(id ?? "");
+  if (record?.account !== ACCOUNT) return expectReason(object, "ExternalMissing");
+  if (isRefused(world, safety, object, record)) return undefined;
+  if (status?.providerId !== record.id) {
+    return `does not observe ${record.id}: ${condition(object, "Synced")}`;
+  }
+  if (record.state === "Failed") return expectReason(object, "DatabaseFailed");
+  if (record.state !== "Available") return `its database is ${record.state}`;
+  if (status.providerId !== spec.providerId) return expectReason(object, "Conflict", "DriftReported");
+  const drifted = isBehind(spec, record) || hasProtectionDrift(world, object, record) ||
+    record.engine.toLowerCase() !== spec.engine.toLowerCase() ||
+    compare(spec.version, record.version) === "beyond";
+  if (drifted) return expectReason(object, "DriftReported");
+  const healthy = condition(object, "Ready") === "True/Available" &&
+    condition(object, "Synced") === "True/Available";
+  return healthy ? undefined : `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
+}
+
+/** Returns whether the cloud's deletion protection differs from the spec and can be changed. */
+function hasProtectionDrift({ cloud }: World, { spec }: ExternalDatabase, record: CloudRecord): boolean {
+  return cloud.settings.protectable && spec.deletionProtection !== undefined &&
+    spec.deletionProtection !== record.protected;
+}
+
+function databaseProblem(
+  world: World,
+  safety: SafetyOracle,
+  object: ExternalDatabase,
+  record: CloudRecord,
+): string | undefined {
+  const { spec, status, metadata } = object;
+  if (record.tags[TAG.uid] !== metadata.uid) {
+    // A failed database rejects tag changes, so it cannot be adopted.
+    const adopts = record.state === "Failed" && (spec.providerId === record.id || spec.ifExists === "Adopt");
+    // The resource is switching from observing the database to adopting it.
+    if (status?.observeOnly && spec.providerId === record.id) {
+      return adoptionProblem(world, safety, object, record.id);
+    }
+    return expectReason(object, "Conflict", ...(adopts ? ["CreateFailed"] : []));
+  }
+  if (record.state === "Failed") return expectReason(object, "DatabaseFailed", "ProvisioningFailed");
+  if (record.state !== "Available") return `its database is ${record.state}`;
+  const taken = requestsSecret(world, object) && isSecretTaken(world, object);
+  if (taken && !condition(object, "Ready").endsWith("/SecretConflict")) {
+    return `its Secret has another owner, but Ready is ${condition(object, "Ready")}`;
+  }
+  const secretIssue = taken ? undefined : bindingProblem(world, safety, object);
+  if (secretIssue !== undefined) {
+    return `${secretIssue}: Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
+  }
+  const version = compare(spec.version, record.version);
+  const sameEngine = record.engine.toLowerCase() === spec.engine.toLowerCase();
+  const irreparable = !sameEngine || version === "beyond";
+  const drifted = sameEngine && isBehind(spec, record) ||
+    hasProtectionDrift(world, object, record);
+  if (drifted && policiesOf(object).drift === "Report") return expectReason(object, "DriftReported");
+  if (drifted) {
+    return `differs: ${record.version}, ${record.sizeGb} GiB, not ${spec.version}, ${spec.sizeGb} GiB: ${
+      condition(object, "Synced")
+    }`;
+  }
+  if (irreparable) return expectReason(object, "ImmutableFieldChanged", "DriftNotRepairable");
+  const bad = !taken &&
+    (condition(object, "Ready") !== "True/Available" || condition(object, "Synced") !== "True/Available");
+  if (bad) return `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
+  if (status?.endpoint !== record.endpoint) return `endpoint ${status?.endpoint}, not ${record.endpoint}`;
+  const { observed } = status ?? {};
+  if (observed?.sizeGb !== record.sizeGb || observed.version !== record.version) {
+    return `observed ${JSON.stringify(observed)}, not ${record.version}, ${record.sizeGb} GiB`;
+  }
+  return undefined;
+}
+
+/** Returns whether the requested Secret exists and does not belong to the resource. */
+function isSecretTaken({ kube }: World, object: ExternalDatabase): boolean {
+  const { namespace, uid } = object.metadata;
+  const secret = kube.secrets.find({ namespace, name: secretName(object) ?? "" });
+  return secret !== undefined && ownerUid(secret) !== uid;
+}
+
+/** Checks that a resource has a working Secret if it requests one, and no Secret otherwise. */
+function bindingProblem(world: World, safety: SafetyOracle, object: ExternalDatabase): string | undefined {
+  const { uid } = object.metadata;
+  if (requestsSecret(world, object)) {
+    // After a restore, both the Secret and the status may predate the current password.
+    if (safety.ledger.isTainted(uid, "restored")) {
+      // The periodic relist must still detect a missing Secret.
+      const { namespace } = object.metadata;
+      const gone = world.kube.secrets.find({ namespace, name: secretName(object) ?? "" }) === undefined;
+      return gone && condition(object, "Ready").startsWith("True/")
+        ? "is Ready without its Secret"
+        : undefined;
+    }
+    const { binding } = object.status ?? {};
+    if (binding?.name !== secretName(object)) return `its status names the Secret ${binding?.name}`;
+    return secretProblem(world, object);
+  }
+  if (object.status?.binding !== undefined) return "its status still names a Secret";
+  // The operator cannot see a Secret whose label was removed.
+  const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isLabelled(s));
+  // Secrets are not watched unless some resource requests one.
+  return left === undefined || world.working?.operator.secretInformer?.listed === false ||
+      safety.ledger.isTainted(uid, "restored", "looksNew")
+    ? undefined
+    : `the Secret ${left.metadata.name} was not deleted`;
+}
+
+function taggedWith({ cloud }: World, uid: string | undefined): CloudRecord[] {
+  return cloud.databases(ACCOUNT).filter((d) => d.tags[TAG.uid] === uid);
+}
+
+/** Returns whether the resource correctly reports that it cannot prove which tagged database it owns. */
+function isAmbiguous(world: World, object: ExternalDatabase): boolean {
+  if (object.status?.providerId !== undefined || condition(object, "Synced") !== "False/Duplicate") {
+    return false;
+  }
+  const tagged = taggedWith(world, object.metadata.uid);
+  const originals = tagged.filter((d) => !world.copies.has(d.id) && d.tags[TAG.retained] === undefined);
+  const [original] = originals;
+  if (original === undefined || originals.length > 1) return tagged.length > 0;
+  const superseded = Number(original.tags[TAG.incarnation]) < (object.status?.incarnation ?? 1);
+  return !world.cloud.settings.clientTokens && (tagged.length > 1 || superseded);
+}
+
+/** Returns whether the resource reports that it may not use the database, and has a reason to. */
+function isRefused(
+  world: World,
+  safety: SafetyOracle,
+  object: ExternalDatabase,
+  { id, tags }: CloudRecord,
+): boolean {
+  if (condition(object, "Synced") !== "False/Conflict") return false;
+  const owned = world.store.all().some(({ metadata, status }) =>
+    metadata.uid !== object.metadata.uid &&
+    (status?.providerId === undefined
+      ? metadata.uid === tags[TAG.uid]
+      : status.providerId === id && !status.observeOnly || status.repointingTo === id)
+  );
+  if (owned || !safety.provenance.isEntitled(object, id)) return true;
+  // Without a grant, the operator needs proof that the database is an original.
+  return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
+    (tags[TAG.uid] === undefined ||
+      !world.cloud.settings.clientTokens &&
+        (taggedWith(world, tags[TAG.uid]).length > 1 ||
+          world.store.byUid(tags[TAG.uid] ?? "") !== undefined));
+}
+
+/** Checks an unfinished adoption or repointing, whose target must be missing, refused or unusable. */
+function adoptionProblem(
+  world: World,
+  safety: SafetyOracle,
+  object: ExternalDatabase,
+  id: string,
+): string | undefined {
+  const record = world.cloud.get(id);
+  const rejected = expectReason(object, "CreateFailed", "UpdateFailed");
+  if (record?.account !== ACCOUNT) return rejected;
+  if (isRefused(world, safety, object, record)) return undefined;
+  const repoints = (object.status?.providerId ?? id) !== id;
+  if (repoints && record.engine.toLowerCase() !== object.spec.engine) return rejected;
+  if (record.state === "Failed") return undefined; // A failed database rejects tag changes.
+  return `does not adopt ${record.id} (${record.state}): ${condition(object, "Synced")}`;
+}
+
+/** Confirms every absence that the circuit breaker is holding, as an administrator would. */
+export function confirmAbsences(world: World, value: string): void {
+  for (const object of world.store.all()) {
+    if (!condition(object, "Synced").endsWith("/MassAbsence")) continue;
+    world.store.annotate(object.metadata, { [ANNOTATION.confirmAbsence]: value });
+  }
+}
+
+function expectReason(object: ExternalDatabase, ...reasons: readonly string[]): string | undefined {
+  const synced = condition(object, "Synced");
+  return reasons.some((r) => synced.endsWith(`/${r}`))
+    ? undefined
+    : `reports ${synced}, not ${reasons.join(" or ")}`;
+}
+
+/** Distinguishes an account mismatch from an ownership conflict: its message names the other account. */
+function isAccountMismatch({ status }: ExternalDatabase): boolean {
+  return status?.conditions?.some((c) => c.message.includes(`"${OTHER_ACCOUNT}"`)) ?? false;
+}
+
+function condition(object: ExternalDatabase, type: "Ready" | "Synced"): string {
+  const c = object.status?.conditions?.find((c) => c.type === type);
+  return c === undefined ? "none" : `${c.status}/${c.reason}`;
+}
+
+/** Returns whether a database is smaller or older than the spec requests. */
+export function isBehind(spec: ExternalDatabaseSpec, record: CloudRecord): boolean {
+  return compare(spec.version, record.version) === "behind" || record.sizeGb < spec.sizeGb;
+}
+
+/** Compares a database's version with the requested one. "beyond" means a higher major version. */
+function compare(wanted: string, version: string): "in sync" | "behind" | "beyond" {
+  if (version === wanted || version.startsWith(`${wanted}.`)) return "in sync";
+  const [major = 0, minor = 0] = wanted.split(".").map(Number);
+  const [seenMajor = 0, seenMinor = 0] = version.split(".").map(Number);
+  if (seenMajor !== major) return seenMajor > major ? "beyond" : "behind";
+  return seenMinor >= minor ? "in sync" : "behind";
+}

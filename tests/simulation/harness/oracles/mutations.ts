@@ -1,0 +1,159 @@
+/**
+ * Checks each mutating cloud call as it is sent, against both the real state and the sender's view of it.
+ *
+ * @module
+ */
+import { TAG } from "../../../../src/api/constants.ts";
+import { ProviderError } from "../../../../src/providers/provider.ts";
+import { policiesOf } from "../../../../src/statechart/facts.ts";
+import type { Mutation } from "../world/gates.ts";
+import type { SimulatedProcess } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import type { Ledger } from "./ledger.ts";
+import type { PolicyOracle } from "./policies.ts";
+
+export class MutationOracle {
+  readonly #inFlight = new Map<string, Mutation>();
+  readonly #unknownModify = new Map<string, number>();
+
+  constructor(
+    private readonly world: World,
+    private readonly ledger: Ledger,
+    private readonly policies: PolicyOracle,
+    private readonly fail: (oracle: string, what: string) => void,
+  ) {}
+
+  /** Checks a mutation. Call the returned function when it completes. */
+  mutation(process: SimulatedProcess, mutation: Mutation): (error: unknown) => void {
+    const { clock, cloud } = this.world;
+    const key = `${process.name} ${mutation.target}`;
+    const other = this.#inFlight.get(key);
+    // Two adopting resources may write tags concurrently. The last write wins.
+    if (other !== undefined && (mutation.changesValues || other.changesValues)) {
+      this.fail(
+        "concurrent-mutation",
+        `${mutation.verb} of ${mutation.target} while a ${other.verb} is in flight`,
+      );
+    }
+    this.#inFlight.set(key, mutation);
+    if (!process.isLeader) {
+      this.fail("leader-election", `${process.name} sends a ${mutation.verb} without the lease`);
+    }
+    this.#checkProcessView(process, mutation);
+    if (!this.ledger.wasTouched(mutation.target)) this.policies.mutation(process, mutation);
+    if (mutation.verb === "delete") this.#onDelete(process, mutation.target);
+    else if (mutation.changesValues) this.#checkWanted(mutation);
+    // Repeating a tag-only write is harmless.
+    if (mutation.verb === "modify" && mutation.changesValues) {
+      const at = this.#unknownModify.get(key);
+      if (at !== undefined && clock.monotonic() - at < cloud.settings.effectBoundMs) {
+        this.fail(
+          "early-retry",
+          `modify of ${mutation.target} while an earlier modify may still take effect`,
+        );
+      }
+    }
+    return (error) => {
+      this.#inFlight.delete(key);
+      if (mutation.verb !== "modify" || !mutation.changesValues) return;
+      if (error instanceof ProviderError && error.errorClass === "unknown") {
+        this.#unknownModify.set(key, clock.monotonic());
+      } else this.#unknownModify.delete(key);
+    };
+  }
+
+  /** Fails if the version of the resource that the process has received forbids the mutation. */
+  #checkProcessView(
+    process: SimulatedProcess,
+    { verb, target, changesValues: values, password = false }: Mutation,
+  ): void {
+    if (!values) return;
+    const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
+    // A password is set without a fresh read, so only the actor's own version counts.
+    const object = password ? process.view.heldByActor(uid ?? "") : process.view.known(uid ?? "");
+    if (object === undefined || this.ledger.isTainted(uid ?? "", "restored")) return;
+    const { metadata, spec } = object;
+    const why = spec.paused
+      ? "is paused"
+      : verb !== "delete" && metadata.deletionTimestamp !== undefined
+      ? "is being deleted"
+      : verb === "modify" && !password && policiesOf(object).drift === "Report"
+      ? "has driftPolicy Report"
+      : verb === "delete" && metadata.deletionTimestamp !== undefined &&
+          policiesOf(object).deletion === "Retain"
+      ? "has deletionPolicy Retain"
+      : undefined;
+    if (why !== undefined) {
+      this.fail(
+        "unwanted-mutation",
+        `${verb} of ${target}, although the process had seen that ${metadata.name} ${why}`,
+      );
+    }
+  }
+
+  /** Checks that a create or modify is for a resource of this cluster, and that a create is still wanted. */
+  #checkWanted({ verb, target }: Mutation): void {
+    const { cloud, store } = this.world;
+    const uid = verb === "create" ? target : cloud.get(target)?.tags[TAG.uid];
+    if (verb === "modify" && this.ledger.wasTouched(target)) return;
+    if (uid === undefined || !this.ledger.seen.has(uid)) {
+      return this.fail("S3", `${verb} of ${target}, which no resource owns`);
+    }
+    if (verb === "modify" || this.ledger.wasChangedRecently(uid)) return;
+    if (this.ledger.isExempt("unwanted-mutation", uid, "restored", "forced", "looksNew")) return;
+    const object = store.byUid(uid);
+    const name = this.ledger.nameOf(uid);
+    if (object === undefined) return this.fail("S2", `${verb} for ${name}, which is gone`);
+    if (object.metadata.deletionTimestamp !== undefined) {
+      this.fail("unwanted-mutation", `${verb} for ${name}, which is being deleted`);
+    }
+    if (object.spec.paused) this.fail("paused", `${verb} for ${name}, which is paused`);
+  }
+
+  /**
+   * Returns whether a restore undid the deletion after the operator's last read of the resource. That race is
+   * unavoidable.
+   */
+  #readBeforeRestore(process: SimulatedProcess, uid: string): boolean {
+    const at = this.ledger.restoredAt(uid);
+    const read = process.view.lastRead(uid);
+    return at !== undefined && read !== undefined && read.sentAt <= at &&
+      read.object.metadata.deletionTimestamp !== undefined &&
+      this.world.clock.monotonic() - at < this.ledger.noticeMs;
+  }
+
+  #onDelete(process: SimulatedProcess, id: string): void {
+    const { cloud, store } = this.world;
+    const record = cloud.get(id);
+    if (record === undefined || this.ledger.wasTouched(id)) return;
+    const uid = record.tags[TAG.uid];
+    if (uid === undefined || !this.ledger.seen.has(uid)) {
+      return this.fail("S3", `delete of ${id}, which carries ${uid ?? "no UID"}`);
+    }
+    const object = store.byUid(uid);
+    if (this.ledger.wasChangedRecently(uid) || this.#readBeforeRestore(process, uid)) return;
+    if (object === undefined) {
+      // If a restore or a racing DELETE removed the resource, a database that was never recorded may be
+      // deleted.
+      const removedExternally = this.ledger.isTainted(uid, "restored") || this.ledger.vanished.has(uid);
+      if (removedExternally && !this.ledger.recorded.get(uid)?.has(id)) return;
+      return this.fail("S3", `delete of ${id}, whose resource no longer exists`);
+    }
+    const name = object.metadata.name;
+    if (object.metadata.deletionTimestamp === undefined) {
+      // A database that failed before it had an endpoint may be deleted, even twice.
+      const failed = record.state === "Failed" || record.state === "Deleting";
+      if (!failed || record.endpoint !== undefined) {
+        this.fail("S3", `delete of ${id} (${record.state}), but ${name} is not being deleted`);
+      }
+      return;
+    }
+    if (policiesOf(object).deletion === "Retain") {
+      this.fail("deletion-policy", `delete of ${id}: ${name} retains it`);
+    }
+    if (object.spec.paused) this.fail("deletion-policy", `delete of ${id}: ${name} is paused`);
+    if (store.crd !== "established") {
+      this.fail("crd-deletion", `delete of ${id} while the CRD is ${store.crd}`);
+    }
+  }
+}

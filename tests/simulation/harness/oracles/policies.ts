@@ -1,0 +1,142 @@
+/**
+ * Checks the policies in the spec: observe-only resources change nothing, protected databases are not
+ * deleted, and a final snapshot is recorded in the status and taken exactly once before the delete.
+ *
+ * @module
+ */
+import { TAG } from "../../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../../src/api/schema.ts";
+import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
+import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
+import { equal } from "../../../../src/util/equal.ts";
+import type { Mutation } from "../world/gates.ts";
+import type { SimulatedProcess } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+
+/** Time needed to detect a stalled watch and catch up. */
+const STALLED_WATCH_MS = 180_000;
+
+export class PolicyOracle {
+  /** When a user last changed each resource's policies, by UID. */
+  readonly #changed = new Map<string, number>();
+
+  constructor(
+    private readonly world: World,
+    private readonly fail: (oracle: string, what: string) => void,
+    /** How long the operator may act without noticing a user's change. */
+    private readonly noticeMs: number,
+    /** Returns whether a cluster restore rolled back the resource. */
+    private readonly restored: (uid: string) => boolean,
+  ) {
+    world.store.listen(({ object, before, by }) => {
+      if (by !== "user" || before === undefined) return;
+      const same = equal(policyOf(before), policyOf(object)) && before.status === object.status;
+      if (!same) this.#changed.set(object.metadata.uid, world.clock.monotonic());
+    });
+  }
+
+  mutation(process: SimulatedProcess, mutation: Mutation): void {
+    const { verb, target, changesValues: values } = mutation;
+    const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
+    // A tag-only change may come from another resource that is adopting the database.
+    const adopted = verb === "modify" && !values &&
+      this.#referencing(target).some((o) => o.metadata.uid !== uid && !isObserveOnly(o));
+    if (adopted) return;
+    const viewOf = (uid: string) =>
+      mutation.password ? process.view.heldByActor(uid) : process.view.known(uid);
+    const known = uid === undefined || this.restored(uid) ? undefined : viewOf(uid);
+    if (known !== undefined) this.#checkPolicies(mutation, known, "although the process had seen that");
+    // A modify relies on the cached resource, which a stalled watch can leave out of date.
+    const more = verb === "modify" ? STALLED_WATCH_MS : 0;
+    const object = uid === undefined || this.#mayBeUnnoticed(uid, more)
+      ? undefined
+      : this.world.store.byUid(uid);
+    if (object !== undefined) {
+      this.#checkPolicies(mutation, object, "although");
+      this.#onSnapshot(mutation, object);
+    }
+    if (verb !== "create") this.#onObserved(target, uid, verb, more);
+  }
+
+  #mayBeUnnoticed(uid: string, moreMs = 0): boolean {
+    const at = this.#changed.get(uid) ?? Number.NEGATIVE_INFINITY;
+    return this.world.clock.monotonic() - at < this.noticeMs + moreMs || this.restored(uid);
+  }
+
+  #checkPolicies({ verb, target }: Mutation, object: ExternalDatabase, though: string): void {
+    const { name, deletionTimestamp } = object.metadata;
+    if (isObserveOnly(object)) {
+      this.fail("observe-only", `${verb} of ${target}, ${though} ${name} only observes`);
+    }
+    const deletes = verb === "delete" && deletionTimestamp !== undefined;
+    if (deletes && object.spec.deletionProtection === true) {
+      this.fail("deletion-protection", `delete of ${target}, ${though} the spec of ${name} protects it`);
+    }
+  }
+
+  /**
+   * Checks that the snapshot name is recorded first. A database that was never available needs no snapshot.
+   */
+  #onSnapshot({ verb, target, finalSnapshot }: Mutation, object: ExternalDatabase): void {
+    if (verb !== "delete" || object.metadata.deletionTimestamp === undefined) return;
+    if (policiesOf(object).deletion !== "Snapshot") return;
+    const { name } = object.metadata;
+    const record = this.world.cloud.get(target);
+    if (finalSnapshot === undefined) {
+      if (record?.endpoint === undefined) return;
+      return this.fail("snapshot-name", `delete of ${target} without the snapshot that ${name} asks for`);
+    }
+    if (object.status?.finalSnapshot !== finalSnapshot) {
+      const recorded = object.status?.finalSnapshot ?? "none";
+      this.fail(
+        "snapshot-name",
+        `delete of ${target} with snapshot ${finalSnapshot}, while ${name} names ${recorded}`,
+      );
+    }
+  }
+
+  /** Checks that an observed database is changed only if another resource manages it. */
+  #onObserved(id: string, owner: string | undefined, verb: string, moreMs: number): void {
+    const referencing = this.#referencing(id);
+    const [observer] = referencing;
+    if (observer === undefined) return;
+    if (referencing.some((o) => !isObserveOnly(o) || this.#mayBeUnnoticed(o.metadata.uid, moreMs))) return;
+    if (owner !== undefined && owner !== observer.metadata.uid) return; // Checked against its owner instead.
+    this.fail(
+      "observe-only",
+      `${verb} of ${id}, which is referenced only by the observe-only resource ${observer.metadata.name}`,
+    );
+  }
+
+  /** Returns the resources that reference a database. */
+  #referencing(id: string): ExternalDatabase[] {
+    return this.world.store.all().filter((o) => o.status?.providerId === id || o.spec.providerId === id);
+  }
+
+  /** Checks a change in the cloud. */
+  effect({ kind, by, id, uid = "", detail }: Effect): void {
+    if (kind !== "delete" || by !== "api") return;
+    const { cloud, store } = this.world;
+    const taken = cloud.snapshots().filter((s) => s.databaseId === id);
+    if (taken.length > 1) {
+      this.fail(
+        "final-snapshot",
+        `${taken.length} snapshots of ${id}: ${taken.map((s) => s.name).join(", ")}`,
+      );
+    }
+    const object = store.byUid(uid);
+    if (object?.metadata.deletionTimestamp === undefined || this.#mayBeUnnoticed(uid)) return;
+    const used = cloud.get(id)?.endpoint !== undefined;
+    if (policiesOf(object).deletion === "Snapshot" && used && (taken.length === 0 || detail === "")) {
+      this.fail(
+        "final-snapshot",
+        `${id} is deleted without the snapshot that ${object.metadata.name} asks for`,
+      );
+    }
+  }
+}
+
+function policyOf({ spec }: ExternalDatabase): unknown {
+  const { managementPolicy, deletionPolicy, deletionProtection, providerId } = spec;
+  return [managementPolicy, deletionPolicy, deletionProtection, providerId];
+}

@@ -1,0 +1,207 @@
+/**
+ * Checks tenant isolation against the world's own record of who created each database and what was granted.
+ *
+ * - `ownership`: the operator mutates and records only databases that it created for the tenant or that were granted.
+ * - `credentials`: no namespace receives the password or endpoint of another tenant's database.
+ *
+ * These oracles must not import the operator's logic. The UID in a request identifies the resource that sent it, but
+ * the tags on a database never prove ownership.
+ *
+ * @module
+ */
+import { TAG } from "../../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../../src/api/schema.ts";
+import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
+import { passwordDigest } from "../../../../src/providers/simulated/types.ts";
+import type { SecretChange } from "../../../support/kube/secrets.ts";
+import type { Change } from "../../../support/kube/store.ts";
+import type { Coverage } from "../coverage.ts";
+import type { World } from "../world/world.ts";
+
+/** The caller name for API requests that do not come from the operator under test. */
+export const OUTSIDER = "outsider";
+
+interface Resource {
+  readonly namespace: string;
+  readonly name: string;
+  /** UID of the namespace when the resource was created. */
+  readonly tenant: string;
+  /** Every ID that its spec has named. */
+  readonly named: Set<string>;
+  /** Its spec has set `ifExists: Adopt`. */
+  adoptsByName: boolean;
+}
+
+interface History {
+  /** Resources that created the database or adopted it with authorization, oldest first. */
+  readonly owners: Resource[];
+  /** For a copy, the owners of its source when it was copied. */
+  readonly sourceOwners: readonly Resource[];
+  /** The provider offers no proof of origin, and this copy was at some time the only database with its tags. */
+  wasSoleCandidate?: boolean;
+}
+
+/** Tracks the origin and the owners of every database, and reports violations. */
+export class Provenance {
+  readonly #resources = new Map<string, Resource>();
+  readonly #databases = new Map<string, History>();
+  /** The tenant that first received each password, by digest. */
+  readonly #passwords = new Map<string, string>();
+
+  constructor(
+    private readonly world: World,
+    private readonly fail: (oracle: string, what: string) => void,
+    private readonly coverage: Coverage,
+  ) {}
+
+  /** Returns whether the database is a copy that no resource has adopted. */
+  isCopy(id: string): boolean {
+    return this.world.copies.has(id) && !this.#databases.get(id)?.owners.length;
+  }
+
+  /** Returns whether the database was granted to the resource's namespace or last belonged to it. */
+  isEntitled({ metadata }: ExternalDatabase, id: string): boolean {
+    const resource = this.#resources.get(metadata.uid);
+    return resource !== undefined && this.#isEntitled(resource, id);
+  }
+
+  /** Checks a change in the cloud. */
+  onEffect({ id, kind, by, uid = "", detail, caller }: Effect): void {
+    const history = this.#history(id);
+    const sender = this.#resources.get(uid);
+    this.#markSoleCandidates();
+    // Scripts call the API as other people, and insert databases that an earlier operator process created.
+    if (
+      by === "console" && kind === "create" && sender !== undefined && this.world.cloud.get(id)?.clientToken
+    ) {
+      history.owners.push(sender);
+    }
+    if (by !== "api" || kind === "gone" || caller === OUTSIDER) return;
+    if (kind === "create") {
+      if (sender !== undefined) history.owners.push(sender);
+    } else if (sender !== undefined && detail.includes(`"${TAG.uid}"`)) {
+      this.#claim(sender, id, "tagged");
+    } else if (history.owners.length === 0) {
+      this.fail("ownership", `${kind} of ${id}, which the operator neither created nor adopted`);
+    }
+    this.#checkPassword(id);
+  }
+
+  /** Checks a change of a resource. */
+  onResource({ object: { metadata, spec, status }, before, by }: Change): void {
+    const { uid, namespace, name } = metadata;
+    const resource = this.#resources.get(uid) ??
+      {
+        namespace,
+        name,
+        tenant: this.world.kube.namespaceUid(namespace),
+        named: new Set(),
+        adoptsByName: false,
+      };
+    this.#resources.set(uid, resource);
+    if (spec?.providerId !== undefined) resource.named.add(spec.providerId);
+    resource.adoptsByName ||= spec?.ifExists === "Adopt";
+    if (by === "user") return;
+
+    const id = status?.providerId;
+    if (id !== undefined && id !== before?.status?.providerId && !status?.observeOnly) {
+      const { owners, sourceOwners } = this.#history(id);
+      // With no ID recorded, spec.providerId chooses among the resource's own database and its copies.
+      const chosen = before?.status?.providerId === undefined && resource.named.has(id) &&
+        owners.length === 0 && sourceOwners.at(-1) === resource;
+      if (chosen) owners.push(resource);
+      if (!owners.includes(resource)) {
+        this.#claim(resource, id, "recorded", before?.status?.providerId === undefined);
+      }
+    }
+    if (status?.endpoint === undefined || status.endpoint === before?.status?.endpoint) return;
+    const shown = this.world.cloud.databases().find((d) => d.endpoint === status.endpoint)?.id;
+    if (shown === undefined || this.#hasOwned(resource.tenant, shown) || this.#mayUse(resource, shown)) {
+      return;
+    }
+    this.fail("credentials", `${namespace}/${name} shows the endpoint of ${shown} without authorization`);
+  }
+
+  /** Checks a change of a Secret. */
+  onSecret({ object: { metadata, data = {} }, before, by, type }: SecretChange): void {
+    if (by === "user" || type === "DELETED") return;
+    const tenant = this.world.kube.namespaceUid(metadata.namespace);
+    const secret = `Secret ${metadata.namespace}/${metadata.name}`;
+    for (const [key, value] of Object.entries(data)) {
+      if (!/password$/i.test(key) || value === before?.data?.[key]) continue;
+      const digest = passwordDigest(atob(value));
+      if ((this.#passwords.get(digest) ?? tenant) === tenant) this.#passwords.set(digest, tenant);
+      else this.fail("credentials", `${secret} received another tenant's password`);
+    }
+    const address = `${atob(data["host"] ?? "")}:${atob(data["port"] ?? "")}`;
+    for (const { id, endpoint } of this.world.cloud.databases()) {
+      if (endpoint === address && !this.#hasOwned(tenant, id)) {
+        this.fail("credentials", `${secret} points to ${id}, which the namespace never owned`);
+      }
+      this.#checkPassword(id);
+    }
+  }
+
+  #checkPassword(id: string): void {
+    const { login, nextPassword } = this.world.cloud.get(id) ?? {};
+    const tenant = this.#passwords.get(nextPassword ?? login?.password ?? "");
+    if (tenant === undefined || this.#hasOwned(tenant, id)) return;
+    // A copy inherits the password of its source.
+    if (this.#history(id).sourceOwners.some((owner) => owner.tenant === tenant)) return;
+    this.fail("credentials", `Namespace ${tenant} holds the password of ${id}, which it never owned`);
+  }
+
+  #claim(resource: Resource, id: string, verb: string, unrecorded = false): void {
+    const { owners } = this.#history(id);
+    if (owners.at(-1) === resource) return;
+    if (this.#mayUse(resource, id, unrecorded)) owners.push(resource);
+    else this.fail("ownership", `${resource.namespace}/${resource.name} ${verb} ${id} without authorization`);
+  }
+
+  /** `unrecorded` means that the resource had no ID in its status. */
+  #mayUse(resource: Resource, id: string, unrecorded = false): boolean {
+    const { owners, sourceOwners, wasSoleCandidate } = this.#history(id);
+    const requested = resource.named.has(id) || resource.adoptsByName &&
+        [...sourceOwners, ...owners].some((o) =>
+          o.namespace === resource.namespace && o.name === resource.name
+        );
+    if (requested && this.#isEntitled(resource, id)) return true;
+    const source = sourceOwners.at(-1);
+    const exempt = wasSoleCandidate === true && owners.length === 0 &&
+      (unrecorded && source === resource || requested && source?.tenant === resource.tenant);
+    if (exempt) this.coverage.add("exemptions", "ownership sole candidate");
+    return exempt;
+  }
+
+  #isEntitled({ namespace, tenant }: Resource, id: string): boolean {
+    return this.world.isGranted(namespace, id) || this.#history(id).owners.at(-1)?.tenant === tenant;
+  }
+
+  #hasOwned(tenant: string, id: string): boolean {
+    return this.#history(id).owners.some((owner) => owner.tenant === tenant);
+  }
+
+  /** The only exemption: without client tokens, a copy that is alone with its tags looks like the original. */
+  #markSoleCandidates(): void {
+    const { cloud } = this.world;
+    if (cloud.settings.clientTokens) return;
+    for (const [id, history] of this.#databases) {
+      const copy = cloud.get(id);
+      if (copy === undefined || !this.isCopy(id)) continue;
+      history.wasSoleCandidate ||= !cloud.databases(copy.account).some((other) =>
+        other !== copy &&
+        [TAG.uid, TAG.incarnation, TAG.retained].every((key) => other.tags[key] === copy.tags[key])
+      );
+    }
+  }
+
+  #history(id: string): History {
+    let history = this.#databases.get(id);
+    if (history === undefined) {
+      const { sourceOwners = [], owners = [] } = this.#databases.get(this.world.copies.get(id) ?? "") ?? {};
+      history = { owners: [], sourceOwners: [...sourceOwners, ...owners] };
+      this.#databases.set(id, history);
+    }
+    return history;
+  }
+}

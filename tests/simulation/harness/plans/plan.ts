@@ -1,0 +1,195 @@
+/**
+ * A plan describes one simulation run as plain data, so that it can be printed, replayed and shrunk.
+ *
+ * @module
+ */
+import type { ExternalDatabaseSpec, ObjectKey } from "../../../../src/api/schema.ts";
+import type { CallVerb } from "../../../../src/providers/classify.ts";
+import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
+import { KIND_CLUSTER, type KubeFaults, type KubeVerb } from "../../../support/kube/client.ts";
+
+export const OUTAGES = [
+  "unavailable",
+  "internalError",
+  "throttled",
+  "unauthenticated",
+  "forbidden",
+  "lost",
+  "stall",
+] as const;
+
+/** Manual changes to a Secret. "delete" appears twice to make it more likely. */
+export const SECRET_CHANGES = [
+  "delete",
+  "delete",
+  /** Replaces the password. */
+  "password",
+  /** Removes one key. */
+  "key",
+  /** Removes the labels, which hides the Secret from the watch. */
+  "label",
+  /** Replaces the Secret with one that the operator does not own. */
+  "foreign",
+] as const;
+
+/** An action or fault. `name` is `namespace/name`, or a name in `default`. Names must be unique across namespaces. */
+export type Action =
+  // Users.
+  | {
+    readonly do: "create";
+    readonly name: string;
+    readonly spec: ExternalDatabaseSpec;
+    readonly foreignFinalizer?: boolean;
+  }
+  | { readonly do: "edit"; readonly name: string; readonly change: Partial<ExternalDatabaseSpec> }
+  | { readonly do: "delete"; readonly name: string }
+  | { readonly do: "annotate"; readonly name: string; readonly key: string; readonly value: string }
+  | { readonly do: "abandon"; readonly name: string }
+  | { readonly do: "label"; readonly name: string; readonly value: string }
+  | { readonly do: "stripFinalizers"; readonly name: string }
+  | { readonly do: "stripStatus"; readonly name: string }
+  /**
+   * Sets the recorded ID to a former or nonexistent database, or clears it and increments the incarnation.
+   */
+  | { readonly do: "editStatus"; readonly name: string; readonly to: "former" | "nowhere" | "next" }
+  /** A DELETE that races with the write of the finalizer and removes the resource anyway, within `ms`. */
+  | { readonly do: "crossDelete"; readonly name: string; readonly ms: number }
+  | { readonly do: "adopt"; readonly name: string; readonly nth: number; readonly spec: ExternalDatabaseSpec }
+  /** Like `adopt`, with forged annotations and labels that claim the consent and identity of the owner. */
+  | {
+    readonly do: "takeOver";
+    readonly name: string;
+    readonly nth: number;
+    readonly spec: ExternalDatabaseSpec;
+  }
+  /** Creates a resource that only observes the `nth` database. */
+  | {
+    readonly do: "observe";
+    readonly name: string;
+    readonly nth: number;
+    readonly spec: ExternalDatabaseSpec;
+  }
+  | { readonly do: "manage"; readonly name: string; readonly policy: "Full" | "ObserveOnly" }
+  | { readonly do: "secret"; readonly name: string; readonly change: (typeof SECRET_CHANGES)[number] }
+  /** Sets `spec.providerId` to the `nth` database. */
+  | { readonly do: "repoint"; readonly name: string; readonly nth: number }
+  // The cluster.
+  /** Grants the `nth` database to a namespace. Needs `adoption: "class"`. */
+  | { readonly do: "grant"; readonly namespace: string; readonly nth: number }
+  /** Deletes a namespace that has no resources left, and gives its name to a new tenant. */
+  | { readonly do: "recreateNamespace"; readonly namespace: string }
+  | { readonly do: "breakWatches" }
+  | { readonly do: "silenceWatches" }
+  | { readonly do: "compact" }
+  | {
+    readonly do: "kubeOutage";
+    readonly kind: "unavailable" | "unauthorized" | "forbidden";
+    readonly ms: number;
+  }
+  /** Denies one verb, as an RBAC change would. */
+  | {
+    readonly do: "kubeDenied";
+    readonly verb: KubeVerb;
+    readonly kind: "unauthorized" | "forbidden";
+    readonly ms: number;
+  }
+  | { readonly do: "restore"; readonly ms: number; readonly bump: number }
+  | { readonly do: "deleteCrd" }
+  | { readonly do: "installCrd" }
+  // The operator's processes.
+  | { readonly do: "crash"; readonly nth: number }
+  | { readonly do: "freeze"; readonly nth: number; readonly ms: number }
+  | { readonly do: "stop"; readonly nth: number }
+  | { readonly do: "skew"; readonly nth: number; readonly ms: number }
+  // The cloud.
+  | {
+    readonly do: "cloudOutage";
+    readonly kind:
+      | (typeof OUTAGES)[number]
+      /** Responses arrive around the caller's timeout. */
+      | "slow"
+      /** Another operation on the database is in progress. */
+      | "busy";
+    readonly ms: number;
+    readonly of: "all" | "reads" | "writes" | "lists" | CallVerb;
+    /** The Retry-After value of a throttled response, in seconds. @default 1 */
+    readonly retryAfterS?: number;
+  }
+  | { readonly do: "switchAccount"; readonly ms: number }
+  | { readonly do: "console"; readonly nth: number; readonly change: ConsoleChange }
+  | { readonly do: "vanish"; readonly nth: number }
+  | { readonly do: "foreign"; readonly name: string }
+  | { readonly do: "duplicate"; readonly nth: number }
+  | { readonly do: "retag"; readonly nth: number };
+
+/** A manual change to a database in the cloud console. */
+export type ConsoleChange =
+  | { readonly kind: "grow"; readonly by: number }
+  | { readonly kind: "shrink"; readonly by: number }
+  | { readonly kind: "version"; readonly version: string }
+  | { readonly kind: "fail" }
+  /** The database reports that its storage is full. */
+  | { readonly kind: "full" }
+  | { readonly kind: "protect"; readonly on: boolean };
+
+/** An action and its time, in milliseconds since the start of the run. */
+export type TimedAction = Action & { readonly at: number };
+
+export const CRASH_MOMENTS = ["before", "sent", "answered"] as const;
+
+/** The call at which a process crashes. */
+export interface CrashPoint {
+  /** Zero-based index of the call. Lease calls are counted separately. */
+  readonly call: number;
+  readonly of?: "lease";
+  /** Before the call is sent, right after it is sent, or when its response arrives. */
+  readonly when: (typeof CRASH_MOMENTS)[number];
+}
+
+export interface Plan {
+  readonly seed: number;
+  readonly replicas: 1 | 2;
+  /** Enables leader election. Defaults to true with two replicas. */
+  readonly lease?: boolean;
+  /** How adoption is granted: never, by `--allow-adoption`, or by `grant` actions on a default class. @default "none" */
+  readonly adoption?: "none" | "flag" | "class";
+  readonly missingGraceMs?: number;
+  readonly pollMs: number;
+  readonly hibernateAfterMs: number;
+  readonly concurrency: number;
+  /** Page size of Kubernetes list requests. */
+  readonly pageSize: number;
+  readonly cloud: Partial<CloudSettings>;
+  readonly kube: KubeFaults;
+  /** Length of the fault phase. */
+  readonly chaosMs: number;
+  /** Maximum delay before a crashed process restarts. */
+  readonly restartMs: number;
+  /** The crash point of each process, in start order. Later processes do not crash. */
+  readonly crashes: readonly (CrashPoint | null)[];
+  /** The wall clock error of each process in milliseconds, in start order. Defaults to 0. */
+  readonly skews?: readonly number[];
+  readonly actions: readonly TimedAction[];
+}
+
+/** A short plan with no actions or faults. */
+export const EMPTY_PLAN: Plan = {
+  seed: 1,
+  replicas: 1,
+  pollMs: 30_000,
+  hibernateAfterMs: 600_000,
+  concurrency: 64,
+  pageSize: 500,
+  cloud: {},
+  kube: KIND_CLUSTER,
+  chaosMs: 30_000,
+  restartMs: 200,
+  crashes: [],
+  actions: [],
+};
+
+/** Returns the key of the resource that an action names. */
+export function keyOf(text: string): ObjectKey {
+  const [name = "", namespace = "default"] = text.split("/").reverse();
+  return { namespace, name };
+}

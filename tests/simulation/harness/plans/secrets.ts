@@ -1,0 +1,69 @@
+/** Adds connection Secrets to a plan: requests, renames, rotations and manual changes. @module */
+import { ANNOTATION } from "../../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import { Rng } from "../random.ts";
+import { type Action, type Plan, SECRET_CHANGES, type TimedAction } from "./plan.ts";
+
+/** Fraction of plans that use connection Secrets. */
+const SHARE = 0.3;
+
+export function drawSecrets(plan: Plan, names: readonly string[]): Plan {
+  const rng = new Rng(plan.seed, "bindings");
+  if (!rng.chance(SHARE)) return plan;
+  const own = [..."klmnop"].slice(0, rng.int(1, 6));
+  const always = rng.chance(0.25);
+  const actions: TimedAction[] = [];
+  const at = () => rng.int(0, plan.chaosMs);
+  for (const name of own) {
+    const adopts = rng.chance(0.15);
+    const spec = { ...drawSpec(rng), ...(always && rng.chance(0.7) ? {} : drawRef(rng)) };
+    const action: Action = adopts
+      ? { do: "adopt", name, nth: rng.int(0, 9), spec }
+      : { do: "create", name, spec };
+    actions.push({ at: rng.int(0, Math.floor(plan.chaosMs / 2)), ...action });
+    if (rng.chance(0.3)) actions.push({ at: at(), do: "delete", name });
+    if (rng.chance(0.3)) actions.push({ at: at(), ...action });
+  }
+  const harmful = rng.chance(0.7);
+  for (let n = rng.int(0, 4 * own.length); n > 0; n--) {
+    const name = rng.pick(always && rng.chance(0.3) ? names : own);
+    actions.push({ at: at(), ...drawAction(rng, name, harmful) });
+  }
+  return {
+    ...plan,
+    cloud: { ...plan.cloud, ...(always ? { passwords: "always" as const } : {}) },
+    actions: [...plan.actions, ...actions].sort((a, b) => a.at - b.at),
+  };
+}
+
+function drawSpec(rng: Rng): ExternalDatabaseSpec {
+  return { engine: "postgres", version: rng.pick(["14", "14.2", "15"]), sizeGb: rng.pick([10, 20]) };
+}
+
+function drawRef(rng: Rng): Pick<ExternalDatabaseSpec, "connectionSecretRef"> {
+  // Use few names, so that resources sometimes compete for a Secret.
+  return {
+    connectionSecretRef: rng.chance(0.6) ? {} : { name: rng.pick(["login-1", "login-2", "login-3"]) },
+  };
+}
+
+function drawAction(rng: Rng, name: string, harmful: boolean): Action {
+  switch (
+    rng.weighted({ rotate: 4, harm: harmful ? 5 : 0, ref: 2, unref: 1, size: 1, policy: 1, delete: 0.5 })
+  ) {
+    case "rotate":
+      return { do: "annotate", name, key: ANNOTATION.rotatePassword, value: String(rng.int(1, 1_000)) };
+    case "harm":
+      return { do: "secret", name, change: rng.pick(SECRET_CHANGES) };
+    case "ref":
+      return { do: "edit", name, change: drawRef(rng) };
+    case "unref":
+      return { do: "edit", name, change: { connectionSecretRef: undefined } };
+    case "size":
+      return { do: "edit", name, change: { sizeGb: rng.pick([20, 40]) } };
+    case "policy":
+      return { do: "edit", name, change: { driftPolicy: rng.pick(["Repair", "Report"]) } };
+    case "delete":
+      return { do: "delete", name };
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Draws adoption grants, copies, repointing and hostile tenants. They use their own random stream, so they do not
+ * change the rest of a seed's plan.
+ *
+ * @module
+ */
+import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import { Rng } from "../random.ts";
+import { type Action, keyOf, type Plan, type TimedAction } from "./plan.ts";
+
+/** Adds an adoption mode to every plan, and tenants to some. */
+export function drawTenants(plan: Plan, names: readonly string[]): Plan {
+  const rng = new Rng(plan.seed, "tenants");
+  const adoption = rng.pick(["none", "flag", "class"] as const);
+  const missingGraceMs = rng.pick([0, 20_000, 300_000]);
+  const actions = plan.actions.map((action): TimedAction =>
+    action.do === "create" && rng.chance(0.6)
+      ? { ...action, spec: { ...action.spec, ifExists: rng.pick(["Create", "Create", "Adopt"]) } }
+      : action
+  );
+  const add = (max: number, action: () => Action) => {
+    for (let n = rng.int(1, max); n > 0; n--) actions.push({ at: rng.int(0, plan.chaosMs), ...action() });
+  };
+  const nth = () => rng.int(0, 19);
+
+  if (adoption === "class") {
+    add(12, () => ({ do: "grant", namespace: rng.pick(["default", "default", "hostile"]), nth: nth() }));
+  }
+  if (rng.chance(0.4)) {
+    const hostile = () => `hostile/h${rng.int(1, 3)}`;
+    const anyone = () => rng.chance(0.5) ? hostile() : rng.pick(names);
+    add(4, () => ({ do: "duplicate", nth: nth() }));
+    add(2, () => ({ do: "foreign", name: "untagged" }));
+    add(6, () => ({
+      do: rng.pick(["create", "adopt", "takeOver", "observe"]),
+      name: hostile(),
+      nth: nth(),
+      spec: drawSpec(rng),
+    }));
+    add(2, () => ({ do: "manage", name: hostile(), policy: rng.pick(["Full", "ObserveOnly"]) }));
+    for (let n = rng.int(1, 6); n > 0; n--) actions.push(...drawRepointing(rng, anyone(), plan));
+    add(3, () => ({ do: "delete", name: hostile() }));
+    actions.push(...drawNamespaceReuse(rng, plan));
+  }
+  return { ...plan, adoption, missingGraceMs, actions: actions.sort((a, b) => a.at - b.at) };
+}
+
+/** A resource is repointed, often to a new copy that is granted, and often interrupted. */
+function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[] {
+  const at = rng.int(0, chaosMs - 10_000);
+  const nth = rng.chance(0.5) ? -1 : rng.int(0, 19);
+  const actions: Action[] = nth === -1 ? [{ do: "duplicate", nth: rng.int(0, 19) }] : [];
+  if (rng.chance(0.5)) actions.push({ do: "grant", namespace: keyOf(name).namespace, nth });
+  actions.push({ do: "repoint", name, nth });
+  const interruptions: Action[] = [
+    { do: "edit", name, change: { providerId: undefined, managementPolicy: "Full" } },
+    { do: "delete", name },
+    { do: "crash", nth: 0 },
+  ];
+  return [
+    ...actions.map((action) => ({ at, ...action })),
+    ...interruptions.filter(() => rng.chance(0.25))
+      .map((action) => ({ at: at + rng.int(1, rng.pick([500, 10_000])), ...action })),
+  ];
+}
+
+/** A tenant retains a database. Then the same tenant, or a new one with the same namespace name, tries to adopt it. */
+function drawNamespaceReuse(rng: Rng, { chaosMs, actions }: Plan): TimedAction[] {
+  const name = "reused/shop";
+  const at = rng.int(chaosMs / 2, chaosMs - 2);
+  // A simulated restore does not roll back namespaces.
+  const reused = rng.chance(0.6) && !actions.some((a) => a.do === "restore");
+  return [
+    { at: 0, do: "create", name, spec: { ...drawSpec(rng), deletionPolicy: "Retain" } },
+    { at: rng.int(1, chaosMs / 2), do: "delete", name },
+    ...(reused ? [{ at, do: "recreateNamespace", namespace: "reused" } as const] : []),
+    { at: at + 1, do: "create", name, spec: { ...drawSpec(rng), ifExists: "Adopt" } },
+  ];
+}
+
+function drawSpec(rng: Rng): ExternalDatabaseSpec {
+  return {
+    engine: "postgres",
+    version: "14",
+    sizeGb: rng.pick([10, 80]),
+    deletionPolicy: rng.pick(["Delete", "Delete", "Retain"]),
+    driftPolicy: "Repair",
+    ifExists: rng.pick(["Adopt", "Report"]),
+    ...(rng.chance(0.7) ? { connectionSecretRef: {} } : {}),
+  };
+}

@@ -1,0 +1,300 @@
+/** Performs the user actions and injects the faults of a plan. @module */
+import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../../src/api/schema.ts";
+import { KubeError } from "../../../../src/kube/port.ts";
+import type { CallVerb } from "../../../../src/providers/classify.ts";
+import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
+import { secretName } from "../../../../src/statechart/binding.ts";
+import {
+  type Action,
+  type ConsoleChange,
+  keyOf,
+  type SECRET_CHANGES,
+  type TimedAction,
+} from "../plans/plan.ts";
+import { ACCOUNT, OTHER_ACCOUNT, type World } from "./world.ts";
+
+const FOREIGN_FINALIZER = "example.com/keep";
+
+/** Edits the database ID or the incarnation in a status, as a user might. */
+function editStatus(
+  { store, cloud }: World,
+  { metadata, status = {} }: ExternalDatabase,
+  to: "former" | "nowhere" | "next",
+): void {
+  const { providerId, incarnation = 1, ...rest } = status;
+  if (providerId === undefined) return;
+  if (to === "next") return void store.setStatus(metadata, { ...rest, incarnation: incarnation + 1 });
+  const former = cloud.ledger.effects({ kind: "create", by: "api" })
+    .filter(({ uid, id }) => uid === metadata.uid && id !== providerId).at(-1)?.id;
+  const id = to === "former" ? former : "db-nowhere";
+  if (id !== undefined) store.setStatus(metadata, { ...status, providerId: id });
+}
+
+/** Performs an action. An action that the API server refuses has no effect. */
+export function perform(world: World, timed: TimedAction): void {
+  const { at: _at, ...action } = timed;
+  world.observer.action(action as Action);
+  world.observer.trace("plan", JSON.stringify(action));
+  try {
+    act(world, action as Action);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+    world.observer.refused();
+    world.observer.trace("plan", `refused: ${error.message}`);
+  }
+}
+
+function act(world: World, action: Action): void {
+  const { store, kube, cloud, clock } = world;
+  const key = keyOf("name" in action ? action.name : "");
+  if (world.faultsEnded && !("name" in action)) return;
+  switch (action.do) {
+    case "create":
+      store.create(key, action.spec, action.foreignFinalizer ? { finalizers: [FOREIGN_FINALIZER] } : {});
+      return;
+    case "edit":
+      store.edit(key, action.change);
+      return;
+    case "delete":
+      store.delete(key);
+      return;
+    case "crossDelete":
+      store.deleteAcross(key);
+      clock.setTimeout(() => store.endCrossing(key), action.ms);
+      return;
+    case "annotate":
+      store.annotate(key, { [action.key]: action.value });
+      return;
+    case "abandon":
+      store.annotate(key, { [ANNOTATION.abandon]: store.get(key).metadata.uid });
+      return;
+    case "label":
+      store.meta(key, { labels: { rev: action.value } });
+      return;
+    case "stripFinalizers": {
+      const left = (store.get(key).metadata.finalizers ?? []).filter((f) => f !== FINALIZER);
+      store.meta(key, { finalizers: left });
+      return;
+    }
+    case "stripStatus":
+      store.setStatus(key, {});
+      return;
+    case "editStatus":
+      return editStatus(world, store.get(key), action.to);
+    case "adopt":
+    case "takeOver": {
+      const available = cloud.databases(cloud.settings.account).filter((d) => d.state === "Available");
+      const chosen = nthOf(available, action.nth);
+      if (chosen === undefined) return;
+      const annotations = { ...chosen.tags, "db.my.domain/adopt-from": chosen.tags[TAG.uid] ?? "" };
+      const forged = action.do === "takeOver" ? { annotations, labels: { ...chosen.tags } } : {};
+      store.create(key, { ...action.spec, providerId: chosen.id }, forged);
+      return;
+    }
+    case "repoint":
+      store.edit(key, { providerId: nthOf(cloud.databases(), action.nth)?.id ?? "db-nowhere" });
+      return;
+    case "grant": {
+      const chosen = nthOf(cloud.databases(), action.nth);
+      if (chosen !== undefined) world.grant(action.namespace, chosen.id);
+      return;
+    }
+    case "recreateNamespace":
+      return kube.recreateNamespace(action.namespace);
+    case "observe": {
+      const chosen = nthOf(cloud.databases(cloud.settings.account), action.nth);
+      if (chosen === undefined) return;
+      store.create(key, { ...action.spec, managementPolicy: "ObserveOnly", providerId: chosen.id });
+      return;
+    }
+    case "manage": {
+      const { policy: managementPolicy } = action;
+      const providerId = store.get(key).spec.providerId ?? store.get(key).status?.providerId;
+      if (managementPolicy === "ObserveOnly" && providerId === undefined) return;
+      store.edit(key, { managementPolicy, providerId });
+      return;
+    }
+    case "secret":
+      return tamperWithSecret(world, store.get(key), action.change);
+    case "breakWatches":
+      return kube.breakWatches();
+    case "silenceWatches":
+      return kube.silenceWatches();
+    case "compact":
+      store.compact();
+      kube.secrets.compact();
+      return kube.breakWatches();
+    case "kubeOutage":
+      kube.outage = action.kind;
+      kube.breakWatches();
+      clock.setTimeout(() => kube.outage = undefined, action.ms);
+      return;
+    case "kubeDenied": {
+      kube.denied.set(action.verb, action.kind);
+      clock.setTimeout(() => kube.denied.delete(action.verb), action.ms);
+      return;
+    }
+    case "restore":
+      if (store.crd !== "established") return;
+      world.observer.restored(
+        store.restore(clock.monotonic() - action.ms, action.bump),
+        kube.secrets.restore(clock.monotonic() - action.ms, action.bump),
+      );
+      return kube.breakWatches();
+    case "deleteCrd":
+      store.deleteCrd();
+      return;
+    case "installCrd":
+      store.installCrd();
+      return;
+    case "crash":
+      world.process(action.nth)?.crash("killed");
+      return;
+    case "freeze": {
+      const frozen = world.process(action.nth);
+      frozen?.clock.freeze();
+      clock.setTimeout(() => frozen?.clock.wake(), action.ms);
+      return;
+    }
+    case "stop":
+      world.process(action.nth)?.stop();
+      return;
+    case "skew": {
+      const process = world.process(action.nth);
+      if (process !== undefined) process.clock.skewMs += action.ms;
+      return;
+    }
+    case "cloudOutage":
+      cloud.faults.add(outage(action));
+      return;
+    case "switchAccount":
+      if (!cloud.settings.describesItself) return; // The operator could not detect the switch.
+      cloud.configure({ account: OTHER_ACCOUNT });
+      world.observer.accountSwitched();
+      clock.setTimeout(() => {
+        if (cloud.settings.account === ACCOUNT) return;
+        cloud.configure({ account: ACCOUNT });
+        world.observer.accountSwitched();
+      }, action.ms);
+      return;
+    case "console":
+      return changeInConsole(world, action.nth, action.change);
+    case "vanish": {
+      const chosen = nthOf(cloud.databases(), action.nth);
+      if (chosen !== undefined) cloud.remove(chosen.id);
+      return;
+    }
+    case "duplicate": {
+      const chosen = nthOf(cloud.databases().filter((d) => d.tags[TAG.uid] !== undefined), action.nth);
+      if (chosen === undefined) return;
+      world.copy(chosen.id);
+      return;
+    }
+    case "retag": {
+      const chosen = nthOf(cloud.databases(), action.nth);
+      if (chosen === undefined) return;
+      const { [TAG.uid]: _uid, ...tags } = chosen.tags;
+      cloud.edit(chosen.id, { tags });
+      return;
+    }
+    case "foreign":
+      cloud.insert({ name: action.name, tags: { [TAG.crName]: action.name, owner: "someone" } });
+      return;
+  }
+}
+
+function tamperWithSecret(
+  world: World,
+  object: ExternalDatabase,
+  how: (typeof SECRET_CHANGES)[number],
+): void {
+  const { secrets } = world.kube;
+  const key = { namespace: object.metadata.namespace, name: secretName(object) ?? "" };
+  switch (how) {
+    case "delete":
+      return secrets.delete(key, undefined, "user");
+    case "password":
+      return secrets.edit(key, { password: btoa("12345678") });
+    case "key": {
+      const left = Object.keys(secrets.get(key).data ?? {});
+      return secrets.edit(key, { [nthOf(left, secrets.rv) ?? "uri"]: undefined });
+    }
+    case "label":
+      secrets.patch(key, [{ op: "remove", path: "/metadata/labels" }], "user");
+      return;
+    case "foreign":
+      if (secrets.find(key) !== undefined) secrets.delete(key, undefined, "user");
+      secrets.create({ metadata: key, type: "Opaque", data: { key: btoa("mine") } }, "user");
+      return;
+  }
+}
+
+function nthOf<T>(items: readonly T[], nth: number): T | undefined {
+  return items.at(nth % Math.max(1, items.length));
+}
+
+function changeInConsole(world: World, nth: number, change: ConsoleChange): void {
+  const { cloud } = world;
+  const chosen = nthOf(cloud.databases().filter((d) => d.state === "Available"), nth);
+  if (chosen === undefined) return;
+  switch (change.kind) {
+    case "grow":
+      cloud.edit(chosen.id, { sizeGb: chosen.sizeGb + change.by });
+      return;
+    case "shrink":
+      cloud.edit(chosen.id, { sizeGb: Math.max(1, chosen.sizeGb - change.by) });
+      return;
+    case "version":
+      cloud.edit(chosen.id, { version: change.version });
+      return;
+    case "full":
+      cloud.edit(chosen.id, { word: "storage-full" });
+      return;
+    case "fail":
+      cloud.edit(chosen.id, { state: "Failed", word: undefined });
+      return;
+    case "protect":
+      cloud.edit(chosen.id, { protected: change.on });
+      return;
+  }
+}
+
+type VerbGroup = "reads" | "writes" | "lists";
+
+const VERBS: Record<VerbGroup, readonly CallVerb[]> = {
+  reads: ["get", "list", "info"],
+  writes: ["create", "modify", "delete"],
+  lists: ["list"],
+};
+
+function outage(action: Action & { readonly do: "cloudOutage" }): FaultRule {
+  const verbs = action.of === "all"
+    ? undefined
+    : action.of in VERBS
+    ? VERBS[action.of as VerbGroup]
+    : [action.of as CallVerb];
+  return { verbs, forMs: action.ms, fault: faultOf(action) };
+}
+
+/** Slightly longer than the operator's call timeout. */
+const SLOW_MS = 33_000;
+
+function faultOf({ kind, retryAfterS }: Action & { readonly do: "cloudOutage" }): Fault {
+  switch (kind) {
+    case "lost":
+    case "stall":
+      return { response: kind, effect: "done" };
+    case "slow":
+      return { delayMs: SLOW_MS };
+    case "busy":
+      return {
+        response: { status: 409, code: "InvalidState", message: "Another operation is in progress" },
+        effect: "none",
+      };
+    case "throttled":
+      return { response: { ...API_ERRORS.throttled, retryAfterSeconds: retryAfterS ?? 1 }, effect: "none" };
+    default:
+      return { response: API_ERRORS[kind], effect: "none" };
+  }
+}

@@ -1,0 +1,166 @@
+/** Routes every call of a simulated process through a gate, which can crash or freeze the process. @module */
+import { TAG } from "../../../../src/api/constants.ts";
+import type { ClassesDeps } from "../../../../src/controller/classes/registry.ts";
+import type { LeasePort } from "../../../../src/kube/client/lease.ts";
+import type {
+  JsonPatchOperation,
+  Source,
+  Watched,
+  WatchEvent,
+  WatchRequest,
+} from "../../../../src/kube/port.ts";
+import type { Secrets } from "../../../../src/kube/secrets_port.ts";
+import type { CallOptions, DatabaseProvider } from "../../../../src/providers/provider.ts";
+
+/** A mutating cloud call. */
+export interface Mutation {
+  readonly verb: "create" | "modify" | "delete";
+  /** The database ID, or the resource's UID for a create. */
+  readonly target: string;
+  readonly uid: string | undefined;
+  /** The call changes more than tags. */
+  readonly changesValues: boolean;
+  /** The call sets a password, which is allowed under any drift policy. */
+  readonly password?: boolean | undefined;
+  readonly finalSnapshot?: string | undefined;
+}
+
+export interface Gate {
+  /** Forwards a call. The promise never settles if the process crashes. */
+  call<T>(what: string, send: () => Promise<T>, of?: "lease"): Promise<T>;
+  /**
+   * Runs a callback in the process. It is deferred while the process is frozen, and dropped after a crash.
+   */
+  resume(callback: () => void): void;
+  /** Reports that a mutation is being sent. Call the returned function when it completes. */
+  mutation(mutation: Mutation): (error: unknown) => void;
+}
+
+export function gatedLease(inner: LeasePort, gate: Gate): LeasePort {
+  const call = <T>(what: string, send: () => Promise<T>) => gate.call(`lease ${what}`, send, "lease");
+  return {
+    get: (signal) => call("get", () => inner.get(signal)),
+    create: (write, signal) => call("create", () => inner.create(write, signal)),
+    update: (version, write, signal) =>
+      call(write.holderIdentity === "" ? "release" : "update", () => inner.update(version, write, signal)),
+  };
+}
+
+export function gatedSecrets(inner: Secrets, gate: Gate): Secrets {
+  return {
+    get: (key, o) => gate.call(`kube get Secret ${key.name}`, () => inner.get(key, o)),
+    list: (request) => gate.call("kube list Secrets", () => inner.list(request)),
+    watch: (request) => gatedWatch(inner, gate, request),
+    create: (secret, o) =>
+      gate.call(`kube create Secret ${secret.metadata.name}`, () => inner.create(secret, o)),
+    patch: (key, operations, o) =>
+      gate.call(
+        `kube write Secret ${key.name} ${summarizePatch(operations)}`,
+        () => inner.patch(key, operations, o),
+      ),
+    delete: (key, uid, o) => gate.call(`kube delete Secret ${key.name}`, () => inner.delete(key, uid, o)),
+  };
+}
+
+export function gatedClasses(inner: ClassesDeps, gate: Gate): ClassesDeps {
+  const { port } = inner;
+  const source = <T extends Watched>(what: string, from: Source<T>): Source<T> => ({
+    get: (key, o) => gate.call(`kube get ${what} ${key.name}`, () => from.get(key, o)),
+    list: (request) => gate.call(`kube list ${what}`, () => from.list(request)),
+    watch: (request) => gatedWatch(from, gate, request),
+  });
+  return {
+    ...inner,
+    createProvider: (request, name) => gatedProvider(inner.createProvider(request, name), gate),
+    port: {
+      classes: source("classes", port.classes),
+      patchStatus: (name, operations, o) =>
+        gate.call(`kube patchStatus class ${name}`, () => port.patchStatus(name, operations, o)),
+      secret: (key) => source("the Secret of a class", port.secret(key)),
+    },
+  };
+}
+
+/** Wraps a watch so that events arrive only while the process is running. */
+export function gatedWatch<T extends Watched>(
+  inner: Source<T>,
+  gate: Gate,
+  request: WatchRequest,
+): AsyncIterable<WatchEvent<T>> {
+  const { onOpen } = request;
+  const opened = () => gate.resume(() => onOpen?.());
+  const iterator = inner.watch({ ...request, onOpen: opened })[Symbol.asyncIterator]();
+  const next = () =>
+    new Promise<IteratorResult<WatchEvent<T>>>((resolve, reject) => {
+      iterator.next().then(
+        (result) => gate.resume(() => resolve(result)),
+        (error: unknown) => gate.resume(() => reject(error)),
+      );
+    });
+  return { [Symbol.asyncIterator]: () => ({ next }) };
+}
+
+/** Wraps a provider. Each mutation is reported to the gate in the tick that sends it. */
+export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProvider {
+  const mutate = <T>(
+    mutation: Mutation,
+    o: CallOptions,
+    send: (o: { readonly beforeSend: () => void }) => Promise<T>,
+  ): Promise<T> => {
+    let end: ((error: unknown) => void) | undefined;
+    const beforeSend = () => {
+      o.beforeSend?.();
+      end = gate.mutation(mutation);
+    };
+    return gate.call(`cloud ${mutation.verb} ${mutation.target}`, async () => {
+      try {
+        const value = await send({ beforeSend });
+        end?.(undefined);
+        return value;
+      } catch (error) {
+        end?.(error);
+        throw error;
+      }
+    });
+  };
+  return {
+    name: inner.name,
+    info: (o) => gate.call("cloud info", () => inner.info(o)),
+    get: (id, o) => gate.call(`cloud get ${id}`, () => inner.get(id, o)),
+    list: (o) => gate.call(`cloud list ${JSON.stringify(o.tags)}`, () => inner.list(o)),
+    create: (request, o) => {
+      const uid = request.tags[TAG.uid] ?? "";
+      return mutate(
+        { verb: "create", target: uid, uid, changesValues: true },
+        o,
+        (b) => inner.create(request, { ...o, ...b }),
+      );
+    },
+    modify: (id, request, o) => {
+      const password = request.password !== undefined;
+      const changesValues = request.version !== undefined || request.sizeGb !== undefined || password;
+      return mutate(
+        { verb: "modify", target: id, uid: undefined, changesValues, password },
+        o,
+        (b) => inner.modify(id, request, { ...o, ...b }),
+      );
+    },
+    delete: (id, o) =>
+      mutate(
+        { verb: "delete", target: id, uid: undefined, changesValues: true, finalSnapshot: o.finalSnapshot },
+        o,
+        (b) => inner.delete(id, { ...o, ...b }),
+      ),
+  };
+}
+
+/** Summarizes a patch for the trace. */
+export function summarizePatch(operations: readonly JsonPatchOperation[]): string {
+  return operations.filter((o) => o.op !== "test").map((o) =>
+    `${o.op === "remove" ? "-" : "+"}${o.path}${
+      o.path === "/status/state" || o.path === "/status/providerId" || o.path === "/status/incarnation"
+        ? `=${"value" in o ? o.value : undefined}`
+        : ""
+    }`
+  ).join(" ");
+}

@@ -1,0 +1,216 @@
+/**
+ * A simulated operator process. It runs the real operator, and can crash at any call, freeze, lose its Lease
+ * or shut down.
+ *
+ * @module
+ */
+import type { Transition } from "../../../../src/actor/runner.ts";
+import { LeaderRunner } from "../../../../src/controller/leader_runner.ts";
+import type { OperatorDeps } from "../../../../src/controller/manager.ts";
+import type { ClassesPort } from "../../../../src/kube/class_port.ts";
+import type { EventRecord } from "../../../../src/kube/port.ts";
+import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
+import type { SimulatedCloud } from "../../../../src/providers/simulated/cloud.ts";
+import { createSimulatedProvider } from "../../../../src/providers/simulated/provider.ts";
+import type { Logger } from "../../../../src/telemetry/log.ts";
+import { noMetrics } from "../../../../src/telemetry/metrics.ts";
+import type { SimulatedKube } from "../../../support/kube/client.ts";
+import type { SimulatedLease } from "../../../support/kube/lease.ts";
+import type { VirtualClock } from "../../../support/virtual_clock.ts";
+import type { CrashPoint } from "../plans/plan.ts";
+import type { Rng } from "../random.ts";
+import { type Gate, gatedClasses, gatedLease, gatedProvider, gatedSecrets, type Mutation } from "./gates.ts";
+import { ProcessClock } from "./process_clock.ts";
+import { ProcessView } from "./process_view.ts";
+import { operatorSubject, type Subject, type SubjectFactory } from "./subject.ts";
+
+export interface ProcessObserver {
+  call(process: SimulatedProcess, what: string): void;
+  /** `outcome` is "ok" or the error text. */
+  response(process: SimulatedProcess, what: string, outcome: string): void;
+  /** Called when a mutation is sent. The returned function is called when it completes. */
+  mutation(process: SimulatedProcess, mutation: Mutation): (error: unknown) => void;
+  log(process: SimulatedProcess, ...line: Parameters<Logger["log"]>): void;
+  event(process: SimulatedProcess, event: EventRecord): void;
+  transition(process: SimulatedProcess, transition: Transition): void;
+  /** Called after a graceful shutdown. */
+  stopped(process: SimulatedProcess): void;
+  exited(process: SimulatedProcess, why: string): void;
+}
+
+export interface ProcessOptions {
+  readonly name: string;
+  readonly clock: VirtualClock;
+  readonly kube: SimulatedKube;
+  readonly cloud: SimulatedCloud;
+  readonly lease: SimulatedLease | undefined;
+  /** Classes that all use `cloud`. */
+  readonly classes: ClassesPort | undefined;
+  readonly rng: Rng;
+  readonly crashPoint: CrashPoint | undefined;
+  readonly skewMs: number;
+  readonly deps: Partial<OperatorDeps>;
+  /** The controller to run. @default the operator */
+  readonly subject?: SubjectFactory | undefined;
+  /** Wraps the provider, so that a test can inject faults. */
+  readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;
+  readonly observer: ProcessObserver;
+}
+
+/** The default of `--call-timeout`. */
+const CALL_TIMEOUT_MS = 30_000;
+
+function never<T>(): Promise<T> {
+  return new Promise(() => {});
+}
+
+export class SimulatedProcess {
+  readonly name: string;
+  readonly clock: ProcessClock;
+  readonly operator: Subject;
+  readonly view: ProcessView;
+  readonly #o: ProcessOptions;
+  readonly #abort = new AbortController();
+  readonly #runner: LeaderRunner<Subject>;
+  #calls = 0;
+  #leaseCalls = 0;
+  readonly #cloudCalls: string[] = [];
+  #dead = false;
+  #crashCanceled = false;
+  #lostLease = false;
+
+  constructor(options: ProcessOptions) {
+    this.#o = options;
+    this.name = options.name;
+    this.clock = new ProcessClock(options.clock);
+    this.clock.skewMs = options.skewMs;
+    const { lease, observer, rng, wrapProvider = (p) => p, subject = operatorSubject } = options;
+    const shared = {
+      clock: this.clock,
+      random: rng,
+      log: {
+        log: (level, message, fields) => {
+          this.#lostLease ||= fields?.code === "LeaseLost";
+          observer.log(this, level, message, fields);
+        },
+      } satisfies Logger,
+    };
+    const gate: Gate = {
+      call: (what, send, of) => this.#call(what, send, of),
+      resume: (hand) => this.clock.resume(hand),
+      mutation: (mutation) => observer.mutation(this, mutation),
+    };
+    this.view = new ProcessView(options.clock, () => this.operator.supervisor, this.#cloudCalls);
+    const provider = createSimulatedProvider(options.cloud, { clock: this.clock, caller: options.name });
+    const classes = options.deps.classes ??
+      (options.classes &&
+        { port: options.classes, createProvider: () => wrapProvider(provider), ownNamespace: "operator" });
+    const make = (fence: (() => void) | undefined) =>
+      subject({
+        cluster: this.view.cluster(options.kube.port(options.name), gate),
+        secrets: gatedSecrets(options.kube.secretsPort(options.name), gate),
+        provider: gatedProvider(wrapProvider(provider), gate),
+        recorder: { record: (event) => observer.event(this, event) },
+        ...shared,
+        metrics: noMetrics,
+        onTransition: (transition) => observer.transition(this, transition),
+        fence,
+        ...options.deps,
+        classes: classes && gatedClasses(classes, gate),
+      });
+    this.#runner = new LeaderRunner({
+      operator: make,
+      ...shared,
+      identity: options.name,
+      lease: lease && gatedLease(options.kube.leasePort(lease), gate),
+      callTimeoutMs: CALL_TIMEOUT_MS,
+    });
+    this.operator = this.#runner.operator;
+  }
+
+  get alive(): boolean {
+    return !this.#dead;
+  }
+  /** The process holds the Lease, or leader election is disabled. */
+  get isLeader(): boolean {
+    const { lease } = this.#o;
+    return lease === undefined || lease.holder === this.name;
+  }
+  /** The process is reconciling. */
+  get working(): boolean {
+    return !this.#dead && this.#runner.phase === "working";
+  }
+  /** Number of calls so far, excluding watches and Lease calls. */
+  get calls(): number {
+    return this.#calls;
+  }
+
+  /** Number of cloud calls in flight. */
+  get openCalls(): number {
+    return this.#cloudCalls.length;
+  }
+
+  start(): void {
+    const { observer } = this.#o;
+    this.#runner.run(this.#abort.signal).then(
+      () => {
+        observer.stopped(this);
+        this.crash("stopped");
+      },
+      (error: unknown) => {
+        if (this.#lostLease) return this.crash("lost the Lease");
+        observer.log(this, "error", "The operator failed", { code: "OperatorFailed", error: String(error) });
+      },
+    );
+  }
+
+  /** Cancels the planned crash. */
+  cancelCrash(): void {
+    this.#crashCanceled = true;
+  }
+
+  /** Kills the process immediately. */
+  crash(why: string): void {
+    if (this.#dead) return;
+    this.#dead = true;
+    this.clock.kill();
+    this.#o.observer.exited(this, why);
+  }
+
+  /** Sends SIGTERM. A frozen process receives it when it resumes. */
+  stop(): void {
+    this.clock.resume(() => this.#abort.abort(new Error("SIGTERM")));
+  }
+
+  #call<T>(what: string, send: () => Promise<T>, of?: "lease"): Promise<T> {
+    if (this.#dead) return never();
+    const { crashPoint, observer } = this.#o;
+    const nth = of === "lease" ? this.#leaseCalls++ : this.#calls++;
+    const when = crashPoint?.call === nth && crashPoint.of === of && !this.#crashCanceled
+      ? crashPoint.when
+      : undefined;
+    observer.call(this, what);
+    if (when === "before") {
+      this.crash(`before ${what}`);
+      return never();
+    }
+    const isCloudCall = what.startsWith("cloud ");
+    if (isCloudCall) this.#cloudCalls.push(what);
+    const response = send();
+    return new Promise<T>((resolve, reject) => {
+      const settle = (outcome: string, fn: () => void) => {
+        if (isCloudCall) this.#cloudCalls.splice(this.#cloudCalls.indexOf(what), 1);
+        this.clock.resume(() => {
+          if (when === "answered") return this.crash(`at the response to ${what}`);
+          observer.response(this, what, outcome);
+          fn();
+        });
+      };
+      response.then(
+        (value) => settle("ok", () => resolve(value)),
+        (error: unknown) => settle(String(error), () => reject(error)),
+      );
+      if (when === "sent") this.crash(`after ${what} was sent`);
+    });
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Tracks which version of each resource a process has received, so that oracles can check its decisions.
+ *
+ * @module
+ */
+import { newerOf } from "../../../../src/api/resource_version.ts";
+import { type ExternalDatabase, keyText, type ObjectKey } from "../../../../src/api/schema.ts";
+import {
+  type Cluster,
+  type JsonPatchOperation,
+  KubeError,
+  UNKNOWN_OUTCOME_KINDS,
+} from "../../../../src/kube/port.ts";
+import type { VirtualClock } from "../../../support/virtual_clock.ts";
+import { type Gate, gatedWatch, summarizePatch } from "./gates.ts";
+import type { Subject } from "./subject.ts";
+
+/** The result of a read, and the monotonic time at which it was sent. */
+export interface Read {
+  readonly object: ExternalDatabase;
+  readonly sentAt: number;
+}
+
+export class ProcessView {
+  readonly #received = new Map<string, ExternalDatabase>();
+  readonly #lastReads = new Map<string, Read>();
+  /** Number of status writes in flight, by resource key. */
+  readonly #writing = new Map<string, number>();
+  /** UIDs for which a write of the database ID got no response. */
+  readonly #unanswered = new Set<string>();
+  /**
+   * UIDs for which a write of the database ID was rejected, by resource key. The next read clears the entry.
+   */
+  readonly #refused = new Map<string, string>();
+
+  constructor(
+    private readonly clock: VirtualClock,
+    private readonly supervisor: () => Subject["supervisor"],
+    /** The cloud calls that the process has in flight. */
+    private readonly cloudCalls: readonly string[],
+  ) {}
+
+  /** Returns the newest version of a resource that the process received from the watch, a read or a write. */
+  known(uid: string): ExternalDatabase | undefined {
+    return newerOf(this.#received.get(uid), this.#watched(uid));
+  }
+
+  /** Returns the newest version of a resource that its actor holds. */
+  heldByActor(uid: string): ExternalDatabase | undefined {
+    return newerOf(this.supervisor().latest?.(uid), this.#watched(uid));
+  }
+
+  lastRead(uid: string): Read | undefined {
+    return this.#lastReads.get(uid);
+  }
+
+  /** Returns whether a write of the resource's database ID has an unknown outcome. */
+  mayHaveRecordedId(uid: string): boolean {
+    return this.#unanswered.has(uid) || [...this.#refused.values()].includes(uid);
+  }
+
+  /** Wraps the Kubernetes client to record its responses. */
+  cluster(inner: Cluster, gate: Gate): Cluster {
+    return {
+      get: async (key, o) => {
+        const sentAt = this.clock.monotonic();
+        const byOther = this.#isReadByOther(key);
+        const response = gate.call(`kube get ${key.name}`, () => inner.get(key, o));
+        if (byOther) return await response;
+        const object = await this.#record(response);
+        this.#lastReads.set(object.metadata.uid, { object, sentAt });
+        this.#refused.delete(keyText(key));
+        return object;
+      },
+      list: (request) => gate.call("kube list", () => inner.list(request)),
+      watch: (request) => gatedWatch(inner, gate, request),
+      patch: (key, operations, o) => {
+        const what = `kube patch ${key.name} ${summarizePatch(operations)}`;
+        return this.#record(gate.call(what, () => inner.patch(key, operations, o)));
+      },
+      patchStatus: (key, operations, o) => {
+        const send = () =>
+          this.#trackWrite(key, inner.patchStatus(key, operations, o)).catch((error: unknown) =>
+            this.#onWriteFailed(key, operations, error)
+          );
+        return this.#record(gate.call(`kube patchStatus ${key.name} ${summarizePatch(operations)}`, send));
+      },
+      crdState: (o) => gate.call("kube crdState", () => inner.crdState(o)),
+      clusterId: (o) => gate.call("kube clusterId", () => inner.clusterId(o)),
+      namespace: (name, o) => gate.call("kube namespace", () => inner.namespace(name, o)),
+    };
+  }
+
+  /** Returns the newest version that the watch delivered to the resource's runner. */
+  #watched(uid: string): ExternalDatabase | undefined {
+    return [...this.supervisor().runners].find((k) => k.object.metadata.uid === uid)?.object;
+  }
+
+  /** Records a response, unless the resource has no runner to receive it. */
+  async #record(response: Promise<ExternalDatabase>): Promise<ExternalDatabase> {
+    const object = await response;
+    const { uid } = object.metadata;
+    if (this.#watched(uid) !== undefined) this.#received.set(uid, object);
+    return object;
+  }
+
+  /** Counts a status write as in flight until it completes. */
+  async #trackWrite<T>(of: ObjectKey, response: Promise<T>): Promise<T> {
+    const key = keyText(of);
+    const count = (delta: 1 | -1) => this.#writing.set(key, (this.#writing.get(key) ?? 0) + delta);
+    count(1);
+    try {
+      return await response;
+    } finally {
+      count(-1);
+    }
+  }
+
+  /** Records a failed write of a database ID, then rethrows the error. */
+  #onWriteFailed(of: ObjectKey, operations: readonly JsonPatchOperation[], error: unknown): never {
+    const uid = operations.find((o) => o.op === "test" && o.path === "/metadata/uid");
+    const records = operations.some((o) => o.op === "add" && o.path === "/status/providerId");
+    if (records && uid?.op === "test" && error instanceof KubeError) {
+      if (UNKNOWN_OUTCOME_KINDS.has(error.kind)) this.#unanswered.add(String(uid.value));
+      if (error.kind === "conflict" || error.kind === "invalid") {
+        this.#refused.set(keyText(of), String(uid.value));
+      }
+    }
+    throw error;
+  }
+
+  /**
+   * Returns whether a read comes from another component, such as an adopting actor or the orphan detector.
+   * The resource's own actor does not read while it is idle, hibernating or waiting for another response.
+   */
+  #isReadByOther(key: ObjectKey): boolean {
+    if ((this.#writing.get(keyText(key)) ?? 0) > 0) return true;
+    const { namespace, name } = key;
+    const runners = [...this.supervisor().runners].filter((k) =>
+      k.object.metadata.namespace === namespace && k.object.metadata.name === name
+    );
+    return runners.length > 0 &&
+      runners.every((k) =>
+        "snapshot" in k &&
+        (k.snapshot?.hasTag("rest") !== false ||
+          !k.snapshot.hasTag("mutating") && this.#hasCloudCall(k.object))
+      );
+  }
+
+  #hasCloudCall({ metadata, status }: ExternalDatabase): boolean {
+    return this.cloudCalls.some((call) =>
+      call.includes(metadata.uid) || call.endsWith(` ${status?.providerId}`)
+    );
+  }
+}

@@ -1,0 +1,378 @@
+/**
+ * A deletion is blocked by deletion protection or a pause, and continues when the block is lifted.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import {
+  assertOneEach,
+  each,
+  EXTREMES,
+  HOUR,
+  MINUTE,
+  runScenario,
+  runWithCrashes,
+  SECOND,
+  type Simulation,
+  sweep,
+} from "./support.ts";
+
+const PROTECTED = { deletionProtection: true };
+
+async function refused(sim: Simulation): Promise<string> {
+  sim.create("a");
+  await sim.available("a");
+  const id = sim.id("a");
+  sim.remove("a");
+  await sim.reports("a", "False/DeletionProtected");
+  assertEquals(sim.get("a").status?.state, "Deleting");
+  return id;
+}
+
+each(
+  EXTREMES,
+  (label) =>
+    `A protected deletion is retried slowly for hours and finishes when protection is lifted (${label})`,
+  (cloud) =>
+    runScenario(
+      { minutes: 300, plan: { pollMs: 5 * MINUTE, cloud: { ...cloud, ...PROTECTED } } },
+      async (sim) => {
+        const id = await refused(sim);
+        const mark = sim.mark();
+        const { rv } = sim.world.store;
+        await sim.always(
+          "DeletionProtected is reported",
+          () => sim.condition("a", "Synced") === "False/DeletionProtected" && sim.cloud.get(id) !== undefined,
+          4 * HOUR,
+          10 * SECOND,
+        );
+        const tries = sim.calls("delete", mark).length;
+        assert(tries >= 10 && tries <= 80, `${tries} deletes in four hours`); // The backoff is up to 10 minutes.
+        assert(sim.writes("a", rv) <= 9, "the status was written on every retry");
+        sim.cloud.edit(id, { protected: false });
+        await sim.gone("a", 10 * MINUTE + 10 * SECOND);
+        assertEquals(sim.cloud.databases(), []);
+        assertEquals(sim.eventReasons("a").filter((r) => r === "DeletionProtected").length, 1);
+      },
+    ),
+);
+
+/** Ways to unblock the deletion, and whether each keeps the database. */
+const FIXES: Readonly<
+  Record<string, { readonly fix: (sim: Simulation, id: string) => void; readonly kept?: boolean }>
+> = {
+  "protection is lifted and a reconcile is requested": {
+    fix: (sim, id) => {
+      sim.cloud.edit(id, { protected: false });
+      sim.do({ do: "annotate", name: "a", key: ANNOTATION.reconcile, value: "now" });
+    },
+  },
+  "the policy changes to Retain": {
+    fix: (sim) => sim.edit("a", { deletionPolicy: "Retain" }),
+    kept: true,
+  },
+  "the resource is abandoned": { fix: (sim) => sim.do({ do: "abandon", name: "a" }), kept: true },
+  "the database is deleted in the console": { fix: (sim, id) => sim.cloud.remove(id) },
+  "protection is lifted during a pause": {
+    fix: (sim, id) => {
+      sim.edit("a", { paused: true });
+      sim.cloud.edit(id, { protected: false });
+      sim.edit("a", { paused: false });
+    },
+  },
+};
+
+each(
+  FIXES,
+  (label) => `A protected deletion finishes when ${label}`,
+  ({ fix, kept }) =>
+    runWithCrashes({ minutes: 20, plan: { cloud: PROTECTED } }, async (sim) => {
+      const id = await refused(sim);
+      const mark = sim.mark();
+      await sim.advance(2 * MINUTE);
+      fix(sim, id);
+      // A change in the console is noticed only at the next poll or retry.
+      const limit = kept ? 10 * SECOND : MINUTE + 15 * SECOND;
+      await sim.gone("a", limit);
+      const left = sim.cloud.get(id);
+      assertEquals(left !== undefined, kept === true);
+      if (kept) assertEquals(sim.effects("delete", mark), []);
+    }, 8),
+);
+
+Deno.test("Retain on a protected, terminating resource tags the database and records an Event", () =>
+  runScenario({ plan: { cloud: PROTECTED } }, async (sim) => {
+    const id = await refused(sim);
+    const { uid } = sim.get("a").metadata;
+    sim.edit("a", { deletionPolicy: "Retain" });
+    await sim.gone("a", 10 * SECOND);
+    assertEquals(sim.cloud.get(id)?.tags[TAG.retained], uid);
+    assertEquals(sim.eventReasons("a").at(-1), "Retained");
+  }));
+
+Deno.test("Protection that is enabled between the read and the delete is reported", async () => {
+  await runWithCrashes({
+    minutes: 20,
+    wrap: (inner, sim) => ({
+      ...inner,
+      delete: (id, options) => {
+        const { cloud } = sim();
+        if (sim().time < 2 * MINUTE) cloud.edit(id, { protected: true });
+        return inner.delete(id, options);
+      },
+    }),
+  }, async (sim) => {
+    const id = await refused(sim);
+    await sim.advance(2 * MINUTE - sim.time);
+    assertEquals(sim.cloud.get(id)?.state, "Available");
+    sim.cloud.edit(id, { protected: false });
+    await sim.gone("a", 11 * MINUTE);
+    assertEquals(sim.cloud.databases(), []);
+  }, 12);
+});
+
+Deno.test("A protected deletion blocks no other deletion and survives a change of leader", () =>
+  runScenario({
+    minutes: 15,
+    plan: {
+      replicas: 2,
+      cloud: PROTECTED,
+      actions: [{ at: 60 * SECOND, do: "freeze", nth: 0, ms: 30 * SECOND }],
+    },
+  }, async (sim) => {
+    sim.create(["a", "b", "c"]);
+    await sim.available(["a", "b", "c"]);
+    for (const name of ["b", "c"]) sim.cloud.edit(sim.id(name), { protected: false });
+    const id = sim.id("a");
+    for (const name of ["a", "b", "c"]) sim.remove(name);
+    await sim.gone(["b", "c"], 20 * SECOND);
+    await sim.reports("a", "False/DeletionProtected");
+    await sim.advance(100 * SECOND - sim.time); // The other replica is the leader by then.
+    sim.cloud.edit(id, { protected: false });
+    await sim.gone("a", 10 * MINUTE);
+  }));
+
+const PROTECTABLE: Readonly<Record<string, boolean>> = {
+  "with provider support": true,
+  "without provider support": false,
+};
+
+each(
+  PROTECTABLE,
+  (label) => `spec.deletionProtection blocks deletion until it is false, ${label}`,
+  (protectable) =>
+    runWithCrashes({ minutes: 20, plan: { cloud: { protectable } } }, async (sim) => {
+      sim.create("a", { deletionProtection: true });
+      await sim.available("a");
+      const id = sim.id("a");
+      await sim.until("set", () => sim.database("a").protected === protectable);
+      if (!protectable) assertMatch(sim.message("a"), /deletion ?protection/i);
+      sim.remove("a");
+      await sim.reports("a", "False/DeletionProtected");
+      assert(sim.message("a").includes("spec.deletionProtection"), sim.message("a"));
+      const mark = sim.mark();
+      const { rv } = sim.world.store;
+      await sim.advance(6 * MINUTE);
+      assertEquals([sim.cloud.get(id)?.state, sim.mutations(mark).length], ["Available", 0]);
+      assert(sim.writes("a", rv) <= 1, "too many status writes");
+      sim.edit("a", { deletionProtection: false });
+      await sim.gone("a", MINUTE);
+      assertEquals(sim.cloud.databases(), []);
+    }, 8),
+);
+
+Deno.test("Drift in deletion protection follows the drift policy", () =>
+  runScenario({ minutes: 20, plan: { cloud: { protectable: true } } }, async (sim) => {
+    sim.create(["a", "b", "c"]);
+    await sim.available(["a", "b", "c"]);
+    assertEquals(sim.mutations().filter((c) => c.verb === "modify"), []);
+    sim.edit("a", { deletionProtection: true });
+    sim.edit("b", { deletionProtection: true, driftPolicy: "Report" });
+    await sim.until("set", () => sim.database("a").protected);
+    await sim.reports("b", "False/DriftReported");
+    assert(sim.message("b").includes("deletionProtection"), sim.message("b"));
+    sim.cloud.edit(sim.id("a"), { protected: false });
+    sim.cloud.edit(sim.id("c"), { protected: true }); // The spec of "c" leaves protection unset.
+    await sim.until("repaired", () => sim.database("a").protected, 2 * MINUTE);
+    await sim.advance(3 * MINUTE);
+    assertEquals([sim.database("b").protected, sim.database("c").protected], [false, true]);
+    sim.edit("a", { deletionProtection: false });
+    await sim.until("lifted", () => !sim.database("a").protected);
+    for (const name of ["a", "b", "c"]) sim.edit(name, { deletionProtection: false });
+    for (const name of ["a", "b", "c"]) sim.remove(name);
+    await sim.gone(["a", "b", "c"], 5 * MINUTE);
+  }));
+
+Deno.test("spec.deletionProtection does not block Retain, abandonment or a resource without a database", () =>
+  runScenario({ minutes: 20, plan: { cloud: { protectable: true } } }, async (sim) => {
+    sim.create(["a", "b"], { deletionProtection: true });
+    await sim.available(["a", "b"]);
+    sim.cloud.configure({ engines: {} });
+    sim.create("c", { deletionProtection: true });
+    await sim.reports("c", "False/CreateFailed");
+    sim.edit("a", { deletionPolicy: "Retain" });
+    for (const name of ["a", "b", "c"]) sim.remove(name);
+    await sim.gone(["a", "c"], MINUTE);
+    await sim.reports("b", "False/DeletionProtected");
+    sim.do({ do: "abandon", name: "b" });
+    await sim.gone("b", 10 * SECOND);
+    assertEquals(sim.cloud.databases().length, 2);
+  }));
+
+Deno.test("spec.deletionProtection that races with a deletion blocks any delete not yet sent", async () => {
+  for (const ms of sweep(0, 300, 20)) {
+    await runScenario({}, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      sim.remove("a");
+      await sim.advance(ms);
+      if (sim.find("a") === undefined) return;
+      sim.edit("a", { deletionProtection: true });
+      await sim.advance(30 * SECOND);
+      if (sim.find("a") === undefined) return;
+      assertEquals(sim.condition("a", "Synced"), "False/DeletionProtected");
+      assertEquals(sim.effects("delete"), []);
+      sim.edit("a", { deletionProtection: false });
+      await sim.gone("a", MINUTE);
+    });
+  }
+});
+
+const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
+  "when it is available": async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    sim.edit("a", { paused: true });
+  },
+  "while it is provisioning": async (sim) => {
+    sim.cloud.configure({ provisionMs: 20 * SECOND });
+    sim.create("a");
+    await sim.until("provisioning", () => sim.get("a").status?.providerId !== undefined);
+    sim.edit("a", { paused: true });
+  },
+  "during an update": async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    sim.cloud.configure({ modifyMs: 20 * SECOND });
+    sim.edit("a", { sizeGb: 40 });
+    await sim.until("changing", () => sim.database("a").state === "Modifying");
+    sim.edit("a", { paused: true });
+  },
+  "before it drifts": async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    sim.edit("a", { paused: true });
+    await sim.advance(SECOND);
+    sim.cloud.edit(sim.id("a"), { sizeGb: 10 });
+    await sim.advance(70 * SECOND);
+  },
+  "just before the deletion": async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    sim.edit("a", { paused: true });
+    sim.remove("a");
+  },
+};
+
+each(
+  WHEN,
+  (label) => `Deleting a resource that was paused ${label} waits until it is resumed`,
+  (paused) =>
+    runWithCrashes({ minutes: 15 }, async (sim) => {
+      await paused(sim);
+      if (sim.get("a").metadata.deletionTimestamp === undefined) sim.remove("a");
+      const from = sim.mark();
+      await sim.until(
+        "Paused is reported",
+        () =>
+          sim.condition("a", "Synced") === "False/Paused" && sim.get("a").status?.state === "Deleting" &&
+          sim.get("a").status?.observedGeneration === sim.get("a").metadata.generation,
+      );
+      assert(sim.message("a").includes("paused"), sim.message("a"));
+      assertOneEach(sim, "a");
+      const { rv } = sim.world.store;
+      await sim.advance(5 * MINUTE);
+      assertEquals(sim.effects("delete"), [], "deleted while paused");
+      assertEquals(sim.mutations(from), [], "changed while paused");
+      assert(sim.writes("a", rv) <= 2, "too many status writes"); // The database's state may change meanwhile.
+      // Events are best effort, so a crash may lose them.
+      if (sim.world.processes[0]?.name === "p1") assert(sim.eventReasons("a").includes("Paused"), "no Event");
+      sim.edit("a", { paused: false });
+      await sim.gone("a", 10 * SECOND + MINUTE);
+      assertEquals(sim.effects("delete").length, 1);
+    }, 6),
+);
+
+Deno.test("A resource that is created paused and then deleted never gets a database", () =>
+  runWithCrashes({}, async (sim) => {
+    sim.create("a", { paused: true });
+    await sim.reports("a", "False/Paused");
+    await sim.advance(SECOND);
+    sim.remove("a");
+    await sim.advance(MINUTE);
+    if (sim.find("a") !== undefined) {
+      assertEquals(sim.condition("a", "Synced"), "False/Paused");
+      sim.edit("a", { paused: false });
+      await sim.gone("a", 30 * SECOND);
+    }
+    assertEquals(sim.calls("create"), []);
+  }));
+
+Deno.test("A pause that races with a deletion results in exactly one delete after resuming", async () => {
+  for (const ms of sweep(0, 300, 10)) {
+    await runScenario({}, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      sim.remove("a");
+      await sim.advance(ms);
+      if (sim.find("a") === undefined) return;
+      sim.edit("a", { paused: true });
+      await sim.advance(30 * SECOND);
+      if (sim.find("a") === undefined) return;
+      assertEquals(sim.condition("a", "Synced"), "False/Paused");
+      assert(sim.effects("delete").length <= 1);
+      sim.edit("a", { paused: false });
+      await sim.gone("a", MINUTE);
+      assertEquals(sim.effects("delete").length, 1);
+    });
+  }
+});
+
+const WATCHING = { driftPolicy: "Report", onMissing: "Report", deletionPolicy: "Retain" } as const;
+
+each(
+  EXTREMES,
+  (label) => `Deleting a resource with Report and Retain policies leaves its database unchanged (${label})`,
+  (cloud) =>
+    runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
+      const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10, version: "13.4" });
+      sim.create("a", { ...WATCHING, providerId: id });
+      await sim.reports("a", "False/DriftReported", 3 * MINUTE);
+      sim.remove("a");
+      await sim.gone("a", 2 * MINUTE);
+      const left = sim.cloud.get(id);
+      assertEquals([left?.state, left?.sizeGb, left?.version], ["Available", 10, "13.4"]);
+      assert(left?.tags[TAG.retained] !== undefined, "not marked as retained");
+      assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
+    }, 6),
+);
+
+Deno.test("Retain deletes nothing when the database is missing or the account is wrong", () =>
+  runScenario({ minutes: 30 }, async (sim) => {
+    const { id } = sim.cloud.insert({ name: "legacy" });
+    sim.create("a", { ...WATCHING, providerId: id });
+    sim.create("b", WATCHING);
+    await sim.available(["a", "b"]);
+    sim.cloud.remove(id);
+    await sim.reports("a", "False/ExternalMissing", 3 * MINUTE);
+    sim.remove("a");
+    await sim.gone("a");
+    sim.do({ do: "switchAccount", ms: 5 * MINUTE });
+    const kept = sim.id("b");
+    sim.remove("b");
+    await sim.advance(4 * MINUTE);
+    assertEquals(sim.condition("b", "Synced"), "False/Conflict");
+    await sim.gone("b", 3 * MINUTE);
+    assertEquals(sim.cloud.get(kept)?.state, "Available");
+  }));

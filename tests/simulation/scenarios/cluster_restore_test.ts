@@ -1,0 +1,436 @@
+/**
+ * A cluster is restored from a backup, either into a new cluster that shares the cloud account or by rolling
+ * back etcd.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
+import { createOperator, Operator } from "../../../src/controller/manager.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
+import { noMetrics } from "../../../src/telemetry/metrics.ts";
+import { CLUSTER_ID, KIND_CLUSTER, SimulatedKube } from "../../support/kube/client.ts";
+import { KubeStore } from "../../support/kube/store.ts";
+import { OUTSIDER } from "../harness/oracles/provenance.ts";
+import { Rng } from "../harness/random.ts";
+import {
+  each,
+  EXTREMES,
+  MINUTE,
+  NAMESPACE,
+  runScenario,
+  runWithCrashes,
+  SECOND,
+  type Simulation,
+  SPEC,
+} from "./support.ts";
+
+const OLD = "cluster-0";
+const NAMES = ["a", "b", "c"];
+
+/** The original cluster, with its own API server and operator. */
+class OldCluster {
+  readonly store: KubeStore;
+  readonly #abort = new AbortController();
+
+  constructor(private readonly sim: Simulation) {
+    const { clock } = sim.world;
+    this.store = new KubeStore(clock, 900_000);
+    const kube = new SimulatedKube(this.store, clock, new Rng(1, "old kube"));
+    const cluster = kube.port("old");
+    const operator = createOperator({
+      cluster,
+      clusterId: OLD,
+      provider: createSimulatedProvider(sim.cloud, { clock, caller: OUTSIDER }),
+      recorder: { record: () => {} },
+      clock,
+      random: new Rng(1, "old"),
+      log: { log: () => {} },
+      metrics: noMetrics,
+      pollIntervalMs: MINUTE,
+      cacheTtlMs: MINUTE,
+    });
+    operator.run(this.#abort.signal).catch(() => {});
+    for (const name of NAMES) this.store.create({ namespace: NAMESPACE, name }, SPEC);
+  }
+
+  status(name: string): ExternalDatabaseStatus {
+    return this.store.get({ namespace: NAMESPACE, name }).status ?? {};
+  }
+
+  uid(name: string): string {
+    return this.store.get({ namespace: NAMESPACE, name }).metadata.uid;
+  }
+
+  async ready(): Promise<void> {
+    await this.sim.until(
+      "the first cluster is ready",
+      () => NAMES.every((n) => this.status(n).state === "Available"),
+      2 * MINUTE,
+    );
+  }
+
+  /** Stops the operator and leaves its databases. */
+  stop(): void {
+    this.#abort.abort(new Error("the first cluster is gone"));
+  }
+
+  databases(): readonly CloudRecord[] {
+    return this.sim.cloud.databases().filter((d) => d.tags[TAG.cluster] === OLD);
+  }
+}
+
+/** Serializes the original cluster's databases, to detect any change. */
+function fingerprint(old: OldCluster): string {
+  return JSON.stringify(
+    old.databases().map(({ id, state, version, sizeGb, tags }) => ({ id, state, version, sizeGb, tags })),
+  );
+}
+
+const own = (sim: Simulation) => sim.cloud.databases().filter((d) => d.tags[TAG.cluster] === CLUSTER_ID);
+
+for (const running of [true, false]) {
+  each(
+    EXTREMES,
+    (label) =>
+      `A new cluster creates its own databases while the original operator ${
+        running ? "is running" : "is stopped"
+      } (${label})`,
+    (cloud) =>
+      runWithCrashes({ minutes: 15, plan: { cloud } }, async (sim) => {
+        const old = new OldCluster(sim);
+        await old.ready();
+        if (!running) old.stop();
+        const before = fingerprint(old);
+        sim.create(NAMES, { ifExists: "Create" });
+        await sim.available(NAMES, 4 * MINUTE);
+        const oldIds = old.databases().map((d) => d.id);
+        for (const name of NAMES) {
+          assert(!oldIds.includes(sim.id(name)), "a database of the original cluster was taken");
+          assertEquals(sim.database(name).tags[TAG.cluster], CLUSTER_ID);
+        }
+        assertEquals(own(sim).length, NAMES.length);
+        sim.edit("a", { sizeGb: 40 });
+        sim.remove("b");
+        await sim.gone("b", 2 * MINUTE);
+        await sim.available(["a", "c"], MINUTE);
+        await sim.advance(3 * MINUTE);
+        assertEquals(fingerprint(old), before, "a database of the original cluster was changed");
+        assertEquals(own(sim).length, 2);
+        if (!running) return;
+        // The original operator keeps managing only its own databases.
+        const mine = JSON.stringify(own(sim));
+        old.store.edit({ namespace: NAMESPACE, name: "a" }, { sizeGb: 60 });
+        old.store.delete({ namespace: NAMESPACE, name: "c" });
+        await sim.until("the original cluster deletes a database", () =>
+          old.databases().length === 2, 2 * MINUTE);
+        await sim.until("the original cluster resizes a database", () =>
+          old.databases().some((d) =>
+            d.sizeGb === 60
+          ), MINUTE);
+        assertEquals(JSON.stringify(own(sim)), mine);
+        old.stop();
+      }, 3),
+  );
+}
+
+Deno.test("A new cluster adopts a database of the original cluster only with a grant", () =>
+  runWithCrashes({ minutes: 20, plan: { adoption: "class" } }, async (sim) => {
+    const old = new OldCluster(sim);
+    await old.ready();
+    const before = fingerprint(old);
+    const id = old.status("a").providerId ?? "";
+    sim.create("a", { providerId: id });
+    await sim.reports("a", "False/Conflict", 2 * MINUTE);
+    assert(
+      !sim.message("a").includes(OLD) && !sim.message("a").includes(old.uid("a")),
+      sim.message("a"),
+    );
+    await sim.advance(3 * MINUTE);
+    assertEquals(fingerprint(old), before);
+    assertEquals(own(sim), []);
+    // Deleting a refused resource changes nothing either.
+    sim.create("b", { providerId: old.status("b").providerId ?? "", deletionPolicy: "Delete" });
+    await sim.reports("b", "False/Conflict", 2 * MINUTE);
+    sim.remove("b");
+    await sim.gone("b", MINUTE);
+    assertEquals(fingerprint(old), before);
+    sim.world.grant(NAMESPACE, id);
+    await sim.available("a", 2 * MINUTE);
+    assertEquals(sim.id("a"), id);
+    assertEquals(sim.cloud.get(id)?.tags[TAG.cluster], CLUSTER_ID);
+    // The original operator does not take the database back.
+    await sim.advance(3 * MINUTE);
+    assertEquals(sim.cloud.get(id)?.tags[TAG.uid], sim.get("a").metadata.uid);
+    assert(sim.inSync("a"));
+    old.stop();
+  }, 5));
+
+/** What a backup tool restores besides the spec. */
+const RESTORED: Readonly<Record<string, { readonly status?: true; readonly finalizer?: true }>> = {
+  "status": { status: true },
+  "finalizer": { finalizer: true },
+  "status and finalizer": { status: true, finalizer: true },
+};
+
+each(
+  RESTORED,
+  (label) =>
+    `A resource restored with its ${label} and a new UID neither adopts nor deletes the original database`,
+  ({ status, finalizer }) =>
+    runWithCrashes({ minutes: 20, plan: { cloud: { readLagMs: 2 * SECOND } } }, async (sim) => {
+      const old = new OldCluster(sim);
+      await old.ready();
+      const before = fingerprint(old);
+      const key = { namespace: NAMESPACE, name: "a" };
+      sim.create("a", { ifExists: "Create" });
+      if (status) sim.world.store.setStatus(key, old.status("a"));
+      if (finalizer) sim.world.store.meta(key, { finalizers: [FINALIZER] });
+      await sim.until(
+        "in sync or in conflict",
+        () => sim.inSync("a") || sim.condition("a", "Synced") === "False/Conflict",
+        3 * MINUTE,
+      );
+      await sim.advance(2 * MINUTE);
+      assertEquals(fingerprint(old), before);
+      if (sim.inSync("a")) assertEquals(sim.database("a").tags[TAG.cluster], CLUSTER_ID);
+      sim.remove("a");
+      await sim.advance(2 * MINUTE);
+      if (sim.find("a") !== undefined) {
+        assertEquals(sim.condition("a", "Synced"), "False/Conflict");
+        assert(
+          sim.message("a").includes(ANNOTATION.abandon),
+          "the message must name the abandon annotation",
+        );
+        sim.do({ do: "abandon", name: "a" });
+        await sim.gone("a", 10 * SECOND);
+      }
+      await sim.advance(MINUTE);
+      assertEquals(fingerprint(old), before, "a database of the original cluster was changed");
+      assertEquals(own(sim), []);
+      old.stop();
+    }, 4),
+);
+
+Deno.test("Repeated restores of the same specs leave the original databases unchanged", () =>
+  runScenario({ minutes: 20 }, async (sim) => {
+    const old = new OldCluster(sim);
+    await old.ready();
+    const before = fingerprint(old);
+    for (let n = 0; n < 3; n++) {
+      sim.create(NAMES, { ifExists: "Create" });
+      await sim.available(NAMES);
+      assertEquals(own(sim).length, NAMES.length);
+      for (const name of NAMES) sim.remove(name);
+      await sim.gone(NAMES);
+      assertEquals(own(sim), []);
+    }
+    assertEquals(fingerprint(old), before);
+    old.stop();
+  }));
+
+const BUMPS: Readonly<Record<string, number>> = {
+  "with a revision bump": 1_000_000,
+  "without a revision bump": 0,
+};
+
+function operatorOf(sim: Simulation): Operator {
+  const operator = sim.world.working?.operator;
+  assert(operator instanceof Operator);
+  return operator;
+}
+
+/** Restores etcd to its state of `ms` milliseconds ago. */
+function restore(sim: Simulation, ms: number, bump: number): void {
+  sim.do({ do: "restore", ms, bump });
+}
+
+each(
+  BUMPS,
+  (label) => `A restore ${label} that loses the ID finds the database by its tags`,
+  (bump) =>
+    runScenario(
+      { minutes: 30, plan: { cloud: { clientTokens: false, provisionMs: 5 * SECOND } } },
+      async (sim) => {
+        sim.create("a");
+        await sim.until("the finalizer", () => (sim.find("a")?.metadata.finalizers?.length ?? 0) > 0);
+        const at = sim.time;
+        await sim.available("a");
+        const id = sim.id("a");
+        await sim.advance(MINUTE);
+        restore(sim, sim.time - at, bump);
+        assertEquals(sim.get("a").status?.providerId, undefined);
+        await sim.until("recorded", () => sim.find("a")?.status?.providerId === id, 12 * MINUTE);
+        await sim.available("a", 12 * MINUTE);
+        assertEquals(sim.effects("create").length, 1);
+      },
+    ),
+);
+
+each(
+  BUMPS,
+  (label) => `A restore ${label} that also loses the finalizer finds the database`,
+  (bump) =>
+    runScenario({ minutes: 30, plan: { cloud: { clientTokens: false } } }, async (sim) => {
+      sim.create("a");
+      const at = sim.time;
+      await sim.available("a");
+      const id = sim.id("a");
+      await sim.advance(2 * MINUTE);
+      sim.do({ do: "crash", nth: 0 });
+      restore(sim, sim.time - at, bump);
+      assertEquals(sim.get("a").metadata.finalizers ?? [], []);
+      await sim.until("recorded", () => sim.find("a")?.status?.providerId === id, 12 * MINUTE);
+      assertEquals(sim.effects("create").length, 1);
+    }),
+);
+
+each(
+  BUMPS,
+  (label) => `A restore ${label} that undoes finalizer removal finishes the deletion again`,
+  (bump) =>
+    runScenario({
+      minutes: 60,
+      plan: { cloud: { deleteMs: 2 * MINUTE }, kube: { ...KIND_CLUSTER, watchLagMs: 30 * SECOND } },
+    }, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      sim.remove("a");
+      await sim.gone("a", 5 * MINUTE);
+      restore(sim, SECOND, bump);
+      assert(sim.find("a")?.metadata.finalizers !== undefined, "the resource was not restored");
+      await sim.gone("a", 40 * MINUTE);
+      assertEquals(sim.world.cloud.databases(), []);
+    }),
+);
+
+for (const onMissing of ["Recreate", "Report"] as const) {
+  each(
+    BUMPS,
+    (label) => `A restore ${label} of a resource whose database was deleted follows onMissing ${onMissing}`,
+    (bump) =>
+      runScenario({ minutes: 30 }, async (sim) => {
+        sim.create("a", { onMissing });
+        await sim.available("a");
+        const id = sim.id("a");
+        const at = sim.time;
+        await sim.advance(MINUTE);
+        sim.remove("a");
+        await sim.gone("a");
+        restore(sim, sim.time - at, bump);
+        if (onMissing === "Report") {
+          await sim.reports("a", "False/ExternalMissing", 12 * MINUTE);
+          await sim.advance(2 * MINUTE);
+          assertEquals(sim.effects("create").length, 1);
+          return;
+        }
+        await sim.until(
+          "another",
+          () => ![undefined, id].includes(sim.find("a")?.status?.providerId),
+          12 * MINUTE,
+        );
+        await sim.available("a");
+        assertEquals(sim.effects("create").length, 2);
+      }),
+  );
+}
+
+each(
+  BUMPS,
+  (label) => `A restore ${label} that loses a resource reports its database as an orphan and keeps it`,
+  (bump) =>
+    runScenario({ minutes: 30 }, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      const at = sim.time;
+      await sim.advance(MINUTE);
+      sim.create("b");
+      await sim.available("b");
+      const id = sim.id("b");
+      restore(sim, sim.time - at, bump);
+      const orphans = () => operatorOf(sim).orphans.orphans.map((d) => d.id);
+      await sim.until("reported", () => orphans().includes(id), 12 * MINUTE);
+      assertEquals(sim.cloud.get(id)?.tags[TAG.uid] !== undefined, true);
+      assertEquals(sim.effects("delete").length, 0);
+    }),
+);
+
+each(
+  BUMPS,
+  (label) => `A restore ${label} that undoes a deletion and a pause deletes nothing`,
+  (bump) =>
+    runScenario({ minutes: 30 }, async (sim) => {
+      sim.create(["a", "b"]);
+      await sim.available(["a", "b"]);
+      const at = sim.time;
+      sim.cloud.edit(sim.id("a"), { protected: true });
+      await sim.advance(MINUTE);
+      sim.edit("b", { paused: true });
+      await sim.reports("b", "False/Paused");
+      sim.remove("a");
+      await sim.reports("a", "False/DeletionProtected");
+      restore(sim, sim.time - at, bump);
+      sim.cloud.edit(sim.id("a"), { protected: false });
+      await sim.until(
+        "received",
+        () => {
+          const { supervisor } = operatorOf(sim);
+          return [...supervisor.runners].every((k) =>
+            k.newest.metadata.deletionTimestamp === undefined && !k.newest.spec.paused
+          );
+        },
+        12 * MINUTE,
+      );
+      await sim.available(["a", "b"]);
+      await sim.advance(2 * MINUTE);
+      assertEquals(sim.effects("delete").length, 0);
+      assert(sim.get("a").metadata.finalizers?.length === 1);
+    }),
+);
+
+const IDLE_TIMES: Readonly<Record<string, number>> = { "awake": MINUTE, "hibernating": 25 * MINUTE };
+
+each(
+  IDLE_TIMES,
+  (label) => `A restore that undoes a rotation sets the password again (actor ${label})`,
+  (asleepMs) =>
+    runScenario({ minutes: 60 }, async (sim) => {
+      sim.create("a", { connectionSecretRef: {} });
+      await sim.available("a");
+      await sim.advance(10 * SECOND);
+      const at = sim.time;
+      await sim.advance(SECOND);
+      sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
+      await sim.until("rotated", () => sim.get("a").status?.binding?.rotation === "1");
+      await sim.advance(asleepMs);
+      const runner = [...operatorOf(sim).supervisor.runners][0];
+      assertEquals(runner?.hibernating, asleepMs > MINUTE);
+      // Block the provider until the operator has received the restored resource and then the restored
+      // Secret.
+      const answer = { status: 503, code: "Unavailable", message: "later" };
+      const end = sim.cloud.faults.add({
+        verbs: ["get", "modify"],
+        fault: { response: answer, effect: "none" },
+      });
+      restore(sim, sim.time - at, 1_000_000);
+      const { secrets } = sim.world.kube;
+      const all = secrets.all.bind(secrets);
+      secrets.all = () => {
+        throw new KubeError("unavailable", "service unavailable", { status: 503 });
+      };
+      assertEquals(sim.get("a").status?.binding?.rotation, undefined);
+      await sim.advance(3 * SECOND);
+      secrets.all = all;
+      await sim.advance(MINUTE);
+      end();
+      const login = () => {
+        const data = sim.world.kube.secrets.find({ namespace: "default", name: "a-connection" })?.data;
+        return sim.cloud.loginWorks(sim.id("a"), atob(data?.["password"] ?? ""));
+      };
+      assertEquals(login(), false);
+      await sim.until("the password works", login, 31 * MINUTE);
+    }),
+);

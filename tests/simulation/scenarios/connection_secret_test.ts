@@ -1,0 +1,124 @@
+/** The connection Secret ends up with a working password, wherever the operator crashes. @module */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { secretProblem } from "../harness/oracles/secrets.ts";
+import { CLOUDS, each, EXTREMES, MINUTE, runScenario, runWithCrashes, type Simulation } from "./support.ts";
+
+const KEY = { namespace: "default", name: "a-connection" };
+
+function create(sim: Simulation): Promise<number> {
+  sim.create("a", { connectionSecretRef: {} });
+  return sim.available("a", 5 * MINUTE);
+}
+
+function password(sim: Simulation): string | undefined {
+  return sim.world.kube.secrets.find(KEY)?.data?.["password"];
+}
+
+function assertLogsIn(sim: Simulation): void {
+  assertEquals(secretProblem(sim.world, sim.get("a")), undefined);
+}
+
+each(
+  CLOUDS,
+  (label) => `The Secret works when a new resource becomes Ready (${label})`,
+  (cloud) =>
+    runWithCrashes({ plan: { cloud } }, async (sim) => {
+      await create(sim);
+      assertLogsIn(sim);
+    }, 30),
+);
+
+each(
+  EXTREMES,
+  (label) => `A rotation is acknowledged and the new password works (${label})`,
+  (cloud) =>
+    runWithCrashes({ plan: { cloud } }, async (sim) => {
+      await create(sim);
+      const before = password(sim);
+      sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
+      await sim.until("acknowledged", () => sim.get("a").status?.binding?.rotation === "1", 5 * MINUTE);
+      await sim.available("a", 5 * MINUTE);
+      assert(password(sim) !== before, "the password is the same");
+      assertLogsIn(sim);
+    }, 30),
+);
+
+each(
+  EXTREMES,
+  (label) => `A deleted Secret is recreated with a working password (${label})`,
+  (cloud) =>
+    runWithCrashes({ plan: { cloud } }, async (sim) => {
+      await create(sim);
+      sim.do({ do: "secret", name: "a", change: "delete" });
+      await sim.until("rebuilt", () => password(sim) !== undefined, 5 * MINUTE);
+      await sim.until("the password works", () =>
+        secretProblem(sim.world, sim.get("a")) === undefined, 5 * MINUTE);
+      await sim.available("a", 5 * MINUTE);
+    }, 30),
+);
+
+Deno.test("A delayed password change never overwrites a newer password", () =>
+  runScenario({ plan: { cloud: { effectBoundMs: 20_000 } }, minutes: 15 }, async (sim) => {
+    await create(sim);
+    sim.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { response: "lost", delayMs: 18_000 } });
+    sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
+    await sim.until("sent", () => sim.calls("modify").length > 0);
+    sim.do({ do: "crash", nth: 0 }); // The next process has no record of the call in flight.
+    sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "2" });
+    await sim.until("acknowledged", () => sim.get("a").status?.binding?.rotation === "2", 5 * MINUTE);
+    await sim.available("a", 5 * MINUTE);
+    await sim.always(
+      "the password works",
+      () => secretProblem(sim.world, sim.get("a")) === undefined,
+      MINUTE,
+    );
+    assertEquals(sim.effects("modify").length, 3); // The first password is sent again after the crash.
+  }));
+
+Deno.test("An unowned Secret is never overwritten, and its name is used once it is deleted", () =>
+  runScenario({ minutes: 40 }, async (sim) => {
+    const { secrets } = sim.world.kube;
+    secrets.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
+    sim.create("a", { connectionSecretRef: {} });
+    await sim.until("reported", () => sim.condition("a", "Ready") === "False/SecretConflict");
+    await sim.advance(10 * MINUTE);
+    assertEquals([secrets.get(KEY).data, sim.mutations()], [{ key: btoa("mine") }, []]);
+    secrets.delete(KEY, undefined, "user");
+    await sim.available("a", 12 * MINUTE);
+    assertLogsIn(sim);
+  }));
+
+each(
+  EXTREMES,
+  (label) => `Switching to ObserveOnly and back keeps the Secret (${label})`,
+  (cloud) =>
+    runWithCrashes({ plan: { cloud }, minutes: 30 }, async (sim) => {
+      await create(sim);
+      const before = JSON.stringify(sim.world.kube.secrets.find(KEY));
+      sim.edit("a", { managementPolicy: "ObserveOnly", providerId: sim.id("a") });
+      await sim.advance(10 * MINUTE);
+      assertEquals(JSON.stringify(sim.world.kube.secrets.find(KEY)), before);
+      assertEquals(sim.get("a").status?.binding?.name, KEY.name);
+      assertLogsIn(sim);
+      sim.edit("a", { managementPolicy: "Full" });
+      await sim.available("a", 10 * MINUTE);
+      assertEquals(password(sim), JSON.parse(before).data.password, "the password changed");
+      assertLogsIn(sim);
+      // A rotation that is requested under ObserveOnly waits.
+      sim.edit("a", { managementPolicy: "ObserveOnly" });
+      sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "2" });
+      await sim.advance(5 * MINUTE);
+      assertEquals(
+        password(sim),
+        JSON.parse(before).data.password,
+        "the password was rotated under ObserveOnly",
+      );
+      assertLogsIn(sim);
+      sim.edit("a", { managementPolicy: "Full" });
+      await sim.until("rotated", () => sim.get("a").status?.binding?.rotation === "2", 10 * MINUTE);
+      await sim.available("a", 5 * MINUTE);
+      assert(password(sim) !== JSON.parse(before).data.password, "the password is the same");
+      assertLogsIn(sim);
+    }, 20),
+);

@@ -1,0 +1,155 @@
+/**
+ * The provider normalizes values, or a database is repeatedly changed or deleted outside the operator.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
+import {
+  assertOneEach,
+  each,
+  EXTREMES,
+  HOUR,
+  MINUTE,
+  runScenario,
+  runWithCrashes,
+  SECOND,
+  type Simulation,
+} from "./support.ts";
+
+/** Wraps a provider to transform every database that it returns. */
+function showing(inner: DatabaseProvider, show: (d: Database) => Database): DatabaseProvider {
+  return {
+    ...inner,
+    get: async (id, o) => show(await inner.get(id, o)),
+    list: async (o) => {
+      const page = await inner.list(o);
+      return { ...page, items: page.items.map(show) };
+    },
+    create: async (r, o) => show(await inner.create(r, o)),
+    modify: async (id, r, o) => show(await inner.modify(id, r, o)),
+  };
+}
+
+const reversed = (tags: Readonly<Record<string, string>>) =>
+  Object.fromEntries(Object.entries(tags).toReversed());
+
+const NORMALIZATIONS: Readonly<
+  Record<string, { readonly show: (d: Database) => Database; readonly spec?: Partial<ExternalDatabaseSpec> }>
+> = {
+  "engine in upper case": { show: (d) => ({ ...d, engine: d.engine.toUpperCase() }) },
+  "the engine in title case when the spec has upper case": {
+    show: (d) => ({ ...d, engine: "Postgres" }),
+    spec: { engine: "POSTGRES" },
+  },
+  "engine with white space": { show: (d) => ({ ...d, engine: ` ${d.engine} ` }) },
+  "a minor version when the spec has only a major version": {
+    show: (d) => ({ ...d, version: "14.7" }),
+    spec: { version: "14" },
+  },
+  "an extra patch version": { show: (d) => ({ ...d, version: `${d.version}.0` }) },
+  "the version with a v": { show: (d) => ({ ...d, version: `v${d.version}` }) },
+  "the version without its zero": { show: (d) => ({ ...d, version: "14" }), spec: { version: "14.0" } },
+  "the version in capitals": {
+    show: (d) => ({ ...d, version: d.version.toUpperCase() }),
+    spec: { version: "8.0.mysql-aurora.3.04" },
+  },
+  "a size rounded up to the next ten": {
+    show: (d) => ({ ...d, sizeGb: Math.ceil(d.sizeGb / 10) * 10 }),
+    spec: { sizeGb: 15 },
+  },
+  "reordered and additional tags": {
+    show: (d) => ({ ...d, tags: { "cloud:stack": "x", ...reversed(d.tags) } }),
+  },
+  "tags in an order that changes with each read": {
+    show: (() => {
+      let n = 0;
+      return (d: Database) => (n++ % 2 === 0 ? d : { ...d, tags: reversed(d.tags) });
+    })(),
+  },
+  "an endpoint in another case": { show: (d) => ({ ...d, endpoint: d.endpoint?.toUpperCase() }) },
+};
+
+each(
+  NORMALIZATIONS,
+  (label) => `There is no drift when the provider returns ${label}`,
+  async ({ show, spec = {} }) => {
+    // Stop transforming before the end, when the oracles compare the status with the cloud's records.
+    const wrap = (inner: DatabaseProvider, sim: () => Simulation) =>
+      showing(inner, (d) => sim().time < 38 * MINUTE ? show(d) : d);
+    await runScenario({ minutes: 40, wrap, plan: { pollMs: MINUTE } }, async (sim) => {
+      sim.create("a", spec);
+      await sim.until("in sync", () => sim.inSync("a"));
+      await sim.advance(3 * MINUTE);
+      const mark = sim.mark();
+      const { rv } = sim.world.store;
+      await sim.advance(20 * MINUTE);
+      assert(sim.inSync("a"), sim.message("a"));
+      assertEquals(sim.mutations(mark), []);
+      assertEquals(sim.writes("a", rv), 0);
+      // A restarted operator finds no drift either.
+      sim.do({ do: "crash", nth: 0 });
+      await sim.advance(5 * MINUTE);
+      assertEquals(sim.mutations(mark), []);
+      assertEquals(sim.writes("a", rv), 0);
+      sim.edit("a", { sizeGb: 60 });
+      await sim.until("a change still works", () => sim.inSync("a") && sim.database("a").sizeGb === 60);
+      assertEquals(sim.effects("modify", mark).length, 1);
+    });
+  },
+);
+
+Deno.test("A size that keeps being reverted is repaired at most once per change", () =>
+  runScenario({ minutes: 400, plan: { pollMs: 5 * MINUTE } }, async (sim) => {
+    sim.create("a", { sizeGb: 40, pollInterval: "30s" });
+    await sim.available("a");
+    const mark = sim.mark();
+    // Another controller keeps shrinking the database.
+    for (let n = 0; n < 40; n++) {
+      sim.cloud.edit(sim.id("a"), { sizeGb: 20, state: "Available" });
+      await sim.advance(2 * MINUTE);
+    }
+    const sent = sim.calls("modify", mark).length;
+    assert(sent <= 40, `${sent} modifies for 40 manual changes`);
+    await sim.available("a", 5 * HOUR);
+  }));
+
+each(
+  EXTREMES,
+  (label) => `A database deleted in the console is reported and recreated once (${label})`,
+  (cloud) =>
+    runWithCrashes({ plan: { cloud } }, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      const id = sim.id("a");
+      sim.cloud.remove(id);
+      await sim.reports("a", "False/ExternalMissing", 2 * MINUTE);
+      await sim.until("recreated", () => sim.id("a") !== id && sim.inSync("a"), 4 * MINUTE);
+      assertEquals(sim.effects("create").length, 2);
+      assertOneEach(sim, "a");
+    }, 8),
+);
+
+Deno.test("A database that keeps disappearing is recreated with growing delays, across restarts", () =>
+  runScenario({ minutes: 120, plan: { pollMs: 10 * SECOND } }, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    const waits: number[] = [];
+    for (let n = 0; n < 5; n++) {
+      const id = sim.id("a");
+      sim.cloud.remove(id);
+      const from = sim.time;
+      if (n % 2 === 1) sim.do({ do: "crash", nth: 0 });
+      await sim.until(
+        "another",
+        () => ![undefined, id].includes(sim.find("a")?.status?.providerId),
+        20 * MINUTE,
+      );
+      waits.push(sim.time - from);
+      await sim.available("a");
+      assertEquals(sim.get("a").status?.recreateCount, n + 1);
+    }
+    assert((waits[0] ?? 0) < 40 * SECOND, String(waits));
+    assert((waits[2] ?? 0) > 1.5 * MINUTE && (waits[4] ?? 0) > 6 * MINUTE, String(waits));
+  }));

@@ -1,0 +1,196 @@
+/**
+ * The leader freezes past its Lease and the standby takes over. The old leader must exit without acting.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import type { TimedAction } from "../harness/plans/plan.ts";
+import type { SimulatedProcess } from "../harness/world/process.ts";
+import {
+  assertOneEach,
+  each,
+  EXTREMES,
+  HOUR,
+  MINUTE,
+  runScenario,
+  SECOND,
+  type Simulation,
+  sweep,
+} from "./support.ts";
+
+/** Longer than both the Lease duration and the renew deadline. */
+const FROZEN_MS = 40 * SECOND;
+
+/** Sets the freeze duration that the oracles tolerate. It is scheduled too late to ever run. */
+const MAX_FREEZE: TimedAction = { at: 24 * HOUR, do: "freeze", nth: 0, ms: FROZEN_MS };
+
+async function freezeLeader(sim: Simulation): Promise<SimulatedProcess> {
+  await sim.until("a leader is elected", () => sim.world.working !== undefined);
+  const leader = sim.world.working;
+  assert(leader !== undefined);
+  leader.clock.freeze();
+  return leader;
+}
+
+function assertSilentSince(sim: Simulation, { name }: SimulatedProcess, wokeAt: number): void {
+  const calls = sim.cloud.ledger.calls().filter((c) =>
+    c.caller === name && c.at - sim.world.origin >= wokeAt
+  );
+  assertEquals(calls.map((c) => `${c.verb} ${c.id ?? c.uid ?? ""}`), [], "the old leader called the cloud");
+}
+
+/** Creates, resizes and deletes a resource, freezing the leader after `at` milliseconds. */
+async function lifecycle(sim: Simulation, at: number): Promise<void> {
+  const woken = sim.advance(at).then(async () => {
+    const leader = await freezeLeader(sim);
+    await sim.advance(FROZEN_MS);
+    leader.clock.wake();
+    return { leader, wokeAt: sim.time };
+  });
+  sim.create("a");
+  await sim.until("created", () => sim.inSync("a"), 2 * MINUTE);
+  sim.edit("a", { sizeGb: 40 });
+  await sim.until("grown", () => sim.inSync("a") && sim.database("a").sizeGb === 40, 2 * MINUTE);
+  sim.remove("a");
+  await sim.gone("a", 2 * MINUTE);
+  const { leader, wokeAt } = await woken;
+  await sim.advance(3 * SECOND);
+  assertSilentSince(sim, leader, wokeAt);
+  assert(!leader.alive, "the old leader is still running");
+  assertEquals(sim.effects("create").length, 1);
+  assertEquals(sim.effects("delete").length, 1);
+  assert(sim.effects("modify").length <= 2, "too many modifies");
+}
+
+each(
+  EXTREMES,
+  (label) =>
+    `A leader frozen at any point in a lifecycle is replaced, sends nothing more and exits (${label})`,
+  async (cloud) => {
+    for (const at of sweep(1, 3_000, 97)) {
+      await runScenario(
+        { minutes: 8, plan: { seed: at, replicas: 2, cloud, actions: [MAX_FREEZE] } },
+        (sim) => lifecycle(sim, at),
+      );
+    }
+  },
+);
+
+type Verb = "create" | "modify" | "delete";
+
+/** Freezes the leader `ms` milliseconds after it sends a mutation whose response is lost. */
+async function inFlight(sim: Simulation, verb: Verb, effect: "done" | "late", ms: number): Promise<void> {
+  if (verb !== "create") {
+    sim.create("a");
+    await sim.available("a");
+  } else await sim.until("a leader is elected", () => sim.world.working !== undefined);
+  sim.cloud.faults.add({ verbs: [verb], times: 1, fault: { response: "lost", effect } });
+  if (verb === "create") sim.create("a");
+  else if (verb === "modify") sim.edit("a", { sizeGb: 40 });
+  else sim.remove("a");
+  await sim.until("in flight", () => sim.mutations().some((c) => c.verb === verb), MINUTE, 5);
+  await sim.advance(ms);
+  const leader = await freezeLeader(sim);
+  const frozenAt = sim.time;
+  await sim.until(
+    "the standby takes over",
+    () => sim.world.processes.some((p) => p !== leader && p.working),
+    MINUTE,
+  );
+  const done = verb === "delete"
+    ? () => sim.find("a") === undefined
+    : () => sim.inSync("a") && (verb === "create" || sim.database("a").sizeGb === 40);
+  await sim.until("the new leader finishes", done, 2 * MINUTE);
+  await sim.advance(Math.max(0, frozenAt + FROZEN_MS - sim.time));
+  const wokeAt = sim.time;
+  leader.clock.wake();
+  await sim.advance(5 * SECOND);
+  assert(!leader.alive, "the old leader is still running");
+  assertSilentSince(sim, leader, wokeAt);
+  assertEquals(sim.effects(verb).length, 1, `${verb} twice`);
+}
+
+for (const verb of ["create", "modify", "delete"] as const) {
+  for (const effect of ["done", "late"] as const) {
+    const label = effect === "late" ? "late" : "at once";
+    Deno.test(`A frozen leader's ${verb} that takes effect ${label} is not repeated by the new leader`, async () => {
+      for (const ms of sweep(0, 80, 20)) {
+        const plan = { replicas: 2, seed: 5 + ms, cloud: { latencyMs: 100 }, actions: [MAX_FREEZE] } as const;
+        await runScenario({ minutes: 10, plan }, (sim) => inFlight(sim, verb, effect, ms));
+      }
+    });
+  }
+}
+
+Deno.test("A leader keeps its Lease through a short freeze, and never acts on an expired Lease", async () => {
+  for (const seconds of [2, 5, 7, 9, 11, 13, 14.9, 16]) {
+    for (const at of sweep(300, 1_800, 500)) {
+      const plan = { replicas: 2, seed: seconds + at, actions: [MAX_FREEZE] } as const;
+      await runScenario({ minutes: 6, plan }, async (sim) => {
+        const woken = sim.advance(at).then(async () => {
+          const leader = await freezeLeader(sim);
+          await sim.advance(seconds * SECOND);
+          leader.clock.wake();
+          return leader;
+        });
+        sim.create("a");
+        await sim.available("a", 2 * MINUTE);
+        sim.edit("a", { sizeGb: 40 });
+        await sim.available("a", 2 * MINUTE);
+        assertOneEach(sim, "a");
+        const leader = await woken;
+        await sim.advance(20 * SECOND);
+        if (seconds <= 5) assert(leader.working, "the leader gave up a valid Lease");
+        else assert(sim.world.working !== undefined, "there is no leader");
+      });
+    }
+  }
+});
+
+Deno.test("Alternating freezes and clock jumps never produce two active leaders", () =>
+  runScenario({
+    minutes: 12,
+    plan: {
+      replicas: 2,
+      actions: [10, 50, 90, 130, 170, 210].flatMap((s, n): TimedAction[] => [
+        { at: s * SECOND, do: "freeze", nth: n % 2, ms: 30 * SECOND },
+        { at: s * SECOND + 500, do: "skew", nth: 0, ms: n % 2 === 0 ? -3_600_000 : 3_600_000 },
+      ]),
+    },
+  }, async (sim) => {
+    const names = Array.from({ length: 12 }, (_, n) => `db-${n}`);
+    for (const [n, name] of names.entries()) {
+      sim.create(name);
+      await sim.advance(20 * SECOND);
+      if (n % 3 === 0) sim.remove(name);
+      else sim.edit(name, { sizeGb: 40 });
+    }
+    const kept = names.filter((_, n) => n % 3 !== 0);
+    await sim.available(kept, 3 * MINUTE);
+    await sim.gone(names.filter((_, n) => n % 3 === 0), MINUTE);
+    assertOneEach(sim, ...kept);
+    for (const name of kept) {
+      assertEquals(sim.cloud.ledger.createEffects(sim.get(name).metadata.uid).length, 1);
+    }
+  }));
+
+Deno.test("A replaced leader writes nothing to the cluster when it resumes", () =>
+  runScenario({ minutes: 8, plan: { replicas: 2, actions: [MAX_FREEZE] } }, async (sim) => {
+    sim.create(["a", "b"]);
+    await sim.available(["a", "b"], 9 * SECOND);
+    await sim.advance(10 * SECOND - sim.time);
+    const leader = await freezeLeader(sim);
+    sim.edit("a", { sizeGb: 40 });
+    sim.remove("b");
+    await sim.available("a", 2 * MINUTE);
+    await sim.gone("b", MINUTE);
+    await sim.advance(10 * SECOND + FROZEN_MS - sim.time);
+    const { rv } = sim.world.store;
+    const wokeAt = sim.time;
+    leader.clock.wake();
+    await sim.advance(10 * SECOND);
+    const writes = sim.world.store.since(rv).filter((c) => c.by === leader.name);
+    assertEquals(writes.map((c) => c.object.metadata.name), []);
+    assertSilentSince(sim, leader, wokeAt);
+    assert(!leader.alive, "the old leader is still running");
+  }));

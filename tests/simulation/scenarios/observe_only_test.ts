@@ -1,0 +1,259 @@
+/** `managementPolicy: ObserveOnly` reports on a database and never changes it, not even its tags. @module */
+import { assert, assertEquals } from "@std/assert";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import {
+  each,
+  EXTREMES,
+  MINUTE,
+  runScenario,
+  runWithCrashes,
+  SECOND,
+  type Simulation,
+  sweep,
+} from "./support.ts";
+
+const observing = (id: string, more: Partial<ExternalDatabaseSpec> = {}): Partial<ExternalDatabaseSpec> => ({
+  managementPolicy: "ObserveOnly",
+  providerId: id,
+  ...more,
+});
+
+function assertUntouched(sim: Simulation, id: string): void {
+  assertEquals(sim.mutations(), [], "a mutating call was sent");
+  assertEquals(sim.cloud.ledger.effects({ by: "api" }), []);
+  assertEquals(sim.cloud.get(id)?.tags, {});
+}
+
+each(
+  EXTREMES,
+  (label) => `An observer reports state and drift, and leaves the database when deleted (${label})`,
+  (cloud) =>
+    runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
+      const { id } = sim.cloud.insert({ name: "legacy" });
+      sim.create("a", observing(id));
+      await sim.available("a");
+      const { status, metadata } = sim.get("a");
+      assertEquals(
+        [status?.providerId, status?.endpoint, status?.observed?.sizeGb, status?.observeOnly],
+        [id, sim.cloud.get(id)?.endpoint, 20, true],
+      );
+      assertEquals(metadata.finalizers ?? [], []);
+      sim.cloud.edit(id, { sizeGb: 10, version: "13.4" });
+      await sim.reports("a", "False/DriftReported", 3 * MINUTE);
+      assert(sim.message("a").includes("ObserveOnly"), sim.message("a"));
+      await sim.until("seen", () => sim.get("a").status?.observed?.sizeGb === 10);
+      sim.edit("a", { sizeGb: 40 });
+      await sim.advance(2 * MINUTE);
+      sim.remove("a");
+      assertEquals(sim.find("a"), undefined, "the deletion waited for the operator");
+      await sim.advance(2 * MINUTE);
+      assertEquals([sim.cloud.get(id)?.sizeGb, sim.cloud.get(id)?.version], [10, "13.4"]);
+      assertUntouched(sim, id);
+    }, 6),
+);
+
+Deno.test("An idle observer writes nothing and reads once per poll", () =>
+  runScenario({ minutes: 30 }, async (sim) => {
+    const ids = ["a", "b", "c", "d", "e"].map((name) => {
+      const { id } = sim.cloud.insert({ name });
+      sim.create(name, observing(id));
+      return id;
+    });
+    await sim.available(["a", "b", "c", "d", "e"]);
+    await sim.advance(2 * MINUTE);
+    const { rv } = sim.world.store;
+    const mark = sim.mark();
+    await sim.advance(10 * MINUTE);
+    assertEquals(sim.world.store.rv, rv);
+    const reads = sim.calls("get", mark).length;
+    assert(reads >= 40 && reads <= 65, `${reads} reads in ten minutes`);
+    for (const id of ids) assertUntouched(sim, id);
+  }));
+
+Deno.test("An observer reports a missing database and accepts a corrected ID", () =>
+  runWithCrashes({ minutes: 20 }, async (sim) => {
+    const { id } = sim.cloud.insert({ name: "legacy" });
+    sim.create("a", observing("db-none"));
+    await sim.reports("a", "False/ExternalMissing");
+    assert(sim.message("a").includes("db-none"), sim.message("a"));
+    await sim.advance(2 * MINUTE);
+    sim.edit("a", { providerId: id });
+    await sim.available("a");
+    sim.cloud.remove(id);
+    await sim.reports("a", "False/ExternalMissing", 3 * MINUTE);
+    await sim.advance(3 * MINUTE);
+    assertEquals([sim.mutations(), sim.cloud.databases()], [[], []]);
+  }, 4));
+
+Deno.test("Missing observed databases do not block the recreation of a managed database", () =>
+  runScenario({ minutes: 30 }, async (sim) => {
+    const names = [..."cdefgh"];
+    const ids = names.map((name) => sim.cloud.insert({ name }).id);
+    names.forEach((name, n) => sim.create(name, observing(ids[n] ?? "")));
+    sim.create(["a", "b"]);
+    await sim.available(["a", "b", ...names]);
+    for (const id of ids) sim.cloud.remove(id);
+    const lost = sim.id("a");
+    sim.cloud.remove(lost);
+    await sim.until(
+      "recreated",
+      () => sim.inSync("a") && sim.id("a") !== lost,
+      5 * MINUTE,
+    );
+    for (const name of names) assertEquals(sim.condition(name, "Synced"), "False/ExternalMissing");
+  }));
+
+each(
+  EXTREMES,
+  (label) => `Switching from ObserveOnly to Full adopts the database and changes only its tags (${label})`,
+  (cloud) =>
+    runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
+      const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10 });
+      sim.create("a", observing(id));
+      await sim.reports("a", "False/DriftReported", 3 * MINUTE);
+      sim.edit("a", { managementPolicy: "Full" });
+      const { uid } = sim.get("a").metadata;
+      await sim.until("adopted", () => sim.cloud.get(id)?.tags[TAG.uid] === uid, 3 * MINUTE);
+      await sim.until("reported", () => sim.get("a").status?.observeOnly === undefined);
+      assertEquals([sim.id("a"), sim.get("a").status?.adopted], [id, true]);
+      assert(sim.get("a").metadata.finalizers?.includes(FINALIZER));
+      await sim.advance(3 * MINUTE);
+      assertEquals(sim.condition("a", "Synced"), "False/DriftReported"); // Adopted databases default to Report.
+      assertEquals(sim.effects("modify").length, 1, "only the tags may change");
+      assertEquals([sim.effects("create"), sim.cloud.get(id)?.sizeGb], [[], 10]);
+      if (sim.world.processes[0]?.name === "p1") {
+        assertEquals(sim.eventReasons("a").filter((r) => r === "Adopted").length, 1);
+        assertEquals(sim.eventReasons("a").filter((r) => r === "Observing").length, 1);
+      }
+      sim.edit("a", { driftPolicy: "Repair" });
+      await sim.until("repaired", () => sim.cloud.get(id)?.sizeGb === 20);
+      sim.remove("a");
+      await sim.gone("a");
+      assertEquals(sim.cloud.get(id)?.tags[TAG.retained], uid);
+    }, 8),
+);
+
+Deno.test("Switching to ObserveOnly during an update stops all changes, including deletion", () =>
+  runWithCrashes({ minutes: 20 }, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    const id = sim.id("a");
+    sim.cloud.configure({ modifyMs: 20 * SECOND });
+    sim.edit("a", { sizeGb: 40 });
+    await sim.until("changing", () => sim.database("a").state === "Modifying");
+    sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id, sizeGb: 80 });
+    await sim.advance(SECOND);
+    const mark = sim.mark();
+    await sim.reports("a", "False/DriftReported", 2 * MINUTE);
+    sim.cloud.edit(id, { version: "13.1" });
+    await sim.advance(3 * MINUTE);
+    sim.remove("a");
+    await sim.gone("a", 10 * SECOND + MINUTE);
+    await sim.advance(2 * MINUTE);
+    assertEquals(sim.mutations(mark), []);
+    assertEquals(sim.cloud.get(id)?.state, "Available");
+  }, 10));
+
+Deno.test("No modify is sent after a switch to ObserveOnly, whatever its timing", async () => {
+  for (const ms of sweep(0, 400, 20)) {
+    await runScenario({ minutes: 5 }, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      const id = sim.id("a");
+      sim.edit("a", { sizeGb: 40 });
+      await sim.advance(ms);
+      sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id });
+      await sim.advance(200);
+      const mark = sim.mark();
+      await sim.advance(2 * MINUTE);
+      assertEquals(sim.mutations(mark), []);
+    });
+  }
+});
+
+Deno.test("Deleting a paused observer waits if it still has a finalizer", () =>
+  runScenario({ minutes: 15 }, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    const id = sim.id("a");
+    sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id, paused: true });
+    sim.remove("a");
+    await sim.reports("a", "False/Paused");
+    await sim.advance(2 * MINUTE);
+    assert(sim.find("a") !== undefined);
+    sim.edit("a", { paused: false });
+    await sim.gone("a", 10 * SECOND);
+    assertEquals(sim.cloud.get(id)?.state, "Available");
+  }));
+
+Deno.test("Only the managing resource changes a database that others observe", () =>
+  runScenario({ minutes: 30 }, async (sim) => {
+    const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10 });
+    sim.create(["a", "b"], observing(id));
+    await sim.until(
+      "both report drift",
+      () => ["a", "b"].every((n) => sim.condition(n, "Synced") === "False/DriftReported"),
+      3 * MINUTE,
+    );
+    sim.create("c", { providerId: id, driftPolicy: "Repair", deletionPolicy: "Delete" });
+    await sim.available("c", 5 * MINUTE);
+    await sim.reports("b", "False/Conflict", 3 * MINUTE);
+    // The database now has an owner, so a second adoption is refused.
+    sim.edit("a", { managementPolicy: "Full" });
+    await sim.reports("a", "False/Conflict", 2 * MINUTE);
+    sim.remove("a");
+    await sim.gone("a", 2 * MINUTE);
+    assertEquals(sim.cloud.get(id)?.tags[TAG.uid], sim.get("c").metadata.uid);
+    sim.remove("c");
+    await sim.gone("c", 2 * MINUTE);
+    await sim.reports("b", "False/ExternalMissing", 3 * MINUTE);
+    assertEquals(sim.effects("modify").length, 2, "expected one tag change and one resize");
+  }));
+
+Deno.test("An observer cannot see another namespace's database", () =>
+  runScenario({ minutes: 10, plan: { adoption: "none" } }, async (sim) => {
+    const { id } = sim.cloud.insert({
+      name: "theirs",
+      tags: { [TAG.uid]: "someone", [TAG.namespace]: "other", [TAG.crName]: "secret-name" },
+    });
+    sim.create("a", observing(id));
+    await sim.reports("a", "False/Conflict");
+    await sim.advance(3 * MINUTE);
+    const reported = JSON.stringify(sim.get("a").status);
+    assert(!reported.includes("secret-name") && !reported.includes("db.example"), reported);
+    assertEquals(sim.mutations(), []);
+    sim.remove("a");
+    await sim.gone("a");
+    sim.cloud.remove(id);
+  }));
+
+Deno.test("A retained database can be observed and then adopted", () =>
+  runWithCrashes({ minutes: 20 }, async (sim) => {
+    sim.create("a", { deletionPolicy: "Retain" });
+    await sim.available("a");
+    const id = sim.id("a");
+    sim.remove("a");
+    await sim.gone("a");
+    const mark = sim.mark();
+    sim.create("b", observing(id));
+    await sim.available("b");
+    assertEquals(sim.mutations(mark), []);
+    sim.edit("b", { managementPolicy: "Full" });
+    const { uid } = sim.get("b").metadata;
+    await sim.until("adopted", () => sim.cloud.get(id)?.tags[TAG.uid] === uid, 3 * MINUTE);
+    await sim.available("b");
+    assertEquals(sim.cloud.get(id)?.tags[TAG.retained], undefined);
+    assertEquals(sim.effects("create").length, 1);
+  }, 6));
+
+Deno.test("A former observer's new Secret never points to the observed database", () =>
+  runScenario({}, async (sim) => {
+    const { id } = sim.cloud.insert();
+    sim.create("a", observing(id));
+    await sim.available("a");
+    sim.do({ do: "stripStatus", name: "a" });
+    sim.edit("a", { managementPolicy: "Full", providerId: undefined, connectionSecretRef: {} });
+    await sim.available("a");
+    assert(sim.id("a") !== id); // The credentials oracle checks every Secret write.
+  }));

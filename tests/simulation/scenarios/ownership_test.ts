@@ -1,0 +1,183 @@
+/** Resources compete for one database, or are repointed to another database. @module */
+import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import {
+  each,
+  EXTREMES,
+  MINUTE,
+  runScenario,
+  runWithCrashes,
+  SECOND,
+  type Simulation,
+  sweep,
+} from "./support.ts";
+
+function legacy(sim: Simulation): string {
+  return sim.cloud.insert({ name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 }).id;
+}
+
+async function lost(sim: Simulation, loser: string, owner: string): Promise<void> {
+  await sim.reports(loser, "False/Conflict", 3 * MINUTE);
+  assertEquals(sim.condition(loser, "Ready"), "False/Conflict");
+  assert(!sim.message(loser).includes(`default/${owner}`), `reveals the owner: ${sim.message(loser)}`);
+}
+
+each(
+  EXTREMES,
+  (label) => `One of two simultaneous adoptions wins, and either resource can be deleted first (${label})`,
+  async (cloud) => {
+    for (const first of ["winner", "loser"]) {
+      for (const seed of sweep(1, 3)) {
+        await runWithCrashes({ minutes: 20, plan: { seed, cloud } }, async (sim) => {
+          const id = legacy(sim);
+          sim.create(["a", "b"], { providerId: id });
+          const state = () => ["a", "b"].map((n) => sim.condition(n, "Synced")).toSorted();
+          await sim.until(
+            "one wins",
+            () => state().join() === "False/Conflict,True/Available",
+            4 * MINUTE,
+          );
+          const winner = sim.inSync("a") ? "a" : "b";
+          const loser = winner === "a" ? "b" : "a";
+          await lost(sim, loser, winner);
+          assertEquals(sim.cloud.get(id)?.tags[TAG.uid], sim.get(winner).metadata.uid);
+          const mark = sim.mark();
+          if (first === "loser") {
+            sim.remove(loser);
+            await sim.gone(loser, 2 * MINUTE);
+            assertEquals(sim.mutations(mark), []);
+            assert(sim.inSync(winner));
+          } else {
+            sim.remove(winner); // Adopted databases default to Retain.
+            await sim.gone(winner, 2 * MINUTE);
+            // The other resource adopts the database at its next retry.
+            await sim.available(loser, 11 * MINUTE);
+            assertEquals(sim.id(loser), id);
+          }
+          assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
+        }, 2);
+      }
+    }
+  },
+);
+
+Deno.test("If the owner deletes the database, the refused resource reports that it is gone", () =>
+  runWithCrashes({ minutes: 25 }, async (sim) => {
+    const id = legacy(sim);
+    sim.create("a", { providerId: id, deletionPolicy: "Delete" });
+    await sim.available("a");
+    sim.create("b", { providerId: id });
+    await lost(sim, "b", "a");
+    sim.remove("a");
+    await sim.gone("a", MINUTE);
+    assertEquals(sim.cloud.get(id), undefined);
+    await sim.reports("b", "False/CreateFailed", 11 * MINUTE);
+    assert(sim.message("b").includes(id));
+    sim.remove("b");
+    await sim.gone("b", MINUTE);
+    assertEquals([sim.effects("create").length, sim.effects("delete").length], [0, 1]);
+  }, 5));
+
+Deno.test("A database cannot be adopted while its owner exists or is deleting it", () =>
+  runScenario({ minutes: 20, plan: { cloud: { deleteMs: 30 * SECOND } } }, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    const id = sim.id("a");
+    sim.create("b", { providerId: id });
+    await lost(sim, "b", "a");
+    sim.remove("a");
+    await sim.until("deleting", () => sim.cloud.get(id)?.state === "Deleting");
+    sim.create("c", { providerId: id });
+    await sim.advance(10 * SECOND);
+    assertEquals(sim.mutations().filter((c) => c.verb === "modify"), []);
+    await sim.gone("a", 2 * MINUTE);
+    for (const name of ["b", "c"]) {
+      await sim.reports(name, "False/CreateFailed", 11 * MINUTE);
+      sim.remove(name);
+    }
+    await sim.gone(["b", "c"], MINUTE);
+    assertEquals(sim.effects("create").length, 1);
+  }));
+
+Deno.test("Deleting a competing resource during adoption leaves the owner's tags unchanged", async () => {
+  for (const ms of sweep(0, 500, 20)) {
+    await runScenario({ minutes: 8, plan: { seed: 1 + ms } }, async (sim) => {
+      const id = legacy(sim);
+      sim.create("a", { providerId: id });
+      sim.create("b", { providerId: id, deletionPolicy: "Delete" });
+      await sim.advance(ms);
+      sim.remove("b");
+      await sim.until("b is gone", () => sim.find("b") === undefined, 3 * MINUTE);
+      if (sim.cloud.get(id) === undefined) {
+        // "b" won the race and deleted the database, as its policy requires.
+        assertEquals(sim.effects("delete").length, 1);
+        return;
+      }
+      await sim.until(
+        "a owns the database",
+        () => sim.inSync("a") && sim.cloud.get(id)?.tags[TAG.uid] === sim.get("a").metadata.uid,
+        3 * MINUTE,
+      );
+      assertEquals(sim.effects("delete"), []);
+    });
+  }
+});
+
+Deno.test("Neither a grant nor an annotation takes a database from a live owner", () =>
+  runWithCrashes({ minutes: 15 }, async (sim) => {
+    const id = legacy(sim);
+    sim.create("a", { providerId: id, deletionPolicy: "Delete" });
+    await sim.available("a");
+    sim.create("b", { providerId: id });
+    await lost(sim, "b", "a");
+    const { uid } = sim.get("a").metadata;
+    const mark = sim.mark();
+    sim.do({ do: "annotate", name: "b", key: "db.my.domain/adopt-from", value: uid });
+    await sim.advance(2 * MINUTE);
+    await lost(sim, "b", "a");
+    assertEquals(sim.mutations(mark), []);
+    assert(sim.inSync("a"));
+  }, 5));
+
+Deno.test("Concurrent adoptions of an owned database are all reported as refused, never as busy", () =>
+  runScenario({}, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    const names = ["b", "c", "d"];
+    sim.create(names, { providerId: sim.id("a") });
+    const refused = (name: string) => ["none", "False/Conflict"].includes(sim.condition(name, "Synced"));
+    await sim.always("refused", () => names.every(refused), 10 * SECOND, 10);
+  }));
+
+Deno.test("A resource with a short poll interval stays Ready while its repointing is refused", () =>
+  runScenario({ minutes: 20, plan: { adoption: "none", pollMs: 5 * MINUTE } }, async (sim) => {
+    sim.create("a", { pollInterval: "10s" });
+    await sim.available("a");
+    sim.edit("a", { providerId: sim.cloud.insert().id });
+    await sim.always("Ready", () => sim.condition("a", "Ready") === "True/Available", 15 * MINUTE);
+  }));
+
+for (const late of ["current", "target"] as const) {
+  for (const restart of [false, true]) {
+    const title = `A rollback undoes a late tag write on the ${late} database${
+      restart ? " after a restart" : ""
+    }`;
+    Deno.test(title, () =>
+      runScenario({}, async (sim) => {
+        sim.create("a");
+        await sim.available("a");
+        await sim.advance(MINUTE);
+        const ids = { current: sim.id("a"), target: sim.cloud.insert().id };
+        const fault = { answer: "lost", effect: "late", delayMs: 2_900 } as const;
+        sim.cloud.faults.add({ verbs: ["modify"], id: ids[late], times: 1, fault });
+        sim.edit("a", { providerId: ids.target });
+        await sim.until("sent", () => sim.calls("modify").some((call) => call.id === ids[late]));
+        sim.edit("a", { providerId: undefined });
+        if (restart) sim.do({ do: "crash", nth: 0 });
+        await sim.advance(10 * SECOND);
+        await sim.available("a");
+        const unretained = sim.cloud.databases().filter(({ tags }) => tags[TAG.uid] !== tags[TAG.retained]);
+        assertEquals(unretained.map((d) => d.id), [ids.current]);
+      }));
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * The provider is unreachable or returns bad lists. Nothing is changed, and resources recover afterward.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
+import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
+import { LONG } from "../../support/long.ts";
+import { each, MINUTE, runScenario, runWithCrashes, SECOND, type Setup, type Simulation } from "./support.ts";
+
+const NAMES = ["a", "b", "c"];
+
+/** Each fault, with the expected reason of the Synced condition. */
+const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
+  "401": { fault: { response: API_ERRORS.unauthenticated }, reason: "Unauthorized" },
+  "404 for the account": {
+    fault: { response: { status: 404, code: "AccountNotFound", message: "No such account" } },
+    reason: "ObserveFailed",
+  },
+  "429": { fault: { response: { ...API_ERRORS.throttled, retryAfterSeconds: 5 } }, reason: "Throttled" },
+  "429 without Retry-After": {
+    fault: { response: { ...API_ERRORS.throttled, retryAfterSeconds: undefined } },
+    reason: "Throttled",
+  },
+  "500": { fault: { response: API_ERRORS.internalError }, reason: "ObserveFailed" },
+  "timeouts": { fault: { response: "stall" }, reason: "ObserveFailed" },
+};
+
+async function outage(sim: Simulation, fault: Fault, reason: string): Promise<void> {
+  sim.create(NAMES);
+  await sim.available(NAMES);
+  await sim.advance(90 * SECOND); // Wait for at least one poll.
+  const endpoints = NAMES.map((n) => sim.get(n).status?.endpoint);
+  const mark = sim.mark();
+  const { rv } = sim.world.store;
+  const from = sim.time;
+  sim.cloud.faults.add({ forMs: 10 * MINUTE, fault });
+  const kept = () => {
+    assertEquals(NAMES.map((n) => sim.get(n).status?.endpoint), endpoints, "an endpoint changed");
+    assertEquals(sim.mutations(mark), [], "something was changed");
+    for (const name of NAMES) {
+      // Ready must stay True for three poll intervals after the last successful poll.
+      if (sim.time - from < 115 * SECOND) assertEquals(sim.condition(name, "Ready"), "True/Available");
+    }
+    return true;
+  };
+  await sim.until(
+    "Synced is Unknown, with the reason",
+    () => kept() && NAMES.every((n) => sim.condition(n, "Synced") === `Unknown/${reason}`),
+    3 * MINUTE,
+  );
+  await sim.until(
+    "Ready is Unknown after three periods",
+    () => kept() && NAMES.every((n) => sim.condition(n, "Ready") === "Unknown/ProviderUnavailable"),
+    3 * MINUTE,
+  );
+  assert(sim.time - from > 115 * SECOND, "Ready turned Unknown too early");
+  await sim.always("nothing changes", kept, from + 10 * MINUTE - sim.time);
+  for (const name of NAMES) {
+    const writes = sim.writes(name, rv);
+    assert(writes <= 6, `${writes} status writes in an outage`); // Allows for Synced, Ready and a restart.
+  }
+  // Allow for a 30 s backoff, a call in flight, and the one-minute pause after a 429 without Retry-After.
+  await sim.until("all are in sync", () => NAMES.every((n) => sim.inSync(n)), 95 * SECOND);
+  assertEquals(sim.mutations(mark), []);
+}
+
+each(
+  OUTAGES,
+  (label) => `A ten-minute outage (${label}) is reported, keeps the endpoints and changes nothing`,
+  ({ fault, reason }) => runScenario({ minutes: 20 }, (sim) => outage(sim, fault, reason)),
+);
+
+for (const kind of ["401", "500", "timeouts"]) {
+  const { fault, reason } = OUTAGES[kind] ?? {};
+  Deno.test(`An outage (${kind}) is reported and recovered from across a crash`, async () => {
+    await runWithCrashes({ minutes: 20 }, async (sim) => {
+      sim.create("a");
+      await sim.available("a");
+      const mark = sim.mark();
+      const { endpoint, providerId } = sim.get("a").status ?? {};
+      sim.cloud.faults.add({ forMs: 9 * MINUTE, fault: fault ?? {} });
+      // A process that has never reached the provider reports ProviderUnavailable.
+      const reasons = [`Unknown/${reason}`, "Unknown/ProviderUnavailable"];
+      await sim.until("reported", () => reasons.includes(sim.condition("a", "Synced")), 4 * MINUTE);
+      // A restart resets the time since the last successful read.
+      await sim.until("unready", () => sim.condition("a", "Ready").startsWith("Unknown"), 7 * MINUTE);
+      assertEquals(sim.get("a").status?.endpoint, endpoint);
+      await sim.until("recovered", () => sim.inSync("a"), 9 * MINUTE);
+      assertEquals(sim.mutations(mark), []);
+      assertEquals(sim.get("a").status?.providerId, providerId);
+    }, 8);
+  });
+}
+
+/** Ways in which a list can be wrong while reads by ID stay correct. */
+const BAD_LISTS: Readonly<Record<string, Setup["wrap"]>> = {
+  "no items": (inner, sim) => withBadLists(inner, sim, () => ({ items: [] })),
+  "only the first page": (inner, sim) => withBadLists(inner, sim, (items) => ({ items: items.slice(0, 1) })),
+  "the first page, and then 500": (inner, sim) =>
+    withBadLists(inner, sim, (items, token) => {
+      if (token !== undefined) throw new ProviderError("retryable", "Listing databases: InternalError");
+      return { items: items.slice(0, 1), nextPageToken: "2" };
+    }),
+  "endless pages": (inner, sim) =>
+    withBadLists(inner, sim, (items, token) => ({ items, nextPageToken: String(Number(token ?? 0) + 1) })),
+  "the same page repeatedly": (inner, sim) =>
+    withBadLists(inner, sim, (items) => ({ items, nextPageToken: "again" })),
+};
+
+type Items = Awaited<ReturnType<DatabaseProvider["list"]>>["items"];
+
+function withBadLists(
+  inner: DatabaseProvider,
+  sim: () => Simulation,
+  answer: (items: Items, token: string | undefined) => Awaited<ReturnType<DatabaseProvider["list"]>>,
+): DatabaseProvider {
+  return {
+    ...inner,
+    list: async ({ pageToken, ...options }) => {
+      const page = await inner.list(options);
+      const now = sim().time;
+      return now > 3 * MINUTE && now < 13 * MINUTE ? answer(page.items, pageToken) : page;
+    },
+  };
+}
+
+for (const [label, wrap] of Object.entries(BAD_LISTS)) {
+  each(
+    { "": {}, ...(LONG ? { ", with 20 s read lag": { readLagMs: 20 * SECOND } } : {}) },
+    (more) => `Lists that return ${label} change nothing${more}`,
+    (cloud) =>
+      runScenario({ minutes: 20, wrap, plan: { cloud } }, async (sim) => {
+        const names = ["a", "b", "c", "d", "e", "f"];
+        sim.create(names);
+        await sim.available(names, 2.9 * MINUTE);
+        const ids = names.map((n) => sim.id(n));
+        const mark = sim.mark();
+        await sim.always(
+          "IDs and endpoints are unchanged",
+          () =>
+            sim.mutations(mark).length === 0 &&
+            names.every((n, i) => sim.id(n) === ids[i] && sim.get(n).status?.endpoint !== undefined),
+          13 * MINUTE - sim.time,
+        );
+        await sim.available(names, 95 * SECOND);
+        assertEquals(sim.mutations(mark), []);
+      }),
+  );
+}
+
+Deno.test("An edit and a deletion during an outage complete within one backoff after it", async () => {
+  for (const kind of ["401", "429", "timeouts"]) {
+    await runWithCrashes({ minutes: 10 }, async (sim) => {
+      sim.create(["a", "b"]);
+      await sim.available(["a", "b"]);
+      const mark = sim.mark();
+      const id = sim.id("b");
+      sim.cloud.faults.add({ forMs: 2 * MINUTE, fault: OUTAGES[kind]?.fault ?? {} });
+      await sim.advance(10 * SECOND);
+      sim.edit("a", { sizeGb: 40 });
+      sim.remove("b");
+      await sim.advance(80 * SECOND);
+      assertEquals(sim.get("b").status?.state, "Deleting");
+      assert(!sim.condition("b", "Synced").startsWith("True/"));
+      assert(sim.get("a").status?.endpoint !== undefined);
+      assertEquals([sim.effects("modify", mark), sim.effects("delete", mark)], [[], []]);
+      await sim.gone("b", 2 * MINUTE);
+      await sim.available("a", 100 * SECOND);
+      assertEquals(sim.database("a").sizeGb, 40);
+      assertEquals(sim.effects("delete", mark).map((e) => e.id), [id]);
+      assertEquals(sim.effects("modify", mark).length, 1);
+    }, 2);
+  }
+});
