@@ -10,10 +10,10 @@ import { noTracing, type Tracing } from "../telemetry/tracing.ts";
 import { createLogger, stdoutWriter } from "../telemetry/logger.ts";
 import { loadTracing } from "../telemetry/opentelemetry.ts";
 import { describeFailure } from "./failure.ts";
-import type { Invocation } from "./flags.ts";
-import { EXIT_USAGE, parseCommandLine } from "./flags.ts";
-import type { LogOptions } from "./options.ts";
-import { OF_A_TERMINAL, untilSignal } from "./signals.ts";
+import type { Invocation } from "./flags/parse.ts";
+import { EXIT_USAGE, parseCommandLine } from "./flags/parse.ts";
+import type { LogOptions } from "./flags/start.ts";
+import { INTERACTIVE_SIGNALS, untilSignal } from "./signals.ts";
 
 /** Exit code of a command that failed. */
 export const EXIT_FAILED = 1;
@@ -43,7 +43,7 @@ async function dispatch(invocation: Exclude<Invocation, { command: "usage" }>): 
     case "help":
       return await print(Deno.stdout, invocation.text);
     case "plan": {
-      const { runPlan } = await import("./plan.ts");
+      const { runPlan } = await import("./commands/plan.ts");
       const say = (text: string) => print(Deno.stdout, text);
       const terminal = Deno.stdout.isTerminal() && !Deno.env.get("NO_COLOR");
       let code: number | undefined;
@@ -55,14 +55,14 @@ async function dispatch(invocation: Exclude<Invocation, { command: "usage" }>): 
     case "statechart": {
       const { of } = invocation.options;
       if (of !== undefined) {
-        const { showStatechart } = await import("./statechart_of.ts");
+        const { showStatechart } = await import("./commands/statechart_of.ts");
         return await print(Deno.stdout, await showStatechart(of, { clock: AMBIENT.clock, fetch }));
       }
-      const { drawStatechart } = await import("./statechart.ts");
+      const { drawStatechart } = await import("./commands/statechart.ts");
       return await print(Deno.stdout, await drawStatechart(invocation.options));
     }
     case "start": {
-      const { runStart } = await import("./start.ts");
+      const { runStart } = await import("./commands/start.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
       return await untilSignal(
@@ -71,23 +71,23 @@ async function dispatch(invocation: Exclude<Invocation, { command: "usage" }>): 
       );
     }
     case "demo": {
-      const { runDemo } = await import("./demo.ts");
+      const { runDemo } = await import("./commands/demo.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
       const say = (text: string) => print(Deno.stdout, text);
       return await untilSignal(
         AMBIENT.clock,
         (signal) => runDemo(invocation.options, { ...AMBIENT, log, signal, say, tracing }),
-        OF_A_TERMINAL,
+        INTERACTIVE_SIGNALS,
       );
     }
     case "cloud": {
-      const { runCloud } = await import("./cloud.ts");
+      const { runCloud } = await import("./commands/cloud.ts");
       const log = logger({ logFormat: "text", logLevel: "info" });
       return await untilSignal(
         AMBIENT.clock,
         (signal) => runCloud(invocation.options, { ...AMBIENT, log, signal }),
-        OF_A_TERMINAL,
+        INTERACTIVE_SIGNALS,
       );
     }
   }
@@ -100,7 +100,7 @@ function logger(options: LogOptions, tracing: Tracing = noTracing) {
     format: options.logFormat,
     level: options.logLevel,
     clock: systemClock,
-    context: tracing.on ? tracing.ids : undefined,
+    context: tracing.enabled ? tracing.ids : undefined,
     write: stdoutWriter(),
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Runs work until it ends or the process is asked to stop.
+ * Turns process signals into a graceful shutdown.
  *
  * @module
  */
@@ -8,21 +8,19 @@ import type { Clock } from "../util/clock.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-/** Also asks for the end of what belongs to a terminal and would leave something behind when that is closed. */
-export const OF_A_TERMINAL = [...SIGNALS, "SIGHUP"] as const;
+/** Also includes SIGHUP, so that interactive commands clean up when their terminal closes. */
+export const INTERACTIVE_SIGNALS = [...SIGNALS, "SIGHUP"] as const;
 
 /**
- * A signal that comes again within this time, in milliseconds, is the same one: in a terminal Ctrl-C reaches this process
- * and the task runner above it, which passes it on.
+ * A repeated signal within this time is ignored. Ctrl-C arrives twice, because `deno task` also forwards it.
  */
-const ECHO_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 /** Exit code after a second signal: 128 + SIGINT. */
-const EXIT_AT_ONCE = 130;
+const EXIT_INTERRUPTED = 130;
 
 /**
- * Runs `work` with a signal that aborts at the first of `signals` (SIGINT, SIGTERM); the work then drains and resolves. A second
- * one, a second or more later, ends the process at once, for whoever does not want to wait.
+ * Runs `work` with an AbortSignal that aborts on the first process signal. A second signal exits immediately.
  */
 export async function untilSignal(
   clock: Clock,
@@ -30,15 +28,15 @@ export async function untilSignal(
   signals: readonly Deno.Signal[] = SIGNALS,
 ): Promise<void> {
   const stop = new AbortController();
-  let askedAt = Number.NEGATIVE_INFINITY;
+  let firstSignalAt = Number.NEGATIVE_INFINITY;
   const onSignal = () => {
     const now = clock.monotonic();
     if (stop.signal.aborted) {
-      if (now - askedAt > ECHO_MS) Deno.exit(EXIT_AT_ONCE);
+      if (now - firstSignalAt > DUPLICATE_SIGNAL_MS) Deno.exit(EXIT_INTERRUPTED);
       return;
     }
-    askedAt = now;
-    stop.abort(new DOMException("The process was asked to stop", "AbortError"));
+    firstSignalAt = now;
+    stop.abort(new DOMException("The process received a stop signal", "AbortError"));
   };
   for (const name of signals) Deno.addSignalListener(name, onSignal);
   try {

@@ -1,5 +1,5 @@
 /**
- * The demo's directory: files that only this user can read, held by one process, and gone at its end.
+ * The `.demo` directory, which holds the demo's credentials and data while it runs.
  *
  * @module
  */
@@ -9,46 +9,43 @@ import { takeLock } from "../providers/local/lock.ts";
 
 /** An open demo directory. */
 export interface DemoDirectory {
-  /** Writes a file for this user alone; resolves with its path. */
+  /** Writes a file that only the current user can read, and returns its path. */
   write(name: string, text: string): Promise<string>;
   /**
-   * The path of a folder for the files of a user that is not this one, who can get through to it; what a demo that was
-   * killed left there is removed first. It is in the directory, or, where others cannot come there, a temporary one.
+   * Creates a data directory, first removing any that a killed demo left behind. PostgreSQL may run as
+   * another user, so the directory is placed under `/tmp` if other users cannot reach `.demo`.
    */
   folder(name: string, tools: { readonly clock: Clock; readonly random: Random }): Promise<string>;
-  /** Removes every file that was written, and the directory unless somebody put something into it. */
+  /** Removes the demo's files, and the directory too if it is then empty. */
   remove(): Promise<void>;
 }
 
-/**
- * Opens the directory at `path` and holds it until it is removed. Throws when another demo holds it, or when it is
- * no directory. What a demo left behind that was killed is taken over.
- */
+/** Creates or reuses the directory and locks it. Throws if another demo holds the lock. */
 export async function openDemoDirectory(path: string, clock: Clock): Promise<DemoDirectory> {
   try {
     await Deno.mkdir(path, { mode: 0o700 });
   } catch (error) {
     if (!(error instanceof Deno.errors.AlreadyExists)) {
-      throw new Error(`Creating the directory "${path}" failed; run the demo where files may be written`, {
+      throw new Error(`Cannot create "${path}"; run the demo from a writable directory`, {
         cause: error,
       });
     }
-    // Not followed: a link could lead the tokens elsewhere.
+    // Reject symbolic links, which could redirect the credentials to another location.
     if (!(await Deno.lstat(path)).isDirectory) {
-      throw new Error(`"${path}" is no directory; move it out of the demo's way`);
+      throw new Error(`"${path}" is not a directory. Move or delete it.`);
     }
   }
   const lockPath = `${path}/lock`;
   const lock = await takeLock(lockPath, clock);
   if (lock === undefined) {
     throw new Error(
-      `Another demo is running here and holds "${path}"; end it, or run this one in another directory`,
+      `Another demo is using "${path}". Stop it, or run this demo from another directory.`,
     );
   }
   const written = new Set<string>();
   const write = async (name: string, text: string) => {
     const file = `${path}/${name}`;
-    await removeFile(file); // of a demo that was killed; its mode may be another
+    await removeFile(file); // A leftover file may have looser permissions.
     await Deno.writeTextFile(file, text, { mode: 0o600, createNew: true });
     written.add(file);
     return file;
@@ -56,13 +53,13 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
   return {
     write,
     async folder(name, tools) {
-      const { closedOnTheWay, removeLocalFolder } = await import("../providers/local/provider.ts");
+      const { findInaccessibleFolder, removeLocalFolder } = await import("../providers/local/provider.ts");
       const pointer = `${path}/${name}.path`;
       const earlier = await Deno.readTextFile(pointer).catch(() => undefined);
       if (earlier !== undefined) await removeLocalFolder(earlier.trim(), tools);
       const real = await Deno.realPath(path);
-      await Deno.chmod(real, 0o711); // its files are for this user alone all the same
-      const reachable = await closedOnTheWay(real) === undefined;
+      await Deno.chmod(real, 0o711); // The files inside remain private.
+      const reachable = await findInaccessibleFolder(real) === undefined;
       const folder = reachable ? `${real}/${name}` : await Deno.makeTempDir({ dir: "/tmp", prefix: "demo-" });
       await write(`${name}.path`, `${folder}\n`);
       await Deno.mkdir(folder, { recursive: true });
@@ -73,7 +70,7 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
       for (const file of written) await removeFile(file);
       await removeFile(lockPath);
       lock.close();
-      for await (const _ of Deno.readDir(path)) return; // somebody else's files stay
+      for await (const _ of Deno.readDir(path)) return; // Keep files that the user added.
       await Deno.remove(path);
     },
   };

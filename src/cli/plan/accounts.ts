@@ -1,5 +1,6 @@
 /**
- * The provider accounts that a plan looks at: that of the flags, and those of the classes that its resources are of.
+ * Opens the provider accounts that a plan reads: the account configured by flags, and one for each class in
+ * use.
  *
  * @module
  */
@@ -18,65 +19,68 @@ import { RateLimiter } from "../../account/rate_limiter.ts";
 import { secretTexts } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { type DatabaseProvider, ProviderError, type ProviderInfo } from "../../providers/provider.ts";
-import { classNameOf, type ClassView } from "../../statechart/class_view.ts";
+import { classNameOf } from "../../statechart/class_view.ts";
+import type { ClassView } from "../../statechart/view.ts";
 import { ForecastProvider } from "./forecast_provider.ts";
 import type { PlannedAction } from "./types.ts";
 import { Inventory } from "../../account/inventory.ts";
 
-/** One account. */
+/** A provider account that is open for reading. */
 export interface Account {
   readonly provider: ForecastProvider;
-  readonly gateway: ProviderClient;
-  readonly absences: CircuitBreaker;
+  readonly client: ProviderClient;
+  readonly breaker: CircuitBreaker;
   readonly inventory: Inventory;
-  /** The description of the account, and why describing or listing it failed. */
+  /** Undefined if the provider could not be reached; see `error`. */
   readonly info: ProviderInfo | undefined;
   readonly error: ProviderError | undefined;
-  /** Databases that ought to be there, of the resources that are planned (rule 12). */
+  /**
+   * The number of databases that should exist. The circuit breaker compares it with the number that are
+   * missing.
+   */
   known: number;
-  /** Ends the real provider. */
+  /** Closes the underlying provider. */
   close(): Promise<void>;
 }
 
-/** What {@linkcode Accounts} takes. */
+/** Options of {@linkcode Accounts}. */
 export interface AccountsOptions {
   readonly clock: Clock;
   readonly provider: DatabaseProvider;
-  /** Makes the provider of a class; throws an Error that names the field at fault. */
+  /** Creates the provider of a class. Throws if its parameters are invalid. */
   readonly provide: (request: ClassRequest) => DatabaseProvider;
-  /** Absent: there are no classes. */
+  /** Undefined when planning without a cluster. */
   readonly classes?: ClassesPort | undefined;
-  /** Where a class's Secret is when the class does not say. */
+  /** Returns the operator's namespace, which is the default for a class's credentials Secret. */
   readonly ownNamespace: string;
   readonly callTimeoutMs: number;
   readonly concurrency: number;
   readonly ratePerSecond: number;
-  readonly tell: (action: PlannedAction) => void;
+  readonly record: (action: PlannedAction) => void;
   readonly signal: AbortSignal;
 }
 
-/** Objects a page of a list of the cluster. */
-const PAGE = 500;
+const PAGE_SIZE = 500;
 
-/** The accounts of one plan. */
+/** Resolves resources to accounts, opening each account on first use. */
 export class Accounts {
-  readonly #o: AccountsOptions;
+  readonly #options: AccountsOptions;
   readonly #classes = new Map<string, ExternalDatabaseClass>();
   readonly #accounts = new Map<string, Promise<Account | string>>();
   #default: string | undefined;
 
   constructor(options: AccountsOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** Reads the classes. A cluster without their CRD has none. */
+  /** Reads all classes. A missing class CRD is treated as an empty list. */
   async readClasses(): Promise<void> {
-    const { classes, signal } = this.#o;
+    const { classes, signal } = this.#options;
     if (classes === undefined) return;
     let continueToken: string | undefined;
     try {
       do {
-        const page = await classes.classes.list({ signal, limit: PAGE, continueToken });
+        const page = await classes.classes.list({ signal, limit: PAGE_SIZE, continueToken });
         for (const each of page.items) this.#classes.set(each.metadata.name, each);
         continueToken = page.continueToken;
       } while (continueToken !== undefined);
@@ -86,81 +90,86 @@ export class Accounts {
     const marked = [...this.#classes.values()].filter((c) =>
       c.metadata.annotations?.[IS_DEFAULT_CLASS] === "true"
     );
-    // The newest, as for StorageClass.
+    // If several classes are marked as the default, the newest wins, as with StorageClass.
     this.#default = marked.toSorted((a, b) =>
       (b.metadata.creationTimestamp ?? "").localeCompare(a.metadata.creationTimestamp ?? "") ||
       a.metadata.name.localeCompare(b.metadata.name)
     )[0]?.metadata.name;
   }
 
-  /** The class of a resource; "" is the account of the flags. */
+  /** Returns the name of a resource's class, or "" for the account configured by flags. */
   classNameOf(object: ExternalDatabase): string {
     return classNameOf(object, this.#default);
   }
 
-  /** The account of a resource, and what its class says. */
-  async of(
+  /** Returns the account and class settings of a resource. */
+  async resolve(
     object: ExternalDatabase,
   ): Promise<{ readonly account: Account; readonly class: ClassView | undefined }> {
     const name = this.classNameOf(object);
-    const flags = await this.flags();
-    if (name === "") return { account: flags, class: undefined };
+    const flagAccount = await this.flagAccount();
+    if (name === "") return { account: flagAccount, class: undefined };
     const known = this.#classes.get(name);
     if (known === undefined) {
-      return { account: flags, class: { name, missing: `the ExternalDatabaseClass "${name}" is not there` } };
+      return {
+        account: flagAccount,
+        class: { name, missing: `ExternalDatabaseClass "${name}" does not exist` },
+      };
     }
     const { spec, problem } = checkClass(known.spec);
-    const unusable = (why: string) => `the ExternalDatabaseClass "${name}" cannot be used: ${why}`;
-    if (spec === undefined) return { account: flags, class: { name, missing: unusable(problem ?? "") } };
-    const made = await this.#account(name, () => this.#providerOf(spec));
+    const unusable = (why: string) => `ExternalDatabaseClass "${name}" is invalid: ${why}`;
+    if (spec === undefined) {
+      return { account: flagAccount, class: { name, missing: unusable(problem ?? "") } };
+    }
+    const opened = await this.#account(name, () => this.#providerOf(spec));
     const { allowed, defaults, adoption } = spec;
-    if (typeof made === "string") {
+    if (typeof opened === "string") {
       return {
-        account: flags,
-        class: { name, missing: unusable(problem ?? made), allowed, defaults, adoption },
+        account: flagAccount,
+        class: { name, missing: unusable(problem ?? opened), allowed, defaults, adoption },
       };
     }
     return {
-      account: made,
+      account: opened,
       class: { name, missing: problem && unusable(problem), allowed, defaults, adoption },
     };
   }
 
-  /** The account of the flags. */
-  async flags(): Promise<Account> {
-    const made = await this.#account("", () => this.#o.provider);
-    if (typeof made === "string") throw new Error(made);
-    return made;
+  /** Returns the account configured by flags. */
+  async flagAccount(): Promise<Account> {
+    const opened = await this.#account("", () => this.#options.provider);
+    if (typeof opened === "string") throw new Error(opened);
+    return opened;
   }
 
-  /** Ends all providers. */
+  /** Closes all providers. */
   async close(): Promise<void> {
-    for (const made of this.#accounts.values()) {
-      const account = await made;
+    for (const opened of this.#accounts.values()) {
+      const account = await opened;
       if (typeof account !== "string") await account.close();
     }
   }
 
   #account(name: string, provide: () => DatabaseProvider): Promise<Account | string> {
-    let made = this.#accounts.get(name);
-    if (made === undefined) this.#accounts.set(name, made = this.#make(provide));
-    return made;
+    let opened = this.#accounts.get(name);
+    if (opened === undefined) this.#accounts.set(name, opened = this.#open(provide));
+    return opened;
   }
 
-  async #make(provide: () => DatabaseProvider): Promise<Account | string> {
-    const { clock, tell, signal, callTimeoutMs, concurrency, ratePerSecond } = this.#o;
+  async #open(provide: () => DatabaseProvider): Promise<Account | string> {
+    const { clock, record, signal, callTimeoutMs, concurrency, ratePerSecond } = this.#options;
     let real: DatabaseProvider;
     try {
       real = provide();
     } catch (error) {
       return messageOf(error);
     }
-    const provider = new ForecastProvider(real, tell);
+    const provider = new ForecastProvider(real, record);
     const inventory = new Inventory();
-    const gateway = new ProviderClient({
+    const client = new ProviderClient({
       inventory,
       provider,
-      scheduler: new RateLimiter({ clock, concurrency, ratePerSecond }),
+      limiter: new RateLimiter({ clock, concurrency, ratePerSecond }),
       clock,
       metrics: noMetrics,
       callTimeoutMs,
@@ -169,8 +178,8 @@ export class Accounts {
     let info: ProviderInfo | undefined;
     let error: ProviderError | undefined;
     try {
-      info = await gateway.info(signal);
-      inventory.replace(await provider.readAhead({ signal }), clock.monotonic());
+      info = await client.info(signal);
+      inventory.replace(await provider.prefetch({ signal }), clock.monotonic());
     } catch (cause) {
       signal.throwIfAborted();
       error = cause instanceof ProviderError
@@ -179,15 +188,15 @@ export class Accounts {
     }
     const account: Account = {
       provider,
-      gateway,
+      client,
       info,
       error,
       inventory,
       known: 0,
-      absences: new CircuitBreaker({
+      breaker: new CircuitBreaker({
         clock,
         periodMs: Number.MAX_SAFE_INTEGER,
-        known: () => account.known,
+        expectedCount: () => account.known,
         onChange: () => {},
       }),
       close: async () => await real.close?.(),
@@ -196,7 +205,7 @@ export class Accounts {
   }
 
   #providerOf(spec: ClassSpec): DatabaseProvider {
-    const { provide, classes, ownNamespace, signal } = this.#o;
+    const { provide, classes, ownNamespace, signal } = this.#options;
     const ref = spec.credentialsSecretRef;
     const credentials = ref && (async () => {
       const key = { namespace: ref.namespace ?? ownNamespace, name: ref.name };

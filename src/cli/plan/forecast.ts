@@ -1,9 +1,9 @@
 /**
- * Foresees what the operator would do for resources: the same decisions, and the same effects, on ports that show what is
- * and lay over it what was foreseen.
+ * Predicts what the operator would do by running its real logic against a cluster and providers that record
+ * writes instead of sending them.
  *
- * Assumed: an operator that has run for a while, so that no settle window is waited for, and one whose calls are answered.
- * What takes time at the provider is not looked beyond: a database that would be made is foreseen being provisioned.
+ * The forecast assumes that no consistency window is open and that every write succeeds. It stops where the
+ * operator would wait for the provider, such as during provisioning.
  *
  * @module
  */
@@ -14,28 +14,29 @@ import { noMetrics } from "../../telemetry/metrics.ts";
 import { systemEntropy } from "../../util/passwords.ts";
 import type { Random } from "../../util/random.ts";
 import { isExpected } from "../../account/circuit_breaker.ts";
-import { classedCluster } from "../../controller/classes/defaulting_cluster.ts";
+import { defaultingCluster } from "../../controller/classes/defaulting_cluster.ts";
 import { CrdStateCache } from "../../kube/crd_state_cache.ts";
-import type { EffectEnv } from "../../actor/operations/env.ts";
-import { EFFECT_FUNCTIONS } from "../../actor/operations/mod.ts";
-import { passwordsOf } from "../../providers/info.ts";
+import type { OperationEnv } from "../../actor/operations/env.ts";
+import { OPERATION_FUNCTIONS } from "../../actor/operations/mod.ts";
+import { passwordSupport } from "../../providers/info.ts";
 import { ProviderError } from "../../providers/provider.ts";
-import { type ClassView, withClass } from "../../statechart/class_view.ts";
+import { withClass } from "../../statechart/class_view.ts";
+import type { ClassView } from "../../statechart/view.ts";
 import { decide } from "../../statechart/decide.ts";
-import { type Decision, isEffect } from "../../statechart/decision.ts";
+import { type Decision, isOperation } from "../../statechart/decision.ts";
 import { isObserveOnly, policiesOf } from "../../statechart/facts.ts";
 import { initialKnowledge, type Knowledge } from "../../statechart/knowledge.ts";
 import type { OperationResult } from "../../statechart/operation_result.ts";
 import { fail, learn, succeed } from "../../statechart/learn.ts";
 import { OperationError } from "../../statechart/operation_error.ts";
 import type { View } from "../../statechart/view.ts";
-import type { Effect } from "../../statechart/vocabulary.ts";
+import type { Operation } from "../../statechart/vocabulary.ts";
 import type { Account, Accounts } from "./accounts.ts";
 import type { ForecastCluster } from "./forecast_cluster.ts";
 import type { PlannedAction, PlannedResource } from "./types.ts";
 import { hasRecorded } from "../../statechart/model/ownership.ts";
 
-/** What a {@linkcode Forecast} takes. */
+/** Options of {@linkcode Forecast}. */
 export interface ForecastOptions {
   readonly clock: Clock;
   readonly random: Random;
@@ -48,24 +49,24 @@ export interface ForecastOptions {
   readonly signal: AbortSignal;
 }
 
-/** A resource whose future is asked for. */
-export interface Asked {
+/** A resource to plan. */
+export interface PlanInput {
   readonly object: ExternalDatabase;
   /** See {@linkcode PlannedResource.from}. */
   readonly from: string;
-  /** It is in the cluster. */
+  /** Whether the resource exists in the cluster. */
   readonly live: boolean;
 }
 
-/** Steps of one resource at most: a whole life takes fewer. */
+/** Guards against an endless loop. A complete lifecycle takes fewer steps. */
 const MAX_STEPS = 60;
-/** A try that failed is not repeated within the plan. */
+/** A retry delay so long that a failed operation is never retried during a plan. */
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
-/** For how long the account is taken to have said its name before now, in milliseconds. */
-const WORDS_MS = 60_000;
+/** How long the account's identity is assumed to have been verified before the plan started. */
+const ACCOUNT_VERIFIED_MS = 60_000;
 
-/** Reasons that tell of what is under way, and ask nothing of anybody. */
-const UNDER_WAY: ReadonlySet<string> = new Set([
+/** Condition reasons that indicate progress and need no user action. */
+const IN_PROGRESS: ReadonlySet<string> = new Set([
   "Pending",
   "Creating",
   "Updating",
@@ -73,109 +74,131 @@ const UNDER_WAY: ReadonlySet<string> = new Set([
   "SecretPending",
 ]);
 
-interface Place {
+interface ResolvedClass {
   readonly account: Account;
   readonly class: ClassView | undefined;
 }
 
-/** Foresees. */
+/** Predicts the operator's actions for a set of resources. */
 export class Forecast {
-  readonly #o: ForecastOptions;
+  readonly #options: ForecastOptions;
   #actions: PlannedAction[] = [];
   #objects: readonly ExternalDatabase[] = [];
-  #why: (action: PlannedAction) => string = () => "";
+  #explain: (action: PlannedAction) => string = () => "";
 
   constructor(options: ForecastOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** Told by the ports of what would be done. */
-  readonly tell = (action: PlannedAction): void => {
-    this.#actions.push({ ...action, why: this.#why(action) });
+  /** Records an action for the resource that is being planned. */
+  readonly record = (action: PlannedAction): void => {
+    this.#actions.push({ ...action, why: this.#explain(action) });
   };
 
-  /** Plans all of them, each in the light of those before it. */
-  async plan(asked: readonly Asked[]): Promise<PlannedResource[]> {
+  /** Plans the resources in order. Each one sees the changes planned for the earlier ones. */
+  async plan(asked: readonly PlanInput[]): Promise<PlannedResource[]> {
     this.#objects = asked.map(({ object }) => object);
-    const places = new Map<Asked, Place>();
-    const looks = new Map<Asked, OperationResult>();
+    const classes = new Map<PlanInput, ResolvedClass>();
+    const observations = new Map<PlanInput, OperationResult>();
     for (const each of asked) {
-      this.#o.cluster.put(each.object);
-      const place = await this.#o.accounts.of(each.object);
-      places.set(each, place);
-      if (isExpected(each.object)) place.account.known++;
+      this.#options.cluster.put(each.object);
+      const resolved = await this.#options.accounts.resolve(each.object);
+      classes.set(each, resolved);
+      if (isExpected(each.object)) resolved.account.known++;
     }
-    // All are looked at before anything is decided: many that are absent together decide nothing (rule 12).
-    for (const each of asked) looks.set(each, await this.#look(each.object, places.get(each) as Place));
+    // Read every database first, so that the circuit breaker can detect many going missing at once.
+    for (const each of asked) {
+      observations.set(each, await this.#observe(each.object, classes.get(each) as ResolvedClass));
+    }
     const planned: PlannedResource[] = [];
     for (const each of asked) {
-      planned.push(await this.#one(each, places.get(each) as Place, looks.get(each) ?? {}));
+      planned.push(
+        await this.#planResource(each, classes.get(each) as ResolvedClass, observations.get(each) ?? {}),
+      );
     }
     return planned;
   }
 
-  /** What the operator's list would have told of the recorded database. */
-  async #look(object: ExternalDatabase, { account }: Place): Promise<OperationResult> {
+  /** Reads the database that the resource's status refers to. */
+  async #observe(object: ExternalDatabase, { account }: ResolvedClass): Promise<OperationResult> {
     const { metadata, status } = object;
     const id = status?.providerId;
     if (id === undefined || account.info === undefined) return {};
-    const { clock, signal } = this.#o;
+    const { clock, signal } = this.#options;
     const sentAt = clock.monotonic();
     try {
-      const { value, sentAt } = await account.gateway.get(id, "urgent", signal);
+      const { value, sentAt } = await account.client.get(id, "urgent", signal);
       return { observation: { kind: "present", database: value, sentAt } };
     } catch (error) {
       if (!(error instanceof ProviderError)) throw error;
       if (error.errorClass !== "absent") {
         return { unreadable: { errorClass: error.errorClass, message: error.message } };
       }
-      const elsewhere = status?.account !== undefined && account.info.account !== undefined &&
+      const otherAccount = status?.account !== undefined && account.info.account !== undefined &&
         status.account !== account.info.account;
-      if (!elsewhere && !isObserveOnly(object)) account.absences.absent(metadata.uid);
+      if (!otherAccount && !isObserveOnly(object)) account.breaker.recordMissing(metadata.uid);
       return { observation: { kind: "absent", id, sentAt } };
     }
   }
 
-  async #one(asked: Asked, place: Place, look: OperationResult): Promise<PlannedResource> {
-    const { clock } = this.#o;
-    const object = withClass(asked.object, this.#view(asked.object, place));
-    const env = this.#env(place, () => k.object);
-    let k: Knowledge = learn(initialKnowledge(object, clock.monotonic()), look, clock.monotonic());
+  async #planResource(
+    asked: PlanInput,
+    resolved: ResolvedClass,
+    observation: OperationResult,
+  ): Promise<PlannedResource> {
+    const { clock } = this.#options;
+    const object = withClass(asked.object, this.#view(asked.object, resolved));
+    const env = this.#env(resolved, () => knowledge.object);
+    let knowledge: Knowledge = learn(
+      initialKnowledge(object, clock.monotonic()),
+      observation,
+      clock.monotonic(),
+    );
     this.#actions = [];
-    let decision = decide(k, this.#view(k.object, place));
-    for (let n = 0; isEffect(decision.step) && n < MAX_STEPS; n++) {
+    let decision = decide(knowledge, this.#view(knowledge.object, resolved));
+    for (let n = 0; isOperation(decision.step) && n < MAX_STEPS; n++) {
       const { step } = decision;
-      this.#why = whyOf(asked, k, decision);
-      k = await this.#step(env, k, decision, step);
-      decision = decide(k, this.#view(k.object, place));
+      this.#explain = explainer(asked, knowledge, decision);
+      knowledge = await this.#step(env, knowledge, decision, step);
+      decision = decide(knowledge, this.#view(knowledge.object, resolved));
     }
-    return resourceOf(asked, this.#actions, decision, this.#o.accounts.classNameOf(asked.object));
+    return toPlannedResource(
+      asked,
+      this.#actions,
+      decision,
+      this.#options.accounts.classNameOf(asked.object),
+    );
   }
 
-  async #step(env: EffectEnv, k: Knowledge, decision: Decision, step: Effect): Promise<Knowledge> {
-    const { clock, random, signal } = this.#o;
+  async #step(
+    env: OperationEnv,
+    knowledge: Knowledge,
+    decision: Decision,
+    step: Operation,
+  ): Promise<Knowledge> {
+    const { clock, random, signal } = this.#options;
     const world = { view: (object: ExternalDatabase) => env.view(object.metadata.uid), random };
     try {
-      const learned = await EFFECT_FUNCTIONS[step](
+      const result = await OPERATION_FUNCTIONS[step](
         env,
-        { knowledge: k, decision, world, latest: () => k },
+        { knowledge, decision, world, latest: () => knowledge },
         signal,
       );
-      return succeed(learn(k, learned, clock.monotonic()), step);
+      return succeed(learn(knowledge, result, clock.monotonic()), step);
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof OperationError)) throw error;
       const { errorClass, code, message } = error;
       const failure = { effect: step, state: decision.state, errorClass, code, message, delayMs: NEVER_MS };
-      return fail(learn(k, error.learned, clock.monotonic()), failure, clock.monotonic());
+      return fail(learn(knowledge, error.result, clock.monotonic()), failure, clock.monotonic());
     }
   }
 
-  #env(place: Place, object: () => ExternalDatabase): EffectEnv {
-    const { clock, log, cluster, clusterId } = this.#o;
-    const { account } = place;
+  #env(resolved: ResolvedClass, object: () => ExternalDatabase): OperationEnv {
+    const { clock, log, cluster, clusterId } = this.#options;
+    const { account } = resolved;
     return {
-      cluster: classedCluster(cluster.cluster, (read) => this.#view(read, place)),
+      cluster: defaultingCluster(cluster.cluster, (read) => this.#view(read, resolved)),
       secrets: cluster.secrets,
       crd: new CrdStateCache(cluster.cluster, clock),
       entropy: systemEntropy,
@@ -185,22 +208,22 @@ export class Forecast {
       metrics: noMetrics,
       clusterId: () => clusterId,
       requestRelist: () => {},
-      classOf: () => place.class?.name ?? "",
-      gateway: account.gateway,
-      view: () => this.#view(object(), place),
-      requestRound: () => {},
-      requestAccount: () => {},
-      accountHeard: () => Promise.resolve(),
-      noteAbsent: (uid) => account.absences.absent(uid),
-      notePresent: (uid) => account.absences.present(uid),
+      classOf: () => resolved.class?.name ?? "",
+      client: account.client,
+      view: () => this.#view(object(), resolved),
+      requestPoll: () => {},
+      requestAccountCheck: () => {},
+      awaitAccountCheck: () => Promise.resolve(),
+      noteAbsent: (uid) => account.breaker.recordMissing(uid),
+      notePresent: (uid) => account.breaker.recordPresent(uid),
       noteDeleted: () => {},
       recordedBy: (id) => this.#objects.filter((each) => hasRecorded(each, id, account.info?.account)),
     };
   }
 
-  #view({ metadata }: ExternalDatabase, place: Place): View {
-    const { clock, clusterId, pollIntervalMs } = this.#o;
-    const { account: { info, error, absences, gateway } } = place;
+  #view({ metadata }: ExternalDatabase, resolved: ResolvedClass): View {
+    const { clock, clusterId, pollIntervalMs } = this.#options;
+    const { account: { info, error, breaker, client } } = resolved;
     const now = clock.monotonic();
     return {
       now,
@@ -210,15 +233,18 @@ export class Forecast {
         clientTokens: info.clientTokens,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
-        name: gateway.name,
-        passwords: passwordsOf(info),
+        name: client.name,
+        passwords: passwordSupport(info),
         snapshots: info.snapshots,
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
-      // It is the one account all along: the plan reads within moments.
+      // A plan takes only moments, so assume that the account does not change.
       accountAt: now,
-      accountWords: Array.from({ length: WORDS_MS / 1_000 }, (_, n) => now - WORDS_MS + 1_000 * n),
+      accountCheckTimes: Array.from(
+        { length: ACCOUNT_VERIFIED_MS / 1_000 },
+        (_, n) => now - ACCOUNT_VERIFIED_MS + 1_000 * n,
+      ),
       accountSince: Number.NEGATIVE_INFINITY,
       providerError: error?.message,
       providerErrorClass: error?.errorClass,
@@ -227,26 +253,26 @@ export class Forecast {
       pollMs: pollIntervalMs,
       cacheTtlMs: Number.MAX_SAFE_INTEGER,
       missingGraceMs: 0,
-      allowAdoption: this.#o.allowAdoption,
-      predecessors: error === undefined ? place.account.inventory.predecessors(metadata) : undefined,
+      allowAdoption: this.#options.allowAdoption,
+      predecessors: error === undefined ? resolved.account.inventory.predecessors(metadata) : undefined,
       listError: error,
       crowded: false,
-      massAbsent: absences.isHeld(metadata.uid),
-      massAbsence: absences.active,
+      massAbsent: breaker.isBlocked(metadata.uid),
+      massAbsence: breaker.isOpen,
       massAbsenceOverAt: Number.NEGATIVE_INFINITY,
       roundAt: now,
-      ...(place.class === undefined ? {} : { class: place.class }),
+      ...(resolved.class === undefined ? {} : { class: resolved.class }),
     };
   }
 }
 
-/** Why a step does what it does, for people. */
-function whyOf(
-  { live, object: asked }: Asked,
-  k: Knowledge,
+/** Returns a function that explains an action to the user. */
+function explainer(
+  { live, object: asked }: PlanInput,
+  knowledge: Knowledge,
   decision: Decision,
 ): (action: PlannedAction) => string {
-  const { object } = k;
+  const { object } = knowledge;
   const { metadata, status } = object;
   const edited = status?.observedGeneration !== metadata.generation;
   return (action) => {
@@ -254,65 +280,67 @@ function whyOf(
       case "create": {
         const lost = asked.status?.providerId;
         if (lost === undefined) {
-          return live ? "no database carries the resource's UID" : "the resource is new";
+          return live ? "no database is tagged with the resource's UID" : "the resource is new";
         }
-        return `the database ${JSON.stringify(lost)} is gone, or failed before it was ever available`;
+        return `database ${JSON.stringify(lost)} is missing or failed during provisioning`;
       }
       case "adopt":
-        return object.spec.providerId === undefined ? "ifExists is Adopt" : "spec.providerId names it";
+        return object.spec.providerId === undefined
+          ? "ifExists is Adopt"
+          : "spec.providerId refers to this database";
       case "modify":
         return edited ? "the spec was changed" : "the database has drifted from the spec";
       case "delete":
-        if (metadata.deletionTimestamp === undefined) return "it failed before it was ever available";
+        if (metadata.deletionTimestamp === undefined) return "provisioning failed";
         return `the resource is being deleted, and deletionPolicy is ${policiesOf(object).deletion}`;
       case "retain":
-        if (decision.step === "repoint") return "spec.providerId names another database";
-        return k.crdTerminating
+        if (decision.step === "repoint") return "spec.providerId refers to another database";
+        return knowledge.crdTerminating
           ? "the CustomResourceDefinition is being deleted"
           : "the resource is being deleted, and deletionPolicy is Retain";
       case "secret":
-        return "it is to say how to log in";
+        return "the connection details are missing or out of date";
       case "removeSecret":
-        return "no connection Secret of that name is asked for any more";
+        return "the spec no longer refers to this Secret";
       case "password":
-        return "the connection Secret holds one that the database does not have yet";
+        return "the connection Secret has a new password";
       case "release":
-        return RELEASE[decision.cause ?? "deleted"];
+        return RELEASE_REASONS[decision.cause ?? "deleted"];
     }
   };
 }
 
-const RELEASE: Readonly<Record<NonNullable<Decision["cause"]>, string>> = {
-  deleted: "its database is gone",
+const RELEASE_REASONS: Readonly<Record<NonNullable<Decision["cause"]>, string>> = {
+  deleted: "the database no longer exists",
   neverCreated: "no database was ever created",
-  retain: "its database is kept",
-  abandon: "the abandon annotation asks for it",
+  retain: "the database is retained",
+  abandon: "the abandon annotation is set",
   crdDeleted: "the CustomResourceDefinition is being deleted",
-  observeOnly: "its database was only observed",
+  observeOnly: "managementPolicy is ObserveOnly",
 };
 
-function resourceOf(
-  { object: { metadata }, from, live }: Asked,
+function toPlannedResource(
+  { object: { metadata }, from, live }: PlanInput,
   actions: readonly PlannedAction[],
   { synced }: Decision,
   className: string,
 ): PlannedResource {
-  const quiet = synced.status === "True" || UNDER_WAY.has(synced.reason);
+  const unblocked = synced.status === "True" || IN_PROGRESS.has(synced.reason);
   return {
     namespace: metadata.namespace,
     name: metadata.name,
     uid: live ? metadata.uid : null,
     class: className === "" ? null : className,
     from,
-    outcome: actions.length > 0 ? "change" : quiet ? "nothing" : "cannot",
-    actions: once(actions),
+    outcome: actions.length > 0 ? "change" : unblocked ? "nothing" : "cannot",
+    actions: dedupeSecretWrites(actions),
     reason: synced.reason,
     message: synced.message,
   };
 }
 
-/** A Secret that would be written twice on the way is written. */
-function once(actions: readonly PlannedAction[]): PlannedAction[] {
+/** Collapses repeated writes to the same Secret into one action. */
+function dedupeSecretWrites(actions: readonly PlannedAction[]): PlannedAction[] {
   return actions.filter((action, n) =>
     action.action !== "secret" ||
     !actions.slice(0, n).some((a) => a.action === "secret" && a.name === action.name)

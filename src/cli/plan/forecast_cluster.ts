@@ -1,6 +1,5 @@
 /**
- * A cluster as it would be: reads are the real one's, with what the plan has foreseen laid over them; a write is foreseen
- * and never sent.
+ * A copy-on-write view of the cluster. Writes are recorded and visible to later reads, but are never sent.
  *
  * @module
  */
@@ -12,14 +11,14 @@ import type { Secrets, StoredSecret } from "../../kube/secrets_port.ts";
 import { readOnlyCluster, readOnlySecrets } from "./read_only.ts";
 import type { PlannedAction } from "./types.ts";
 
-/** What a {@linkcode ForecastCluster} takes. */
+/** Options of {@linkcode ForecastCluster}. */
 export interface ForecastClusterOptions {
-  /** Absent: there is none, and nothing is in it but what is put there. */
+  /** Undefined when planning without a cluster. */
   readonly cluster?: Cluster | undefined;
   readonly secrets?: Secrets | undefined;
-  /** The cluster's identity where it is not to be asked. */
+  /** Overrides the ID that would be read from the cluster. */
   readonly clusterId?: string | undefined;
-  readonly tell: (action: PlannedAction) => void;
+  readonly record: (action: PlannedAction) => void;
 }
 
 function missing(key: ObjectKey): KubeError {
@@ -27,10 +26,10 @@ function missing(key: ObjectKey): KubeError {
 }
 
 function reject(what: string): never {
-  throw new Error(`A plan does not ${what}`);
+  throw new Error(`The plan command cannot ${what}`);
 }
 
-/** `before` with the operations on it, as an API server would apply them. Throws a `KubeError` of kind `invalid`. */
+/** Returns a patched copy with a new resource version. Throws a `KubeError` if the patch does not apply. */
 function patched<T extends { readonly metadata: { readonly resourceVersion: string } }>(
   before: T,
   operations: readonly JsonPatchOperation[],
@@ -40,7 +39,7 @@ function patched<T extends { readonly metadata: { readonly resourceVersion: stri
     const document = structuredClone(before);
     after = applyPatch(document, structuredClone(operations));
   } catch (cause) {
-    throw new KubeError("invalid", "a test of the patch failed", { status: 422, cause });
+    throw new KubeError("invalid", "the patch does not apply", { status: 422, cause });
   }
   return {
     ...after,
@@ -52,17 +51,17 @@ function next(resourceVersion: string): string {
   return /^\d+$/.test(resourceVersion) ? String(BigInt(resourceVersion) + 1n) : `${resourceVersion}+`;
 }
 
-/** The cluster, as it would be. */
+/** The cluster as it would be after the planned writes. */
 export class ForecastCluster {
   readonly cluster: Cluster;
   readonly secrets: Secrets;
-  readonly #o: ForecastClusterOptions;
+  readonly #options: ForecastClusterOptions;
   readonly #real: Cluster | undefined;
   readonly #objects = new Map<string, ExternalDatabase | undefined>();
-  readonly #kept = new Map<string, StoredSecret | undefined>();
+  readonly #secretCache = new Map<string, StoredSecret | undefined>();
 
   constructor(options: ForecastClusterOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#real = options.cluster && readOnlyCluster(options.cluster);
     this.cluster = {
       get: (key, { signal }) => this.#get(key, signal),
@@ -86,7 +85,7 @@ export class ForecastCluster {
     this.secrets = this.#secretsPort();
   }
 
-  /** Puts a resource as it is, or as a manifest would make it. */
+  /** Adds a resource to the view. */
   put(object: ExternalDatabase): void {
     this.#objects.set(keyText(object.metadata), object);
   }
@@ -97,7 +96,7 @@ export class ForecastCluster {
       if (this.#real === undefined) {
         throw new KubeError(
           "unavailable",
-          "the plan is made without a cluster, which would have to be asked",
+          "this check needs a cluster; set --kubeconfig",
         );
       }
       this.#objects.set(id, await this.#real.get(key, { signal }));
@@ -125,23 +124,23 @@ export class ForecastCluster {
       : { ...after, status: before.status };
     const had = before.metadata.finalizers?.includes(FINALIZER) ?? false;
     const has = object.metadata.finalizers?.includes(FINALIZER) ?? false;
-    if (had && !has) this.#o.tell({ action: "release", why: "" });
+    if (had && !has) this.#options.record({ action: "release", why: "" });
     const gone = object.metadata.deletionTimestamp !== undefined && !object.metadata.finalizers?.length;
     this.#objects.set(keyText(key), gone ? undefined : object);
     return object;
   }
 
   #secretsPort(): Secrets {
-    const { secrets, tell } = this.#o;
+    const { secrets, record } = this.#options;
     const real = secrets && readOnlySecrets(secrets);
-    const kept = this.#kept;
+    const cache = this.#secretCache;
     const get: Secrets["get"] = async (key, options) => {
       const id = keyText(key);
-      if (!kept.has(id)) {
+      if (!cache.has(id)) {
         if (real === undefined) throw missing(key);
-        kept.set(id, await real.get(key, options));
+        cache.set(id, await real.get(key, options));
       }
-      const secret = kept.get(id);
+      const secret = cache.get(id);
       if (secret === undefined) throw missing(key);
       return secret;
     };
@@ -155,19 +154,19 @@ export class ForecastCluster {
           ...secret,
           metadata: { ...secret.metadata, uid: `new ${name}`, resourceVersion: "1" },
         };
-        kept.set(keyText(secret.metadata), stored);
-        tell({ action: "secret", name, why: "" });
+        cache.set(keyText(secret.metadata), stored);
+        record({ action: "secret", name, why: "" });
         return Promise.resolve(stored);
       },
       patch: async (key, operations, options) => {
         const after = patched(await get(key, options), operations);
-        kept.set(keyText(key), after);
-        tell({ action: "secret", name: key.name, why: "" });
+        cache.set(keyText(key), after);
+        record({ action: "secret", name: key.name, why: "" });
         return after;
       },
       delete: (key) => {
-        kept.set(keyText(key), undefined);
-        tell({ action: "removeSecret", name: key.name, why: "" });
+        cache.set(keyText(key), undefined);
+        record({ action: "removeSecret", name: key.name, why: "" });
         return Promise.resolve();
       },
     };

@@ -1,6 +1,5 @@
 /**
- * A provider as it would be: reads are the real one's, with what the plan has foreseen laid over them; a change is
- * written down and foreseen, and never sent.
+ * A copy-on-write view of a provider. Changes are recorded and visible to later reads, but are never sent.
  *
  * @module
  */
@@ -19,36 +18,36 @@ import {
 import { readOnlyProvider } from "./read_only.ts";
 import type { FieldChange, PlannedAction } from "./types.ts";
 
-/** Beginning of the ids of databases that are yet to be made; no cloud's id has a space. */
-const FORESEEN = "to be made ";
+/** The ID prefix of databases that do not exist yet. It contains a space, which no real ID does. */
+const PLANNED_ID_PREFIX = "planned ";
 
-/** The id as a plan tells it: `null` for a database that is yet to be made. */
-export function toldId(id: string): string | null {
-  return id.startsWith(FORESEEN) ? null : id;
+/** Returns the ID to show in the plan, or `null` if the database does not exist yet. */
+export function displayId(id: string): string | null {
+  return id.startsWith(PLANNED_ID_PREFIX) ? null : id;
 }
 
-/** Pages of the list of all databases that are read ahead: beyond them each is read by itself. */
+/** The maximum number of pages to prefetch. Any remaining databases are read individually. */
 const MAX_PAGES = 1_000;
 
-/** One account, as it would be. */
+/** A provider account as it would be after the planned changes. */
 export class ForecastProvider implements DatabaseProvider {
   readonly name: string;
   readonly #real: DatabaseProvider;
-  readonly #tell: (action: PlannedAction) => void;
-  /** What the real provider said, by id; `undefined` is absent. */
-  readonly #said = new Map<string, Promise<Database>>();
+  readonly #record: (action: PlannedAction) => void;
+  /** Responses from the real provider, by database ID. */
+  readonly #responses = new Map<string, Promise<Database>>();
   readonly #changed = new Map<string, Database>();
   readonly #removed = new Set<string>();
-  #made = 0;
+  #createdCount = 0;
 
-  constructor(real: DatabaseProvider, tell: (action: PlannedAction) => void) {
+  constructor(real: DatabaseProvider, record: (action: PlannedAction) => void) {
     this.#real = readOnlyProvider(real);
     this.name = real.name;
-    this.#tell = tell;
+    this.#record = record;
   }
 
   /** Lists and caches all managed databases, which avoids one read per resource. */
-  async readAhead(options: CallOptions): Promise<Database[]> {
+  async prefetch(options: CallOptions): Promise<Database[]> {
     const tags = { [TAG.managedBy]: OPERATOR_NAME };
     let pageToken: string | undefined;
     for (let n = 0; n < MAX_PAGES; n++) {
@@ -57,11 +56,11 @@ export class ForecastProvider implements DatabaseProvider {
         tags,
         ...(pageToken === undefined ? {} : { pageToken }),
       });
-      for (const database of page.items) this.#said.set(database.id, Promise.resolve(database));
+      for (const database of page.items) this.#responses.set(database.id, Promise.resolve(database));
       pageToken = page.nextPageToken;
       if (pageToken === undefined) break;
     }
-    return await Promise.all(this.#said.values());
+    return await Promise.all(this.#responses.values());
   }
 
   info(options: CallOptions): Promise<ProviderInfo> {
@@ -69,16 +68,18 @@ export class ForecastProvider implements DatabaseProvider {
   }
 
   async get(id: string, options: CallOptions): Promise<Database> {
-    if (this.#removed.has(id)) throw new ProviderError("absent", `Reading the database: "${id}" is gone`);
+    if (this.#removed.has(id)) {
+      throw new ProviderError("absent", `Database "${id}" would be deleted by this plan`);
+    }
     const changed = this.#changed.get(id);
     if (changed !== undefined) return changed;
-    let said = this.#said.get(id);
-    if (said === undefined) {
-      said = this.#real.get(id, options);
-      this.#said.set(id, said);
-      said.catch(() => {}); // told to whoever awaits it
+    let response = this.#responses.get(id);
+    if (response === undefined) {
+      response = this.#real.get(id, options);
+      this.#responses.set(id, response);
+      response.catch(() => {}); // The error is thrown by the await below.
     }
-    return await said;
+    return await response;
   }
 
   async list(options: ListOptions): Promise<DatabasePage> {
@@ -87,17 +88,17 @@ export class ForecastProvider implements DatabaseProvider {
     const listed = new Set(items.map((d) => d.id));
     const matches = (d: Database) =>
       Object.entries(options.tags).every(([key, value]) => d.tags[key] === value);
-    const foreseen = page.nextPageToken === undefined
+    const planned = page.nextPageToken === undefined
       ? [...this.#changed.values()].filter((d) => !listed.has(d.id) && matches(d))
       : [];
-    return { ...page, items: [...items.filter(matches), ...foreseen] };
+    return { ...page, items: [...items.filter(matches), ...planned] };
   }
 
   create(request: CreateRequest, options: CallOptions): Promise<Database> {
     options.beforeSend?.();
     const { name, engine, version, sizeGb, tags } = request;
     const database: Database = {
-      id: `${FORESEEN}${++this.#made}`,
+      id: `${PLANNED_ID_PREFIX}${++this.#createdCount}`,
       name,
       engine,
       version,
@@ -108,7 +109,7 @@ export class ForecastProvider implements DatabaseProvider {
       createdAt: "1970-01-01T00:00:00Z",
     };
     this.#changed.set(database.id, database);
-    this.#tell({ action: "create", id: null, engine, version, sizeGb, why: "" });
+    this.#record({ action: "create", id: null, engine, version, sizeGb, why: "" });
     return Promise.resolve(database);
   }
 
@@ -122,12 +123,12 @@ export class ForecastProvider implements DatabaseProvider {
       if (value === null) delete tags[key];
       else tags[key] = value;
     }
-    const under = version !== undefined || sizeGb !== undefined;
+    const takesTime = version !== undefined || sizeGb !== undefined;
     const after: Database = {
       ...before,
       tags,
       ...(deletionProtection === undefined ? {} : { deletionProtection }),
-      ...(under
+      ...(takesTime
         ? {
           state: "Modifying",
           providerState: "Modifying",
@@ -139,11 +140,11 @@ export class ForecastProvider implements DatabaseProvider {
         : {}),
     };
     this.#changed.set(id, after);
-    const told = toldId(id);
-    if (request.tags?.[TAG.uid] !== undefined) this.#tell({ action: "adopt", id: told, why: "" });
-    if (request.tags?.[TAG.retained]) this.#tell({ action: "retain", id: told, why: "" });
-    if (changes.length > 0) this.#tell({ action: "modify", id: told, changes, why: "" });
-    if (password !== undefined) this.#tell({ action: "password", id: told, why: "" });
+    const databaseId = displayId(id);
+    if (request.tags?.[TAG.uid] !== undefined) this.#record({ action: "adopt", id: databaseId, why: "" });
+    if (request.tags?.[TAG.retained]) this.#record({ action: "retain", id: databaseId, why: "" });
+    if (changes.length > 0) this.#record({ action: "modify", id: databaseId, changes, why: "" });
+    if (password !== undefined) this.#record({ action: "password", id: databaseId, why: "" });
     return after;
   }
 
@@ -155,7 +156,12 @@ export class ForecastProvider implements DatabaseProvider {
     options.beforeSend?.();
     this.#removed.add(id);
     this.#changed.delete(id);
-    this.#tell({ action: "delete", id: toldId(id), finalSnapshot: options.finalSnapshot ?? null, why: "" });
+    this.#record({
+      action: "delete",
+      id: displayId(id),
+      finalSnapshot: options.finalSnapshot ?? null,
+      why: "",
+    });
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * What makes sure that a plan changes nothing: ports to provider and cluster through which no change can be sent.
+ * Read-only wrappers for the provider and the cluster, which guarantee that `plan` changes nothing.
  *
  * @module
  */
@@ -7,16 +7,16 @@ import type { Cluster } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 
-/** Something that is only to be read was asked for a change: a defect of the plan. */
+/** Thrown on an attempt to write through a read-only wrapper. It indicates a bug. */
 export class ChangeRefusedError extends Error {
   override readonly name = "ChangeRefusedError";
 }
 
 function refuse(what: string): never {
-  throw new ChangeRefusedError(`A plan changes nothing, and refused to ${what}`);
+  throw new ChangeRefusedError(`The plan command is read-only and cannot ${what}`);
 }
 
-/** The provider's reads alone; its other methods throw before they reach it. */
+/** Wraps a provider so that every mutation throws. */
 export function readOnlyProvider(provider: DatabaseProvider): DatabaseProvider {
   return {
     name: provider.name,
@@ -29,7 +29,7 @@ export function readOnlyProvider(provider: DatabaseProvider): DatabaseProvider {
   };
 }
 
-/** The cluster's reads alone. */
+/** Wraps a cluster client so that every write throws. */
 export function readOnlyCluster(cluster: Cluster): Cluster {
   return {
     get: (key, options) => cluster.get(key, options),
@@ -43,7 +43,7 @@ export function readOnlyCluster(cluster: Cluster): Cluster {
   };
 }
 
-/** The reads of single Secrets alone. */
+/** Wraps a Secrets client so that it can only read individual Secrets. */
 export function readOnlySecrets(secrets: Secrets): Pick<Secrets, "get"> {
   return { get: (key, options) => secrets.get(key, options) };
 }

@@ -1,22 +1,22 @@
 /**
- * A plan for people: a line for each thing that would be done, and one for each resource of which nothing would.
+ * Formats a plan as text, with one line per action or unchanged resource.
  *
  * @module
  */
 import { withoutUnsafe } from "../../util/text.ts";
 import type { FieldChange, Plan, PlannedAction, PlannedResource } from "./types.ts";
 
-const COLOURS = { green: 32, yellow: 33, red: 31, cyan: 36, dim: 2 } as const;
-type Colour = keyof typeof COLOURS;
+const COLORS = { green: 32, yellow: 33, red: 31, cyan: 36, dim: 2 } as const;
+type Color = keyof typeof COLORS;
 
 interface Line {
   readonly sign: "+" | "~" | "-" | "=" | "!";
   readonly word: string;
-  readonly what: string;
+  readonly detail: string;
   readonly why: string;
 }
 
-const SIGN_COLOURS: Readonly<Record<Line["sign"], Colour>> = {
+const SIGN_COLORS: Readonly<Record<Line["sign"], Color>> = {
   "+": "green",
   "~": "yellow",
   "-": "red",
@@ -24,25 +24,25 @@ const SIGN_COLOURS: Readonly<Record<Line["sign"], Colour>> = {
   "!": "cyan",
 };
 
-/** The text, with a newline at its end. With `colours`, terminal colours; what users wrote can never bring its own. */
-export function planText(plan: Plan, colours: boolean): string {
-  const paint = (text: string, colour: Colour) => colours ? `\x1b[${COLOURS[colour]}m${text}\x1b[0m` : text;
+/** Formats a plan, optionally in color. Control characters in user input are removed. */
+export function planText(plan: Plan, useColor: boolean): string {
+  const paint = (text: string, color: Color) => useColor ? `\x1b[${COLORS[color]}m${text}\x1b[0m` : text;
   const rows = plan.resources.flatMap((resource) => linesOf(resource).map((line) => ({ resource, line })));
   const word = Math.max(0, ...rows.map(({ line }) => line.word.length));
   const name = Math.max(0, ...rows.map(({ resource }) => nameOf(resource).length));
-  const body = rows.map(({ resource, line: { sign, word: said, what, why } }) => {
-    const head = `${sign} ${said.padEnd(word)}  ${nameOf(resource).padEnd(name)}`;
+  const body = rows.map(({ resource, line: { sign, word: verb, detail, why } }) => {
+    const head = `${sign} ${verb.padEnd(word)}  ${nameOf(resource).padEnd(name)}`;
     const reason = why === "" ? "" : `  (${why})`;
-    return `${paint(head, SIGN_COLOURS[sign])}  ${safe(what)}${paint(safe(reason), "dim")}`.trimEnd();
+    return `${paint(head, SIGN_COLORS[sign])}  ${safe(detail)}${paint(safe(reason), "dim")}`.trimEnd();
   });
   const { provider, cluster, skipped } = plan;
   const account = provider.error === null
     ? `account ${provider.account ?? "unknown"}`
-    : `no answer: ${provider.error}`;
+    : `unavailable: ${provider.error}`;
   const head = [
-    `Cluster: ${cluster ?? "none; every manifest is taken for a new resource"}`,
+    `Cluster: ${cluster ?? "none (every manifest is treated as a new resource)"}`,
     `Provider: ${provider.name}, ${account}`,
-    ...(skipped > 0 ? [`Documents of other kinds, which are not looked at: ${skipped}`] : []),
+    ...(skipped > 0 ? [`Skipped documents of other kinds: ${skipped}`] : []),
   ].map(safe);
   return [...head, "", ...body, ...(body.length > 0 ? [""] : []), summary(plan.resources), ""].join("\n");
 }
@@ -58,16 +58,16 @@ function safe(text: string): string {
 function linesOf({ outcome, actions, reason, message }: PlannedResource): Line[] {
   switch (outcome) {
     case "change": {
-      // That the resource goes with its database need not be said twice.
+      // Deleting or retaining a database already implies that the finalizer is removed.
       const shown = actions.filter((a) => a.action !== "release" || actions.length === 1);
       return shown.map(lineOf);
     }
     case "nothing":
-      return [{ sign: "=", word: "nothing", what: message, why: "" }];
+      return [{ sign: "=", word: "nothing", detail: message, why: "" }];
     case "invalid":
-      return [{ sign: "!", word: "invalid", what: message, why: "" }];
+      return [{ sign: "!", word: "invalid", detail: message, why: "" }];
     case "cannot":
-      return [{ sign: "!", word: "cannot", what: `${reason}: ${message}`, why: "" }];
+      return [{ sign: "!", word: "cannot", detail: `${reason}: ${message}`, why: "" }];
   }
 }
 
@@ -78,39 +78,41 @@ function lineOf(action: PlannedAction): Line {
       return {
         sign: "+",
         word: "create",
-        what: `${action.engine} ${action.version}, ${action.sizeGb} GiB`,
+        detail: `${action.engine} ${action.version}, ${action.sizeGb} GiB`,
         why,
       };
     case "adopt":
-      return { sign: "+", word: "adopt", what: `the database ${id(action.id)}`, why };
+      return { sign: "+", word: "adopt", detail: `database ${id(action.id)}`, why };
     case "modify": {
       const word = action.changes.some((c) => c.field === "version") ? "upgrade" : "modify";
-      return { sign: "~", word, what: `${id(action.id)}: ${action.changes.map(change).join(", ")}`, why };
+      return { sign: "~", word, detail: `${id(action.id)}: ${action.changes.map(change).join(", ")}`, why };
     }
     case "delete": {
-      const kept = action.finalSnapshot === null ? "" : `, after the final snapshot ${action.finalSnapshot}`;
-      return { sign: "-", word: "delete", what: `the database ${id(action.id)}${kept}`, why };
+      const snapshot = action.finalSnapshot === null
+        ? ""
+        : `, after taking final snapshot ${action.finalSnapshot}`;
+      return { sign: "-", word: "delete", detail: `database ${id(action.id)}${snapshot}`, why };
     }
     case "retain":
       return {
         sign: "~",
         word: "retain",
-        what: `the database ${id(action.id)}, which is marked and kept`,
+        detail: `database ${id(action.id)}`,
         why,
       };
     case "secret":
-      return { sign: "~", word: "write", what: `the connection Secret ${action.name}`, why };
+      return { sign: "~", word: "write", detail: `connection Secret ${action.name}`, why };
     case "removeSecret":
-      return { sign: "-", word: "remove", what: `the connection Secret ${action.name}`, why };
+      return { sign: "-", word: "remove", detail: `connection Secret ${action.name}`, why };
     case "password":
-      return { sign: "~", word: "password", what: `of the database ${id(action.id)}`, why };
+      return { sign: "~", word: "password", detail: `set on database ${id(action.id)}`, why };
     case "release":
-      return { sign: "-", word: "release", what: "the resource", why };
+      return { sign: "-", word: "release", detail: "remove the finalizer", why };
   }
 }
 
-function id(told: string | null): string {
-  return told ?? "that is made";
+function id(databaseId: string | null): string {
+  return databaseId ?? "(not created yet)";
 }
 
 function change({ field, from, to }: FieldChange): string {
@@ -130,7 +132,7 @@ function summary(resources: readonly PlannedResource[]): string {
     `${of("retain")} to retain`,
     `${outcomes("nothing")} unchanged`,
   ];
-  if (outcomes("cannot") > 0) parts.push(`${outcomes("cannot")} that cannot be`);
+  if (outcomes("cannot") > 0) parts.push(`${outcomes("cannot")} blocked`);
   if (outcomes("invalid") > 0) parts.push(`${outcomes("invalid")} invalid`);
   return `Plan: ${parts.join(", ")}.`;
 }

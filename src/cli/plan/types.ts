@@ -1,5 +1,5 @@
 /**
- * What a plan says: the shape that `plan -o json` prints, which stays as it is (docs/plan.md).
+ * The output format of `plan -o json`. Scripts depend on it, so changes must be backward compatible.
  *
  * @module
  */
@@ -12,11 +12,10 @@ export interface FieldChange {
 }
 
 /**
- * What the operator would do. `id` is the database's identifier, `null` for one that is yet to be made.
+ * An action that the operator would take. `id` is `null` for a database that does not exist yet.
  *
- * - `create`, `adopt` (its tags are written), `modify`, `delete`, `retain` (it is marked and kept)
- * - `secret`: the connection Secret is written; `removeSecret`; `password`: the database takes its password
- * - `release`: the finalizer is removed, so that the resource goes
+ * `secret` writes the connection Secret, `password` sets the database's password, and `release` removes the
+ * finalizer.
  */
 export type PlannedAction =
   | {
@@ -37,49 +36,46 @@ export type PlannedAction =
   | {
     readonly action: "delete";
     readonly id: string | null;
-    /** The snapshot that is taken first. */
+    /** The name of the snapshot taken before deletion. */
     readonly finalSnapshot: string | null;
     readonly why: string;
   }
   | { readonly action: "secret" | "removeSecret"; readonly name: string; readonly why: string }
   | { readonly action: "release"; readonly why: string };
 
-/** What becomes of one resource. */
+/** The plan for one resource. */
 export interface PlannedResource {
   readonly namespace: string;
   readonly name: string;
   /** `null` for a manifest that is not in the cluster. */
   readonly uid: string | null;
-  /** The class; `null` is the account of the flags. */
+  /** The class name, or `null` for the account configured by flags. */
   readonly class: string | null;
-  /** Where its spec was read: the cluster, or the file of a manifest. */
+  /** The source of the spec: `cluster` or a file name. */
   readonly from: string;
   /**
-   * - `change`: `actions` tells what the operator would do
-   * - `nothing`: it is in step, or what is under way is waited for
-   * - `cannot`: a person's decision is waited for, or something is refused: see `reason` and `message`
-   * - `invalid`: the API server would refuse the manifest: see `message`
+   * `change` means that there are `actions`. `nothing` means that the resource is in sync or in progress.
+   * `cannot` means that it is blocked, and `invalid` that the API server would reject the manifest.
    */
   readonly outcome: "change" | "nothing" | "cannot" | "invalid";
   readonly actions: readonly PlannedAction[];
-  /** Reason and message of the condition Synced, as far as the plan looks ahead. */
+  /** The reason and message that the Synced condition would have. */
   readonly reason: string;
   readonly message: string;
 }
 
-/** A whole plan. */
+/** The plan for all resources. */
 export interface Plan {
-  /** Of this shape. */
   readonly formatVersion: 1;
-  /** The account of the flags. */
+  /** The account configured by flags. */
   readonly provider: {
     readonly name: string;
     readonly account: string | null;
     readonly error: string | null;
   };
-  /** Where the cluster was found; `null`: the plan was made without one. */
+  /** The source of the cluster configuration, or `null` when planning without a cluster. */
   readonly cluster: string | null;
-  /** Documents of manifests that are no ExternalDatabase. */
+  /** The number of input documents that are not ExternalDatabases. */
   readonly skipped: number;
   readonly resources: readonly PlannedResource[];
 }

@@ -1,5 +1,5 @@
 /**
- * The embedded API over HTTP on loopback, with the kubeconfig that kubectl needs.
+ * Serves the embedded Kubernetes API over HTTP.
  *
  * @module
  */
@@ -7,92 +7,67 @@ import { systemClock } from "../../util/clock.ts";
 import { systemRandom } from "../../util/random.ts";
 import { createEmbeddedApi, type EmbeddedApi, type EmbeddedApiOptions } from "./api.ts";
 
-/** What a served API is made with; clock and randomness default to the machine's. */
+/** Options of {@linkcode serveEmbeddedApi}. */
 export interface ServeOptions extends Partial<EmbeddedApiOptions> {
   /** @default "127.0.0.1" */
   readonly hostname?: string;
-  /** 0: one that is free. @default 0 */
+  /** @default 0, which selects a free port */
   readonly port?: number;
-  /**
-   * First part of every path, hard to guess: whoever does not know it gets 404. It stands in for a token, since
-   * kubectl sends none over plain HTTP. The OpenAPI documents are served without it too (kubectl asks at the root).
-   */
+  /** A path prefix that clients must use. It replaces a bearer token, which kubectl does not send over plain HTTP. */
   readonly secretPath?: string | undefined;
 }
 
-/** A served API. */
+/** A running server. */
 export interface ServedApi {
-  /** `http://127.0.0.1:PORT`, with the secret path if there is one. */
+  /** The base URL, including the secret path. */
   readonly url: string;
-  /** A kubeconfig for it, as YAML. */
-  kubeconfig(): string;
-  /** Ends watches, connections and the server. */
-  close(): Promise<void>;
   readonly api: EmbeddedApi;
+  /** Returns a kubeconfig for this server, as YAML. */
+  kubeconfig(): string;
+  /** Ends all watches and stops the server. */
+  close(): Promise<void>;
 }
 
-/** Serves an embedded API; rejects where the port is taken. */
-export function serveEmbeddedApi(options: ServeOptions = {}): Promise<ServedApi> {
+/** Starts a server. Rejects if the port is in use. */
+// deno-lint-ignore require-await -- Callers expect a rejection, not a synchronous exception.
+export async function serveEmbeddedApi(options: ServeOptions = {}): Promise<ServedApi> {
   const { hostname = "127.0.0.1", port = 0, clock = systemClock, random = systemRandom } = options;
   const api = createEmbeddedApi({ ...options, clock, random });
   const prefix = options.secretPath === undefined ? "" : `/${options.secretPath}`;
-  return new Promise((resolve, reject) => {
-    let server: Deno.HttpServer<Deno.NetAddr>;
-    const onListen = ({ port: bound }: Deno.NetAddr) => {
-      const url = `http://${hostname.includes(":") ? `[${hostname}]` : hostname}:${bound}${prefix}`;
-      resolve({
-        url,
-        api,
-        kubeconfig: () => kubeconfig(url, options.token),
-        async close() {
-          api.close();
-          await server.shutdown();
-        },
-      });
-    };
-    try {
-      const onError = () => new Response(null, { status: 502 });
-      server = Deno.serve({ hostname, port, onListen, onError }, (request, info) => {
-        // Deno's own signal also aborts after a success: this one only when the client went away.
-        const gone = new AbortController();
-        info.completed.catch((error: unknown) => gone.abort(error));
-        const { method, headers, body } = request;
-        const inner = withoutPrefix(request.url, prefix);
-        if (inner === undefined) return new Response("404 page not found\n", { status: 404 });
-        return api.fetch(new Request(inner, { method, headers, body, signal: gone.signal }));
-      });
-    } catch (error) {
-      api.close();
-      reject(new Error(`Serving the embedded API on ${hostname}:${port} failed`, { cause: error }));
+  const onError = () => new Response(null, { status: 502 });
+  const server = Deno.serve({ hostname, port, onListen() {}, onError }, ({ url, method, headers, body }) => {
+    const target = new URL(url);
+    // kubectl requests the OpenAPI documents without the path prefix.
+    if (!target.pathname.startsWith("/openapi/")) {
+      if (!target.pathname.startsWith(`${prefix}/`)) {
+        return new Response("404 page not found\n", { status: 404 });
+      }
+      target.pathname = target.pathname.slice(prefix.length);
     }
+    return api.fetch(new Request(target, { method, headers, body }));
   });
+  const url = `http://${hostname.includes(":") ? `[${hostname}]` : hostname}:${server.addr.port}${prefix}`;
+  return {
+    url,
+    api,
+    kubeconfig: () => kubeconfig(url),
+    async close() {
+      api.close();
+      await server.shutdown();
+    },
+  };
 }
 
-/** The URL as the API knows it, or `undefined` for one without the secret path. */
-function withoutPrefix(text: string, prefix: string): URL | undefined {
-  const url = new URL(text);
-  if (prefix === "" || url.pathname.startsWith("/openapi/")) return url;
-  if (!url.pathname.startsWith(`${prefix}/`)) return undefined;
-  url.pathname = url.pathname.slice(prefix.length);
-  return url;
-}
-
-/**
- * A kubeconfig of one cluster, one user and one context, all named `embedded`. The token is part of the server's
- * address, since clients built on client-go send none over plain HTTP; others find it at the user. There is no TLS to
- * verify, yet without `insecure-skip-tls-verify` the JavaScript client refuses `http:` addresses.
- */
-export function kubeconfig(url: string, token: string | undefined): string {
-  const server = token === undefined ? url : `${url}/${encodeURIComponent(token)}`;
-  const user = token === undefined ? "{}" : `{token: ${JSON.stringify(token)}}`;
+/** Builds a kubeconfig. The JavaScript client accepts an `http:` server only with `insecure-skip-tls-verify`. */
+function kubeconfig(url: string): string {
   return `apiVersion: v1
 kind: Config
 clusters:
-- {name: embedded, cluster: {server: ${JSON.stringify(server)}, insecure-skip-tls-verify: true}}
+  - {name: embedded, cluster: {server: ${JSON.stringify(url)}, insecure-skip-tls-verify: true}}
 users:
-- {name: embedded, user: ${user}}
+  - {name: embedded, user: {}}
 contexts:
-- {name: embedded, context: {cluster: embedded, user: embedded}}
+  - {name: embedded, context: {cluster: embedded, user: embedded}}
 current-context: embedded
 `;
 }

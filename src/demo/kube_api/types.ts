@@ -1,126 +1,64 @@
 /**
- * The shapes that the embedded Kubernetes API works on: plain JSON with a known `metadata`.
+ * The JSON types that the embedded Kubernetes API works with.
  *
  * @module
  */
 
-/** Any JSON value. */
-export type Json = string | number | boolean | null | Json[] | JsonObject;
-/** A JSON object; `undefined` members are not written. */
-export type JsonObject = { [key: string]: Json | undefined };
+/** A JSON object whose fields have not been validated. */
+export type JsonObject = Record<string, unknown>;
 
-/** One entry of `metadata.managedFields`. */
-export type ManagedFields = {
-  manager: string;
-  operation: "Apply" | "Update";
-  apiVersion: string;
-  time: string;
-  fieldsType: "FieldsV1";
-  fieldsV1: JsonObject;
-  subresource?: string;
-};
+/** The query parameters of a request. */
+export type Query = Record<string, string | undefined>;
 
-/** One entry of `metadata.ownerReferences`. */
-export type OwnerReference = {
-  apiVersion: string;
-  kind: string;
-  name: string;
-  uid: string;
-  controller?: boolean;
-  blockOwnerDeletion?: boolean;
-};
-
-/** `metav1.ObjectMeta`. */
-export type Meta = JsonObject & {
+/** The fields of `metav1.ObjectMeta` that the embedded API reads or sets. */
+export interface Metadata {
   name: string;
   generateName?: string;
-  namespace?: string;
+  namespace?: string | undefined;
   uid: string;
   resourceVersion: string;
-  generation?: number;
+  generation?: number | undefined;
   creationTimestamp: string;
-  deletionTimestamp?: string;
-  deletionGracePeriodSeconds?: number;
+  deletionTimestamp?: string | undefined;
   labels?: Record<string, string>;
   annotations?: Record<string, string>;
   finalizers?: string[];
-  ownerReferences?: OwnerReference[];
-  managedFields?: ManagedFields[];
-};
+  ownerReferences?: { kind: string; uid: string; blockOwnerDeletion?: boolean }[];
+}
 
-/** A stored object. It is never changed in place: every write stores a new one. */
-export type KubeObject = JsonObject & { apiVersion: string; kind: string; metadata: Meta };
+/** A Kubernetes object. Stored objects are never modified; every write stores a new copy. */
+export type KubeObject = JsonObject & { apiVersion: string; kind: string; metadata: Metadata };
 
-/** A structural schema, as far as the embedded API knows it. */
-export type Schema = {
-  type?: string;
-  format?: string;
-  description?: string;
-  nullable?: boolean;
-  default?: Json;
-  enum?: Json[];
-  pattern?: string;
-  minLength?: number;
-  maxLength?: number;
-  minimum?: number;
-  maximum?: number;
-  exclusiveMinimum?: boolean;
-  exclusiveMaximum?: boolean;
-  multipleOf?: number;
-  minItems?: number;
-  maxItems?: number;
-  minProperties?: number;
-  maxProperties?: number;
-  required?: string[];
-  properties?: Record<string, Schema>;
-  additionalProperties?: Schema | boolean;
-  items?: Schema;
-  "x-kubernetes-int-or-string"?: boolean;
-  "x-kubernetes-preserve-unknown-fields"?: boolean;
-  "x-kubernetes-embedded-resource"?: boolean;
-  "x-kubernetes-list-type"?: "atomic" | "set" | "map";
-  "x-kubernetes-list-map-keys"?: string[];
-  "x-kubernetes-map-type"?: "atomic" | "granular";
-  "x-kubernetes-validations"?: ValidationRule[];
-};
+/** An OpenAPI schema. Keywords that only the JSON Schema validator reads are not listed. */
+export interface Schema {
+  readonly [keyword: string]: unknown;
+  readonly type?: string;
+  readonly default?: unknown;
+  readonly properties?: Record<string, Schema>;
+  readonly additionalProperties?: Schema;
+  readonly items?: Schema;
+}
 
-/** One CEL rule of a schema. */
-export type ValidationRule = {
-  rule: string;
-  message?: string;
-  messageExpression?: string;
-  reason?: "FieldValueInvalid" | "FieldValueForbidden" | "FieldValueRequired" | "FieldValueDuplicate";
-  fieldPath?: string;
-  optionalOldSelf?: boolean;
-};
-
-/** Whether a value is a JSON object. */
+/** Returns whether a value is an object and not an array. */
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The member of an object where the value is one, else `undefined`. */
-export function member(value: Json | undefined, key: string): Json | undefined {
-  return isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined;
-}
-
-/** Deep equality of JSON values; `undefined` members count as absent. */
-export function jsonEqual(a: Json | undefined, b: Json | undefined): boolean {
-  if (a === b) return true;
-  if (Array.isArray(a)) {
-    return Array.isArray(b) && a.length === b.length && a.every((item, i) => jsonEqual(item, b[i]));
+/** Returns the value at a path of field names or array indexes, or `undefined` if there is none. */
+export function valueAt(value: unknown, ...path: string[]): unknown {
+  for (const key of path) {
+    if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return undefined;
+    value = (value as JsonObject)[key];
   }
-  if (!isObject(a) || !isObject(b)) return false;
-  for (const key of Object.keys(a)) if (!jsonEqual(a[key], b[key])) return false;
-  for (const key of Object.keys(b)) if (b[key] !== undefined && a[key] === undefined) return false;
-  return true;
+  return value;
 }
 
-/** JSON with sorted keys, as Go writes its maps. */
-export function sortedText(value: Json): string {
-  return JSON.stringify(
-    value,
-    (_key, item: unknown) =>
-      isObject(item) ? Object.fromEntries(Object.entries(item).sort(([a], [b]) => a < b ? -1 : 1)) : item,
-  );
+/** Splits a JSON Pointer, such as `/spec/sizeGb`, into field names. */
+export function splitPointer(pointer: string): string[] {
+  return pointer.split("/").slice(1).map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
+}
+
+/** Returns the schema of a field or array item, or `undefined` if the schema does not define it. */
+export function childSchema(schema: Schema, key: string): Schema | undefined {
+  return valueAt(schema.properties, key) as Schema | undefined ?? schema.additionalProperties ?? schema.items;
 }

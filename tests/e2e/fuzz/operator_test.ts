@@ -5,8 +5,8 @@
  */
 import * as fc from "fast-check";
 import { systemClock } from "../../../src/util/clock.ts";
-import { loadClusterConfig } from "../../../src/kube/config.ts";
-import { Transport } from "../../../src/kube/transport.ts";
+import { loadClusterConfig } from "../../../src/kube/config/load.ts";
+import { Transport } from "../../../src/kube/transport/transport.ts";
 import { live, OFFERED } from "../../fuzz/batch.ts";
 import { patches, resources } from "../../fuzz/manifests.ts";
 import { type FuzzApi, startFuzzRig } from "../../fuzz/rig.ts";

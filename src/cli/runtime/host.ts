@@ -1,0 +1,198 @@
+/**
+ * Runs the operator with leader election and its HTTP server. The `start` and `demo` commands both use this
+ * module.
+ *
+ * On shutdown, the operator stops taking work, waits for provider calls in flight, releases the Lease,
+ * flushes Events and closes the server. If a mutation is still in flight, the Lease is left to expire so that
+ * the next leader cannot overlap with it.
+ *
+ * @module
+ */
+import { hostOf, type ListenAddress } from "../../util/address.ts";
+import project from "../../../deno.json" with { type: "json" };
+import type { Clock } from "../../util/clock.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import type { Random } from "../../util/random.ts";
+import type { Tracing } from "../../telemetry/tracing.ts";
+import { messageOf } from "../../util/text.ts";
+import type { ClusterConfig } from "../../kube/config/load.ts";
+import { createClasses } from "../../kube/client/classes.ts";
+import { createCluster } from "../../kube/client/cluster.ts";
+import { createSecrets } from "../../kube/client/secrets.ts";
+import { createEventRecorder, createEventsPort } from "../../kube/events.ts";
+import { createLeasePort } from "../../kube/client/lease.ts";
+import { Transport } from "../../kube/transport/transport.ts";
+import type { ClassesDeps } from "../../controller/classes/registry.ts";
+import { logFirstError } from "../../actor/history/failure.ts";
+import { History } from "../../actor/history/history.ts";
+import { createOperator, type Operator } from "../../controller/manager.ts";
+import { LeaderRunner } from "../../controller/leader_runner.ts";
+import type { DatabaseProvider } from "../../providers/provider.ts";
+import { type OperatorServer, serveOperator } from "../../dashboard/server/http.ts";
+import { startLoopMonitor } from "../../telemetry/event_loop.ts";
+import { createMetrics } from "../../telemetry/prometheus.ts";
+import { readOperator } from "./metrics.ts";
+import { databaseChart } from "../../dashboard/server/api/database_chart.ts";
+import { fleetView } from "../../dashboard/server/operator/view.ts";
+import type { HttpOptions } from "../flags/http.ts";
+import { listenOn } from "./listen.ts";
+import { secureHttp } from "./secure_http.ts";
+import { checkLiveness, checkReadiness } from "./probes.ts";
+
+/** Options of {@linkcode hostOperator}. */
+export interface HostOptions {
+  readonly config: ClusterConfig;
+  readonly provider: DatabaseProvider;
+  /** Enables ExternalDatabaseClass support. @default not at all */
+  readonly classes?: Omit<ClassesDeps, "port"> | undefined;
+  /** A unique name for this process, used as the Lease holder and in Events. */
+  readonly identity: string;
+  readonly listen: ListenAddress;
+  /** Authentication for metrics and the dashboard. @default none */
+  readonly httpAuth?: HttpOptions["httpAuth"];
+  /** The certificate and key files. Without them, the server uses plain HTTP. @default plain HTTP */
+  readonly tls?: HttpOptions["tls"];
+  readonly namespaces: readonly string[];
+  readonly pollIntervalMs: number;
+  readonly cacheTtlMs: number;
+  /** How long a database must be missing before it counts as gone, in milliseconds. */
+  readonly missingGraceMs?: number;
+  /** Whether every namespace may adopt databases in the account configured by flags. */
+  readonly allowAdoption?: boolean;
+  readonly concurrency: number;
+  readonly rate: number;
+  readonly callTimeoutMs: number;
+  readonly clusterId?: string | undefined;
+  /** The Lease for leader election. Without it, leader election is disabled. */
+  readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
+}
+
+/** Dependencies of {@linkcode hostOperator}. */
+export interface HostEnvironment {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger & { readonly lost?: () => number };
+  readonly tracing?: Tracing | undefined;
+  /** Starts a graceful shutdown. */
+  readonly signal: AbortSignal;
+  /** Called once the HTTP server is listening. */
+  readonly onListen?: (address: OperatorServer["address"], operator: Operator) => void;
+}
+
+/** The output directory of `tools/build_dashboard.ts`. */
+const DASHBOARD_FOLDER = fromFileUrl("../../dist/page");
+/** How long to wait for pending Events during shutdown. */
+const FLUSH_MS = 2_000;
+/** The timeout of a Lease request. It is less than half the Lease duration, which leaves time for a retry. */
+const LEASE_DEADLINE_MS = 5_000;
+
+function fromFileUrl(path: string): string {
+  return decodeURIComponent(new URL(path, import.meta.url).pathname);
+}
+
+/** Runs until the signal aborts. Rejects if the address is in use or leadership is lost. */
+export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
+  const { clock, random, log, signal, onListen, tracing } = environment;
+  const { config, provider, identity, lease } = options;
+  const loop = startLoopMonitor(clock);
+  const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
+  const transport = new Transport({ config, clock, metrics, tracing });
+  const leaseTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 2 });
+  const recorder = createEventRecorder({
+    events: createEventsPort(transport),
+    clock,
+    random,
+    log,
+    reportingInstance: identity,
+  });
+  const history = new History(clock, { onFailure: logFirstError({ log, metrics }) });
+  const leader = new LeaderRunner({
+    operator: (fence) =>
+      createOperator({
+        cluster: createCluster(transport),
+        secrets: createSecrets(transport),
+        provider,
+        classes: options.classes && { ...options.classes, port: createClasses(transport) },
+        recorder,
+        clock,
+        random,
+        log,
+        metrics,
+        tracing,
+        namespaces: options.namespaces,
+        pollIntervalMs: options.pollIntervalMs,
+        cacheTtlMs: options.cacheTtlMs,
+        missingGraceMs: options.missingGraceMs,
+        allowAdoption: options.allowAdoption,
+        concurrency: options.concurrency,
+        ratePerSecond: options.rate,
+        callTimeoutMs: options.callTimeoutMs,
+        clusterId: options.clusterId,
+        fence,
+        history,
+      }),
+    clock,
+    random,
+    log,
+    identity,
+    lease: lease && createLeasePort(leaseTransport, lease),
+    callTimeoutMs: options.callTimeoutMs,
+  });
+  const { operator, elector } = leader;
+  const probeState = {
+    operator,
+    clock,
+    loop,
+    holder: () => elector?.holder,
+    leaseError: () => elector?.problem,
+  };
+  try {
+    const secure = await secureHttp(options, { transport, clock, log, metrics });
+    const server = await listenOn(options.listen, "listen", () =>
+      serveOperator({
+        listen: options.listen,
+        clock,
+        health: () => checkLiveness(probeState, leader.phase),
+        ready: () => checkReadiness(probeState, leader.phase),
+        metrics,
+        view: fleetView({ operator, history, clock, phase: () => leader.phase }),
+        chart: databaseChart,
+        dashboardDir: DASHBOARD_FOLDER,
+        gate: secure.gate,
+        keyPair: secure.pair,
+        onError: (error) =>
+          log.log("error", "Failed to handle an HTTP request", {
+            code: "HttpRequestFailed",
+            error: messageOf(error),
+          }),
+      }));
+    try {
+      log.log("info", "The operator has started", {
+        code: "OperatorStarted",
+        cluster: config.source,
+        provider: provider.name,
+        url: `${secure.pair === undefined ? "http" : "https"}://${hostOf(server.address)}`,
+      });
+      metrics.attach(() => ({
+        ...readOperator(operator, leader.phase, clock),
+        httpConnections: server.connections,
+        streamClients: server.streams,
+      }));
+      onListen?.(server.address, operator);
+      secure.watchCertificate((pair) => server.setCertificate(pair));
+      await leader.run(signal);
+    } finally {
+      await secure.close();
+      await recorder.flush(FLUSH_MS);
+      await server.close();
+    }
+  } finally {
+    leaseTransport.close();
+    transport.close();
+    await provider.close?.().catch((error: unknown) => {
+      log.log("warn", "Failed to close the provider", { code: "ProviderCloseFailed", error: String(error) });
+    });
+    loop.stop();
+  }
+  log.log("info", "The operator has stopped", { code: "OperatorStopped" });
+}

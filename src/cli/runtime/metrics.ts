@@ -1,0 +1,81 @@
+/**
+ * Samples the state of a running operator for its metrics.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import type { ActorRunner } from "../../actor/runner.ts";
+import type { Operator } from "../../controller/manager.ts";
+import type { ProviderAccount } from "../../account/account.ts";
+import type { Phase } from "../../controller/leader_runner.ts";
+import type { AccountSample, ActorSample, OperatorSample } from "../../telemetry/samples.ts";
+import { needsUserAction, primaryCondition } from "../../statechart/attention.ts";
+import { currentCondition, replacementOf, stateOf } from "../../dashboard/server/operator/rows.ts";
+
+/** Returns the current values for the operator's gauges. */
+export function readOperator(
+  operator: Pick<Operator, "reflector" | "supervisor" | "accounts">,
+  phase: Phase,
+  clock: Clock,
+): OperatorSample {
+  const wall = (monotonic: number) => clock.now() - (clock.monotonic() - monotonic);
+  const leading = phase === "working";
+  const accounts: AccountSample[] = [];
+  for (const account of operator.accounts()) {
+    const { startedAt: since } = account.poller;
+    if (leading && since !== undefined) accounts.push(readAccount(account, since, wall, clock.monotonic()));
+  }
+  const { lastContact, synced } = operator.reflector;
+  return {
+    leading,
+    actors: readActors(operator.supervisor.runners, clock.now()),
+    accounts,
+    // A standby replica does not watch resources, so it has no contact time.
+    lastKubeContactAt: leading ? wall(lastContact) : undefined,
+    synced,
+  };
+}
+
+function readAccount(
+  account: ProviderAccount,
+  since: number,
+  wall: (monotonic: number) => number,
+  now: number,
+): AccountSample {
+  const { limiter, poller, breaker, orphans } = account;
+  return {
+    databaseClass: account.name,
+    provider: account.client.name,
+    queue: limiter.queue,
+    running: limiter.running,
+    throttled: limiter.pausedUntil > now,
+    throttledMs: limiter.pausedMs,
+    listedAt: wall(Math.max(poller.listedAt, since)),
+    periodMs: account.periodMs,
+    blockedByBreaker: breaker.blocked,
+    orphans: orphans.orphans.length,
+  };
+}
+
+function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<ActorSample> {
+  for (const runner of runners) {
+    const { object: { metadata, status }, hibernating } = runner;
+    const state = stateOf(runner);
+    const reason =
+      primaryCondition(currentCondition(runner, "Ready"), currentCondition(runner, "Synced"))?.reason ||
+      "Pending";
+    const isProvisioning = (state === "Pending" || state === "Creating") &&
+      status?.recreateCount === undefined &&
+      metadata.deletionTimestamp === undefined && reason !== "Paused" && !needsUserAction(reason);
+    const age = isProvisioning ? (now - Date.parse(metadata.creationTimestamp ?? "")) / 1_000 : NaN;
+    const replaced = replacementOf(runner);
+    yield {
+      state,
+      reason,
+      needsAttention: needsUserAction(reason),
+      asleep: hibernating,
+      ...(age > 0 ? { unreadySeconds: age } : {}),
+      ...(replaced && { replacedAt: Date.parse(replaced.at) }),
+    };
+  }
+}

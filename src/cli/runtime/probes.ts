@@ -1,0 +1,111 @@
+/**
+ * The liveness (`/healthz`) and readiness (`/readyz`) checks.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import type { Operator } from "../../controller/manager.ts";
+import type { Phase } from "../../controller/leader_runner.ts";
+import type { HealthReport, ReadyReport } from "../../dashboard/server/http.ts";
+import type { LoopMonitor } from "../../telemetry/event_loop.ts";
+
+/** The operator state that the probes read. */
+export interface ProbeState {
+  readonly operator: {
+    readonly reflector: Pick<
+      Operator["reflector"],
+      "synced" | "reason" | "lastContact" | "lastAttempt" | "size"
+    >;
+    readonly identity: Pick<Operator["identity"], "error">;
+    /** Throws until the cluster ID has been read. The watch starts only after that. */
+    readonly clusterId: string;
+    /** The last error from reading the cluster ID. */
+    readonly identityError: string | undefined;
+  };
+  readonly clock: Clock;
+  readonly loop: Pick<LoopMonitor, "lagMs">;
+  /** Returns the last known holder of the Lease. */
+  readonly holder: () => string | undefined;
+  /** Returns the current error from reading or acquiring the Lease. */
+  readonly leaseError: () => string | undefined;
+}
+
+/**
+ * A working operator contacts the API server more often than this: a watch lasts 290 s and a backoff at most
+ * 30 s.
+ */
+const ATTEMPT_LIMIT_MS = 600_000;
+/** The event loop is considered stuck when it lags by this much. */
+const LAG_LIMIT_MS = 30_000;
+/** An idle watch receives a bookmark every minute, so this corresponds to three missed bookmarks. */
+const CONTACT_LIMIT_MS = 180_000;
+
+/**
+ * Checks that the event loop runs and that the operator keeps trying the API server. An outage does not fail
+ * this check, because a restart would not help.
+ */
+export function checkLiveness({ operator, clock, loop }: ProbeState, phase: Phase): HealthReport {
+  const reasons: string[] = [];
+  const lag = loop.lagMs();
+  if (lag > LAG_LIMIT_MS) reasons.push(`The event loop lags by ${seconds(lag)}`);
+  if (phase === "working" && isIdentified(operator)) {
+    const { lastAttempt, lastContact } = operator.reflector;
+    const idle = clock.monotonic() - Math.max(lastAttempt, lastContact);
+    if (idle > ATTEMPT_LIMIT_MS) reasons.push(`No attempt to reach the API server for ${seconds(idle)}`);
+  }
+  return { healthy: reasons.length === 0, reasons };
+}
+
+/** Checks that the leader's watch is in sync, or that a standby replica could take over. */
+export function checkReadiness(
+  { operator, clock, holder, leaseError }: ProbeState,
+  phase: Phase,
+): ReadyReport {
+  if (phase === "stopping") return { ready: false, reasons: ["The operator is stopping"] };
+  if (phase === "standby") {
+    const leader = holder();
+    const error = leaseError();
+    const reasons = [leader ? `Standing by: the leader is ${leader}` : "Waiting for leader election"];
+    if (error !== undefined) reasons.push(`Cannot acquire the Lease: ${error}`);
+    // A replica that has never read the Lease may lack permission, in which case it could not take over.
+    return { ready: leader !== undefined || error === undefined, reasons };
+  }
+  if (!isIdentified(operator)) {
+    const { identityError } = operator;
+    const reason = identityError === undefined
+      ? "Waiting for the API server to return the cluster ID"
+      : `Cannot read the cluster ID: ${identityError}`;
+    return { ready: false, reasons: [reason] };
+  }
+  const { reflector, identity: account } = operator;
+  const sinceContact = clock.monotonic() - reflector.lastContact;
+  const reasons: string[] = [];
+  if (!reflector.synced) {
+    reasons.push(`Not in sync with the cluster: ${reflector.reason ?? "still listing resources"}`);
+  }
+  if (sinceContact > CONTACT_LIMIT_MS) {
+    reasons.push(`No response from the API server for ${seconds(sinceContact)}`);
+  }
+  const ready = reasons.length === 0;
+  if (ready) {
+    reasons.push(
+      `Watching ${reflector.size} resources; last API server response ${seconds(sinceContact)} ago`,
+    );
+    if (reflector.reason !== undefined) reasons.push(`Reconnecting: ${reflector.reason}`);
+  }
+  // A provider outage does not affect readiness, because every replica would have the same problem.
+  if (account.error !== undefined) reasons.push(`The provider is unavailable: ${account.error}`);
+  return { ready, reasons };
+}
+
+function isIdentified(operator: ProbeState["operator"]): boolean {
+  try {
+    return operator.clusterId !== "";
+  } catch {
+    return false; // The getter throws until the ID has been read.
+  }
+}
+
+function seconds(ms: number): string {
+  return `${Math.round(ms / 1_000)} s`;
+}

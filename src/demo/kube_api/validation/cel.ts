@@ -1,0 +1,81 @@
+/**
+ * Evaluates the CEL rules (`x-kubernetes-validations`) of a schema.
+ *
+ * @module
+ */
+import { Environment, Optional, type ParseResult } from "@marcbachmann/cel-js";
+import { equal } from "../../../util/equal.ts";
+import { type FieldError, invalidValue } from "../errors.ts";
+import { childSchema, isObject, type Schema, valueAt } from "../types.ts";
+import { fieldPath } from "./schema.ts";
+
+interface Rule {
+  readonly rule: string;
+  readonly message?: string;
+  readonly reason?: string;
+  readonly fieldPath?: string;
+  readonly optionalOldSelf?: boolean;
+}
+
+const REASONS: Record<string, string> = {
+  FieldValueForbidden: "Forbidden",
+  FieldValueRequired: "Required value",
+};
+
+/** Matches `has(x.value().field)`, which Kubernetes accepts but cel-js does not. */
+const HAS_ON_CALL = /\bhas\((\w+\.value\(\))\.([\w.]+)\)/g;
+
+const environment = new Environment({ unlistedVariablesAreDyn: true, enableOptionalTypes: true });
+const programs = new WeakMap<Rule, ParseResult>();
+
+/** Returns the rule violations in a value and its children. `old` is the previous value, if there is one. */
+export function validateRules(
+  value: unknown,
+  old: unknown,
+  schema: Schema,
+  path: string[] = [],
+): FieldError[] {
+  if (value === undefined || equal(value, old)) return [];
+  const rules = (schema["x-kubernetes-validations"] ?? []) as Rule[];
+  const errors = rules.filter((rule) => !passes(rule, value, old)).map((rule) =>
+    toFieldError(rule, path, value)
+  );
+  if (typeof value !== "object" || value === null) return errors;
+  for (const [key, item] of Object.entries(value)) {
+    const child = childSchema(schema, key);
+    if (child !== undefined) errors.push(...validateRules(item, valueAt(old, key), child, [...path, key]));
+  }
+  return errors;
+}
+
+function passes(rule: Rule, value: unknown, old: unknown): boolean {
+  let oldSelf = toCel(old);
+  if (rule.optionalOldSelf) oldSelf = old === undefined ? Optional.none() : Optional.of(oldSelf);
+  // A rule that compares with the previous value applies only to updates.
+  if (oldSelf === undefined && /\boldSelf\b/.test(rule.rule)) return true;
+  const program = programs.get(rule) ??
+    environment.parse(rule.rule.replace(HAS_ON_CALL, "[$1].all(v, has(v.$2))"));
+  programs.set(rule, program);
+  try {
+    return program({ self: toCel(value), oldSelf }) === true;
+  } catch {
+    return false; // Kubernetes also rejects a value if its rule cannot be evaluated.
+  }
+}
+
+function toFieldError(rule: Rule, path: string[], value: unknown): FieldError {
+  const field = fieldPath(rule.fieldPath === undefined ? path : [...path, rule.fieldPath.slice(1)]);
+  const detail = rule.message ?? `failed rule: ${rule.rule}`;
+  const reason = REASONS[rule.reason ?? ""];
+  return reason === undefined
+    ? invalidValue(field, value, detail)
+    : { field, message: `${reason}: ${detail}` };
+}
+
+/** Converts integers to BigInt, because cel-js treats every JavaScript number as a double. */
+function toCel(value: unknown): unknown {
+  if (Number.isInteger(value)) return BigInt(value as number);
+  if (Array.isArray(value)) return value.map(toCel);
+  if (!isObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toCel(item)]));
+}
