@@ -1,4 +1,4 @@
-/** A keeper alone, over a machine that stands where the test puts it (rule 24, F4). */
+/** Tests for ActorRunner with a stub state machine. */
 import { assertEquals } from "@std/assert";
 import { assign, setup } from "xstate";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
@@ -13,7 +13,7 @@ import { cr, inStep, known, seen } from "../statechart/support.ts";
 const yes = { status: "True", reason: "Available", message: "as before" } as const;
 const no = { ...yes, status: "False" } as const;
 
-/** A keeper whose actor is idle in Available, with this in its context. */
+/** Starts a runner whose actor has the given context and becomes idle on the first resource change. */
 function idle(
   change: Partial<Knowledge> = {},
   decided: Partial<Decision> = {},
@@ -46,20 +46,20 @@ function idle(
     onSettling: () => {},
     onFinal: () => {},
   } as unknown as RunnerEnv;
-  const keeper = new ActorRunner(env, object);
-  keeper.start();
-  return { clock, keeper, transitions, object };
+  const runner = new ActorRunner(env, object);
+  runner.start();
+  return { clock, runner, transitions, object };
 }
 
-/** Whether it sleeps once it was idle for ten seconds. */
-async function sleeps(...of: Parameters<typeof idle>): Promise<boolean> {
-  const { clock, keeper, object } = idle(...of);
-  keeper.send({ type: "object.changed", object });
+/** Returns whether the actor hibernates after ten idle seconds. */
+async function hibernates(...of: Parameters<typeof idle>): Promise<boolean> {
+  const { clock, runner, object } = idle(...of);
+  runner.send({ type: "object.changed", object });
   await clock.advance(9_999);
-  assertEquals(keeper.hibernate(10_000), false, "it was not idle for so long");
+  assertEquals(runner.hibernate(10_000), false, "must not hibernate before the idle timeout");
   await clock.advance(1);
-  assertEquals(keeper.hibernate(10_000), keeper.hibernating);
-  return keeper.hibernating;
+  assertEquals(runner.hibernate(10_000), runner.hibernating);
+  return runner.hibernating;
 }
 
 const failure = (until: number) => ({
@@ -68,40 +68,40 @@ const failure = (until: number) => ({
   } as const,
 });
 
-Deno.test("rule 24: an actor with nothing pending sleeps after its time", async () => {
-  assertEquals(await sleeps(), true);
-  assertEquals(await sleeps(failure(11_000)), true, "a failure whose back-off is over");
+Deno.test("an actor with no pending work hibernates after the idle timeout", async () => {
+  assertEquals(await hibernates(), true);
+  assertEquals(await hibernates(failure(11_000)), true, "an expired backoff is not pending work");
 });
 
-Deno.test("rule 24: whatever is pending keeps an actor awake", async () => {
+Deno.test("pending work prevents hibernation", async () => {
   const cases: Record<string, Parameters<typeof idle>> = {
-    "a failure that is to be tried again": [failure(11_001)],
-    "a list that failed": [{ unreadable: { errorClass: "retryable", message: "no" } }],
+    "a scheduled retry": [failure(11_001)],
+    "a failed poll": [{ unreadable: { errorClass: "retryable", message: "no" } }],
     "a duplicate": [{ copies: ["db-2"] }],
-    "a change of unknown outcome": [{ modifyUnknownSince: 0 }],
-    "what is not in step": [{}, { synced: no }],
-    "what is not ready": [{}, { ready: no }],
-    "a poll interval of its own": [{}, {}, { pollInterval: "10s" }],
-    "a status that says something else": [{}, { ready: { ...yes, message: "otherwise" } }],
-    "nothing observed": [{ observation: undefined }],
+    "an update with an unknown outcome": [{ modifyUnknownSince: 0 }],
+    "Synced is False": [{}, { synced: no }],
+    "Ready is False": [{}, { ready: no }],
+    "a custom poll interval": [{}, {}, { pollInterval: "10s" }],
+    "an unwritten status change": [{}, { ready: { ...yes, message: "otherwise" } }],
+    "no observation": [{ observation: undefined }],
   };
-  for (const [words, of] of Object.entries(cases)) assertEquals(await sleeps(...of), false, words);
+  for (const [name, of] of Object.entries(cases)) assertEquals(await hibernates(...of), false, name);
 });
 
-Deno.test("rule 24: a sleeper keeps the newest copy that its actor held, and wakes with it", async () => {
+Deno.test("hibernation preserves the actor's newest copy of the resource", async () => {
   const written = cr({ meta: { resourceVersion: "150" }, status: inStep() });
-  const { clock, keeper, object } = idle({ object: written });
-  keeper.send({ type: "object.changed", object });
+  const { clock, runner, object } = idle({ object: written });
+  runner.send({ type: "object.changed", object });
   await clock.advance(10_000);
-  assertEquals([keeper.hibernate(10_000), keeper.object.metadata.resourceVersion], [true, "150"]);
+  assertEquals([runner.hibernate(10_000), runner.object.metadata.resourceVersion], [true, "150"]);
 });
 
-Deno.test("F2: a transition tells from where, to where, by what, why and after how long", async () => {
-  const { clock, keeper, transitions, object } = idle();
+Deno.test("each transition is reported with its states, event, reason and duration", async () => {
+  const { clock, runner, transitions, object } = idle();
   await clock.advance(700);
-  keeper.send({ type: "object.changed", object });
+  runner.send({ type: "object.changed", object });
   await clock.advance(300);
-  keeper.stop();
+  runner.stop();
   assertEquals(
     transitions,
     [

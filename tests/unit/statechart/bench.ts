@@ -7,19 +7,19 @@ import { assert, assertEquals } from "@std/assert";
 import { type ActorRefFrom, createActor, fromPromise } from "xstate";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import type { EffectInput, World } from "../../../src/statechart/context.ts";
+import type { OperationInput, World } from "../../../src/statechart/context.ts";
 import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import { type DatabaseMachine, databaseMachine } from "../../../src/statechart/machine.ts";
 import { statusChange, statusOf, withTimes } from "../../../src/statechart/status.ts";
-import { type Effect, EFFECTS } from "../../../src/statechart/vocabulary.ts";
+import { type Operation, OPERATIONS } from "../../../src/statechart/vocabulary.ts";
 import type { View } from "../../../src/statechart/view.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 import { cr, db, inStep, view } from "./support.ts";
 
 /** One run of an effect, which the test ends. */
 export interface Run {
-  readonly effect: Effect;
-  readonly input: EffectInput;
+  readonly effect: Operation;
+  readonly input: OperationInput;
   readonly signal: AbortSignal;
   readonly resolve: (facts: OperationResult) => void;
   readonly reject: (error: unknown) => void;
@@ -31,7 +31,7 @@ export class Bench {
   readonly runs: Run[] = [];
   readonly actor: ActorRefFrom<DatabaseMachine>;
   readonly errors: unknown[] = [];
-  answer: Partial<Record<Effect, (run: Run) => void>> = {};
+  answer: Partial<Record<Operation, (run: Run) => void>> = {};
   change: Partial<View> = {};
   broken = false;
   #rv = 100;
@@ -49,14 +49,14 @@ export class Bench {
           settleSince: start - 1e6,
           roundAt: now,
           accountAt: now,
-          accountWords: Array.from({ length: 600 }, (_, i) => now - 1_000 * (599 - i)),
+          accountCheckTimes: Array.from({ length: 600 }, (_, i) => now - 1_000 * (599 - i)),
           ...this.change,
         });
       },
     };
-    const actors = Object.fromEntries(EFFECTS.map((effect) => [
+    const actors = Object.fromEntries(OPERATIONS.map((effect) => [
       effect,
-      fromPromise<OperationResult, EffectInput>(({ input, signal }) =>
+      fromPromise<OperationResult, OperationInput>(({ input, signal }) =>
         new Promise((resolve, reject) => {
           const run: Run = { effect, input, signal, resolve, reject };
           this.runs.push(run);
@@ -139,7 +139,7 @@ export async function onBench(
 export const LEADS: Readonly<
   Record<
     Exclude<
-      Effect,
+      Operation,
       | "bind"
       | "setPassword"
       | "report"
@@ -168,7 +168,7 @@ export const LEADS: Readonly<
 };
 
 /** Brings a bench to where `effect` runs. */
-export async function lead(bench: Bench, effect: Effect): Promise<Run> {
+export async function lead(bench: Bench, effect: Operation): Promise<Run> {
   if (effect === "modify") {
     bench.last.resolve(bench.present());
     await settle();

@@ -1,7 +1,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { PINNED_CLASS } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { classNameOf, type ClassView, notAllowed } from "../../../src/statechart/class_view.ts";
+import { classNameOf, notAllowed } from "../../../src/statechart/class_view.ts";
+import type { ClassView } from "../../../src/statechart/view.ts";
 import { decide } from "../../../src/statechart/decide.ts";
 import { policiesOf } from "../../../src/statechart/facts.ts";
 import { initialKnowledge } from "../../../src/statechart/knowledge.ts";
@@ -10,81 +11,101 @@ import { condition, cr, type CrChange, deleting, inStep, NOW, view } from "./sup
 
 const pinned = { annotations: { [PINNED_CLASS]: "gold" } };
 const bare = (change: CrChange = {}) => cr({ ...change, meta: { finalizers: [], ...change.meta } });
-const told = (reason: string) => ({ conditions: [condition("Synced", "False", reason)] });
+const withReason = (reason: string) => ({ conditions: [condition("Synced", "False", reason)] });
 
 for (
   const [what, object, name] of [
-    ["a new one is of the default class", bare(), "default"],
-    ["a new one is of the class that it names", bare({ spec: { className: "silver" } }), "silver"],
+    ["a new resource uses the default class", bare(), "default"],
+    ["a new resource uses spec.className", bare({ spec: { className: "silver" } }), "silver"],
     ["an empty className means unset", bare({ spec: { className: "" } }), "default"],
-    ["a copied annotation of another life says nothing", bare({ meta: pinned }), "default"],
-    ["what was begun without a class was begun by the flags", cr(), ""],
-    ["also where a class is named since", cr({ spec: { className: "silver" } }), ""],
-    ["what was begun stays with its pin", cr({ meta: pinned, spec: { className: "silver" } }), "gold"],
-    ["the status stands over all", cr({ meta: pinned, status: { className: "iron" } }), "iron"],
-    ["what is recorded without class is of the flags", cr({ meta: pinned, status: inStep() }), ""],
-    ["its finalizer stripped, the pin is left", bare({ meta: pinned, status: told("Creating") }), "gold"],
+    ["a new resource ignores a copied class annotation", bare({ meta: pinned }), "default"],
+    ["a resource that started without a class uses the account configured by flags", cr(), ""],
+    [
+      "setting spec.className after provisioning starts has no effect",
+      cr({ spec: { className: "silver" } }),
+      "",
+    ],
+    ["the pinned class overrides the spec", cr({ meta: pinned, spec: { className: "silver" } }), "gold"],
+    ["the status overrides the pinned class", cr({ meta: pinned, status: { className: "iron" } }), "iron"],
+    [
+      "a database recorded without a class uses the account configured by flags",
+      cr({ meta: pinned, status: inStep() }),
+      "",
+    ],
+    [
+      "the pinned class survives removal of the finalizer",
+      bare({ meta: pinned, status: withReason("Creating") }),
+      "gold",
+    ],
     [
       "stripping the finalizer and pin does not bypass the default",
-      bare({ status: told("Creating") }),
+      bare({ status: withReason("Creating") }),
       "default",
     ],
     [
       "a recorded incarnation keeps the flags account",
-      bare({ status: { ...told("Creating"), incarnation: 1 } }),
+      bare({ status: { ...withReason("Creating"), incarnation: 1 } }),
       "",
     ],
-    ["one that was held from the beginning is of the default", bare({ status: told("Paused") }), "default"],
-    ["one whose class was missing is of the default", bare({ status: told("ClassMissing") }), "default"],
+    [
+      "a resource that was created paused uses the default class",
+      bare({ status: withReason("Paused") }),
+      "default",
+    ],
+    [
+      "a resource whose class was missing uses the default class",
+      bare({ status: withReason("ClassMissing") }),
+      "default",
+    ],
   ] as const
 ) {
   Deno.test(`Classes: ${what}`, () => assertEquals(classNameOf(object, "default"), name));
 }
 
-Deno.test("Classes: one that was only told that its class is missing is new; one with a pin, a class or a database is not", () => {
-  assertEquals(isNew(bare({ status: told("ClassMissing") })), true);
-  assertEquals(isNew(bare({ status: told("NotAllowed") })), true);
+Deno.test("Classes: a resource blocked by its class is still new unless provisioning started", () => {
+  assertEquals(isNew(bare({ status: withReason("ClassMissing") })), true);
+  assertEquals(isNew(bare({ status: withReason("NotAllowed") })), true);
   for (
     const object of [
-      cr({ status: told("ClassMissing") }),
-      bare({ meta: pinned, status: told("ClassMissing") }),
-      bare({ status: { ...told("ClassMissing"), className: "gold" } }),
-      bare({ status: { ...told("ClassMissing"), providerId: "db-1" } }),
-      bare({ status: { ...told("ClassMissing"), incarnation: 2 } }),
-      bare({ status: told("Paused") }),
+      cr({ status: withReason("ClassMissing") }),
+      bare({ meta: pinned, status: withReason("ClassMissing") }),
+      bare({ status: { ...withReason("ClassMissing"), className: "gold" } }),
+      bare({ status: { ...withReason("ClassMissing"), providerId: "db-1" } }),
+      bare({ status: { ...withReason("ClassMissing"), incarnation: 2 } }),
+      bare({ status: withReason("Paused") }),
     ]
   ) assertEquals(isNew(object), false);
 });
 
-/** The step and `Synced` of a CR under a class. */
+/** Returns the next step and the `Synced` condition for a resource in the given class. */
 function decided(object: ExternalDatabase, of: Partial<ClassView> | undefined): string {
   const now = view(of === undefined ? {} : { class: { name: "gold", ...of } });
   const { step, synced, quiet } = decide(initialKnowledge(object, NOW), now);
   return `${step} ${synced.status}/${synced.reason}${quiet ? " quiet" : ""}`;
 }
 
-Deno.test("Classes: nothing is begun under a class that is not there, is not known yet, or does not allow it", () => {
+Deno.test("Classes: provisioning does not start if the class is missing, still loading or forbids the spec", () => {
   const asks = { spec: { className: "gold" } };
   assertEquals(decided(bare(asks), {}), "finalize Unknown/Pending");
-  assertEquals(decided(bare(asks), { missing: "it is not there" }), "report False/ClassMissing");
-  assertEquals(decided(bare(asks), { unheard: true }), "idle Unknown/ClassMissing quiet");
+  assertEquals(decided(bare(asks), { missing: "not found" }), "report False/ClassMissing");
+  assertEquals(decided(bare(asks), { loading: true }), "idle Unknown/ClassMissing quiet");
   assertEquals(decided(bare(asks), { allowed: { engines: ["mysql"] } }), "report False/NotAllowed");
-  assertEquals(decided(bare(), { name: "", unheard: true }), "idle Unknown/ClassMissing quiet");
+  assertEquals(decided(bare(), { name: "", loading: true }), "idle Unknown/ClassMissing quiet");
   const held = bare({
     spec: { className: "gold", paused: true },
-    status: { state: "Pending", ...told("Paused") },
+    status: { state: "Pending", ...withReason("Paused") },
   });
   assertEquals(decided(held, {}), "finalize Unknown/Pending");
-  assertEquals(decided(held, { missing: "it is not there" }).split(" ")[0] === "finalize", false);
+  assertEquals(decided(held, { missing: "not found" }).split(" ")[0] === "finalize", false);
   assertEquals(
-    decided(bare({ status: told("Paused") }), { name: "", unheard: true }).startsWith("finalize"),
+    decided(bare({ status: withReason("Paused") }), { name: "", loading: true }).startsWith("finalize"),
     false,
   );
 });
 
-Deno.test("Classes: what there is of a missing class is neither changed nor deleted, but let go where nothing was made or a person says so", () => {
+Deno.test("Classes: a missing class blocks updates and deletion, but not the abandon annotation", () => {
   const recorded = { meta: pinned, status: inStep({ className: "gold" }) };
-  const gone = { missing: "it is not there" };
+  const gone = { missing: "not found" };
   assertEquals(decided(cr(recorded), gone), "report False/ClassMissing");
   assertEquals(decided(cr({ ...recorded, spec: { sizeGb: 40 } }), gone), "report False/ClassMissing");
   assertEquals(decided(deleting(recorded), gone), "report False/ClassMissing");
@@ -105,7 +126,7 @@ Deno.test("Classes: what there is of a missing class is neither changed nor dele
   );
 });
 
-Deno.test("Classes: what is allowed is compared by part of the version, in any case of the engine's letters", () => {
+Deno.test("Classes: limits match versions by component and engines case-insensitively", () => {
   const asked = (spec: NonNullable<CrChange["spec"]>, allowed: ClassView["allowed"]) =>
     notAllowed(cr({ spec }), { class: { name: "gold", allowed } });
   assertEquals(asked({ engine: "Postgres" }, { engines: ["postgreS"] }), undefined);
@@ -118,7 +139,7 @@ Deno.test("Classes: what is allowed is compared by part of the version, in any c
   assertEquals(asked({}, {}), undefined);
 });
 
-Deno.test("rule 19: a class's policies hold where the spec says nothing, and never for what was adopted", () => {
+Deno.test("Classes: default policies apply to unset fields, except for adopted databases", () => {
   const defaults = { deletionPolicy: "Retain", driftPolicy: "Report", onMissing: "Report" } as const;
   const of = { name: "gold", defaults };
   assertEquals(policiesOf({ ...cr(), class: of }), {

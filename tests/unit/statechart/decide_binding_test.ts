@@ -5,7 +5,11 @@
  */
 import { assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import { factsOf, factsText, type SecretSeen } from "../../../src/statechart/model/connection_secret.ts";
+import {
+  connectionDetails,
+  type ObservedSecret,
+  serializeDetails,
+} from "../../../src/statechart/model/connection_secret.ts";
 import { bindingStatus } from "../../../src/statechart/binding.ts";
 import type { Knowledge } from "../../../src/statechart/knowledge.ts";
 import { learn } from "../../../src/statechart/learn.ts";
@@ -38,7 +42,7 @@ const provider = (passwords?: "always" | "asked") => ({
 const V: Partial<View> = { provider: provider("asked"), secretsListed: true };
 const ALWAYS: Partial<View> = { ...V, provider: provider("always") };
 
-type Ours = SecretSeen & { readonly kind: "ours" };
+type Ours = ObservedSecret & { readonly kind: "ours" };
 
 function secret(change: Partial<Ours> = {}): Ours {
   return {
@@ -48,7 +52,7 @@ function secret(change: Partial<Ours> = {}): Ours {
     resourceVersion: "7",
     providerId: "db-1",
     revision: "r1",
-    facts: factsText(factsOf("simulated", "postgres", OURS)),
+    facts: serializeDetails(connectionDetails("simulated", "postgres", OURS)),
     ...change,
   };
 }
@@ -76,9 +80,12 @@ const failure = (effect: "bind" | "setPassword", errorClass: string) => ({
     until: NOW + 4_000,
   },
 });
-const fresh = (secretSeen?: SecretSeen) =>
+const fresh = (secretSeen?: ObservedSecret) =>
   known(cr({ spec: { connectionSecretRef: {} } }), { bornHere: true, provenNew: true, secret: secretSeen });
-const early = secret({ providerId: undefined, facts: factsText(factsOf("simulated", "postgres")) });
+const early = secret({
+  providerId: undefined,
+  facts: serializeDetails(connectionDetails("simulated", "postgres")),
+});
 
 table("connection Secret", {
   "in order": { k: bound(), v: V, is: "Available/idle", ready: "True/Available" },
@@ -312,7 +319,10 @@ table("connection Secret", {
           conditions: [condition("Ready", "False", "SecretPending"), condition("Synced")],
         }),
       }),
-      { observation: seen(OURS), secret: secret({ facts: factsText(factsOf("", "postgres", OURS)) }) },
+      {
+        observation: seen(OURS),
+        secret: secret({ facts: serializeDetails(connectionDetails("", "postgres", OURS)) }),
+      },
     ),
     v: { ...V, provider: undefined, providerError: "no route" },
     is: "Available/idle",
@@ -364,7 +374,7 @@ Deno.test("the status tells name, database, revision and rotation as far as they
 Deno.test("what a watch says of a Secret is taken in if it is newer, of that name, or the cluster went back", () => {
   const k = bound();
   const heard = (change: Partial<Ours>, rewound?: boolean) =>
-    learn(k, { secretHeard: { secret: secret(change), rewound } }, NOW).secret;
+    learn(k, { watchedSecret: { secret: secret(change), restored: rewound } }, NOW).secret;
   assertEquals(
     heard({ resourceVersion: "8", revision: "r2" }),
     secret({ resourceVersion: "8", revision: "r2" }),
@@ -378,9 +388,9 @@ Deno.test("what a watch says of a Secret is taken in if it is newer, of that nam
   assertEquals(learn(k, { secretGone: "secret-0" }, NOW).secret, k.secret);
   assertEquals(learn(k, { secretGone: "secret-1" }, NOW).secret, { kind: "absent" });
   const unknown = bound({}, { secret: undefined });
-  assertEquals(learn(unknown, { secretHeard: { secret: secret() } }, NOW).secret, secret());
+  assertEquals(learn(unknown, { watchedSecret: { secret: secret() } }, NOW).secret, secret());
   const over = bound({}, { secret: { kind: "unasked" } });
-  assertEquals(learn(over, { secretHeard: { secret: secret() } }, NOW).secret, { kind: "unasked" });
+  assertEquals(learn(over, { watchedSecret: { secret: secret() } }, NOW).secret, { kind: "unasked" });
 });
 
 Deno.test("a password counts as set once its database was seen Available by a read after it", () => {

@@ -92,7 +92,7 @@ table("creation", {
   "rule 7: a dying one of the last incarnation is waited out": {
     k: known(cr({ status: { incarnation: 2 } }), { lookup: lookup([db({ state: "Deleting" })]) }),
     is: "Pending/wait",
-    message: /is deleted/,
+    message: /deleting database "db-1"/,
   },
   "rule 4: a create that exists is looked up, not repeated": {
     k: known(cr(), { createExists: "AlreadyExists", unknownSince: NOW - 60_000 }),

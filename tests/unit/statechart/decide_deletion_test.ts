@@ -171,7 +171,7 @@ table("deletion", {
     v: { provider: { ...TOKENLESS, account: "other" } },
     is: "Deleting/wait",
     synced: "Conflict",
-    message: /account "other", the database to "acct"; put the credentials of that one back$/,
+    message: /"other".*"acct"/,
   },
   "an available database is deleted": {
     k: known(dead({ status: removing }), { observation: seen() }),
@@ -186,7 +186,7 @@ table("deletion", {
     k: known(dead(), { observation: seen(db({ state: "Modifying" })) }),
     is: "Deleting/wait",
     synced: "Deleting",
-    message: /modifying/,
+    message: /update/,
   },
   "one that is deleted already is awaited": {
     k: known(dead(), { observation: seen(db({ state: "Deleting" }), 500), transitionalSince: NOW - 500 }),

@@ -71,7 +71,7 @@ table("drift", {
     is: "Drifted/wait",
     synced: "ObserveFailed",
     ready: "Unknown/ObserveFailed",
-    message: /"db-1" is "Stopped"/,
+    message: /"db-1".*"Stopped"/,
   },
   "R5: another engine is reported": {
     k: known(withId(), { observation: seen(db({ engine: "mysql" })) }),

@@ -205,6 +205,6 @@ table("missing", {
     v: { accountAt: NOW - 101 },
     is: "Creating/wait",
     synced: "ExternalMissing",
-    message: /is gone, as it had failed and was removed; another is created$/,
+    message: /Creating a replacement/,
   },
 });

@@ -128,7 +128,7 @@ table("protection by the spec", {
   "D5: a provider that knows none: the operator alone": {
     k: known(cr({ spec: { deletionProtection: true }, status: inStep() }), { observation: seen() }),
     is: "Available/idle",
-    message: /operator alone/,
+    message: /deletion protection/,
   },
 });
 

@@ -3,12 +3,12 @@ import fc from "fast-check";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { decide } from "../../../src/statechart/decide.ts";
-import { isEffect } from "../../../src/statechart/decision.ts";
+import { isOperation } from "../../../src/statechart/decision.ts";
 import { type ExternalState, initialKnowledge, type Knowledge } from "../../../src/statechart/knowledge.ts";
 import { STEPS } from "../../../src/statechart/machine.ts";
 import { finalSnapshotName } from "../../../src/statechart/model/snapshot.ts";
 import { statusOf } from "../../../src/statechart/status.ts";
-import { EFFECTS, MUTATING, REASONS, TOP_STATES } from "../../../src/statechart/vocabulary.ts";
+import { MUTATING, OPERATIONS, REASONS, TOP_STATES } from "../../../src/statechart/vocabulary.ts";
 import type { View } from "../../../src/statechart/view.ts";
 import { condition, db, NOW, tags, UID } from "./support.ts";
 
@@ -107,7 +107,7 @@ const object = fc.record({
 } as unknown as ExternalDatabase));
 
 const failure = fc.record({
-  effect: fc.constantFrom(...EFFECTS),
+  effect: fc.constantFrom(...OPERATIONS),
   errorClass: fc.constantFrom("throttled", "busy", "rejected", "taken", "unknown", "kubernetes", "bug", "?"),
   code: maybe(fc.constantFrom("DeletionProtected", "TokenUsed")),
   attempt: fc.integer({ min: 1, max: 99 }),
@@ -151,7 +151,7 @@ const view: fc.Arbitrary<View> = fc.record({
     deletionProtection: maybe(fc.boolean()),
   })),
   accountAt: fc.oneof(moment, fc.constant(-Infinity)),
-  accountWords: fc.array(moment, { maxLength: 3 }),
+  accountCheckTimes: fc.array(moment, { maxLength: 3 }),
   accountSince: fc.oneof(moment, fc.constant(-Infinity)),
   roundAt: fc.oneof(moment, fc.constant(-Infinity)),
   settleSince: moment,
@@ -178,7 +178,7 @@ Deno.test("decide: whatever is known, the step belongs to its state, has a reaso
     fc.property(knowledge, view, (k, v) => {
       const d = decide(k, v);
       if (d.state === "Finalized") assertEquals(d.step, "end");
-      else if (isEffect(d.step)) {
+      else if (isOperation(d.step)) {
         assert((STEPS[d.state] as readonly string[]).includes(d.step), `${d.state} runs ${d.step}`);
       } else assert(d.step !== "end", `${d.state} ends`);
       assert(d.ready.reason in REASONS || k.object.status?.conditions !== undefined, d.ready.reason);
@@ -220,7 +220,7 @@ Deno.test("D4: nothing that may change the cloud is chosen for a paused resource
     fc.property(knowledge, view, (k, v) => {
       const paused = { ...k, object: { ...k.object, spec: { ...k.object.spec, paused: true } } };
       const { step } = decide(paused, v);
-      assert(!isEffect(step) || !MUTATING.has(step), step);
+      assert(!isOperation(step) || !MUTATING.has(step), step);
     }),
     RUNS,
   );
@@ -231,7 +231,7 @@ Deno.test("D4: nothing that may change the cloud is chosen for a resource that o
     fc.property(knowledge, view, (k, v) => {
       const spec = { ...k.object.spec, managementPolicy: "ObserveOnly" as const };
       const { step } = decide({ ...k, object: { ...k.object, spec } }, v);
-      assert(!isEffect(step) || !MUTATING.has(step), step);
+      assert(!isOperation(step) || !MUTATING.has(step), step);
     }),
     RUNS,
   );
@@ -270,7 +270,7 @@ Deno.test("A2: nothing that may change the cloud is chosen under another account
       fc.pre(object.status?.account !== undefined && v.provider?.account !== undefined);
       fc.pre(object.status?.account !== v.provider?.account && object.status?.providerId !== undefined);
       const { step } = decide(k, v);
-      assert(!isEffect(step) || !MUTATING.has(step) && step !== "reincarnate", step);
+      assert(!isOperation(step) || !MUTATING.has(step) && step !== "reincarnate", step);
     }),
     RUNS,
   );

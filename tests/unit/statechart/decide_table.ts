@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { decide } from "../../../src/statechart/decide.ts";
-import { type Decision, isEffect } from "../../../src/statechart/decision.ts";
+import { type Decision, isOperation } from "../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../src/statechart/knowledge.ts";
 import { REASONS } from "../../../src/statechart/vocabulary.ts";
 import type { View } from "../../../src/statechart/view.ts";
@@ -57,7 +57,7 @@ export function table(area: string, rows: Readonly<Record<string, Row>>): void {
       for (const type of ["Ready", "Synced"] as const) {
         const verdict = type === "Ready" ? d.ready : d.synced;
         const allowed: readonly string[] = REASONS[verdict.reason];
-        if (!isEffect(d.step) && d.step !== "end") {
+        if (!isOperation(d.step) && d.step !== "end") {
           assert(allowed.includes(type), `${verdict.reason} is no reason of ${type}`);
           assert(verdict.message.length > 0, "a condition says why");
         }

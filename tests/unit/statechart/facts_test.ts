@@ -26,7 +26,7 @@ Deno.test("rule 11: a CR's own poll interval is held between 10 s and 24 h, howe
 });
 
 Deno.test("rule 12: an absence from before the right account answered again may be another account's word (S4, A2)", () => {
-  const back = view({ accountSince: NOW - 3_000, accountWords: [NOW - 3_000] });
+  const back = view({ accountSince: NOW - 3_000, accountCheckTimes: [NOW - 3_000] });
   const said = (ageMs: number) =>
     known(cr({ status: inStep() }), { observation: absent(ageMs), account: "acct" });
   assertEquals(isOfAnotherAccount(said(5_000), back, NOW - 5_000), true);
@@ -45,13 +45,16 @@ Deno.test("rule 12: an absence from before the right account answered again may 
 Deno.test("rule 12: the account speaks shortly before an absence is asked for and after it: else it is read again (S4, A2)", () => {
   const k = known(cr({ status: inStep() }), { account: "acct" });
   const at = NOW - 1_000;
-  const sure = (...accountWords: number[]) => isAccountConfirmed(k, view({ accountWords }), at);
+  const sure = (...accountCheckTimes: number[]) => isAccountConfirmed(k, view({ accountCheckTimes }), at);
   assertEquals(sure(at - 500, NOW), true);
   assertEquals(sure(at - 11_000, NOW), false, "long before");
   assertEquals(sure(NOW - 500, NOW), false, "both after it");
   assertEquals(sure(), false);
-  assertEquals(isAccountConfirmed(k, view({ accountWords: [at - 500], accountAt: at - 600 }), at), false);
-  assertEquals(isAccountConfirmed({ ...k, account: undefined }, view({ accountWords: [] }), at), true);
+  assertEquals(
+    isAccountConfirmed(k, view({ accountCheckTimes: [at - 500], accountAt: at - 600 }), at),
+    false,
+  );
+  assertEquals(isAccountConfirmed({ ...k, account: undefined }, view({ accountCheckTimes: [] }), at), true);
 });
 
 Deno.test("A4: unseen is a recorded database while another was read; where none is recorded, or read, none is", () => {

@@ -47,7 +47,7 @@ Deno.test("rules 3, 5 and 15: so does a status, though the finalizer was strippe
   assertEquals(settledAt(foreign, view()), NOW + SETTLE);
   const reported = { text: "", resourceVersion: "101" };
   const ours = learn(
-    learn(fresh, { object: stripped, heard: true }, NOW),
+    learn(fresh, { object: stripped, fromWatch: true }, NOW),
     { object: stripped, reported },
     NOW + 1,
   );
@@ -104,7 +104,7 @@ Deno.test("A2: the account that a refused record saw holds no living resource, b
 });
 
 Deno.test("S1, S2, A2: a cluster that goes back in time does not make forgotten in which account something may have been made", () => {
-  const back = { object: cr({ meta: { resourceVersion: "50" } }), rewound: "100" };
+  const back = { object: cr({ meta: { resourceVersion: "50" } }), lostVersion: "100" };
   const lookup = { sentAt: NOW, found: [] };
   // A create of unknown outcome was sent to another account, which has said its name since.
   const unsure = learn(
@@ -112,8 +112,8 @@ Deno.test("S1, S2, A2: a cluster that goes back in time does not make forgotten 
     back,
     NOW - 60_000,
   );
-  const accountLeft = { account: "another", sentAt: NOW - 30_000 };
-  const { step, synced } = plan({ ...unsure, lookup }, view({ accountLeft }));
+  const previousAccount = { account: "another", sentAt: NOW - 30_000 };
+  const { step, synced } = plan({ ...unsure, lookup }, view({ previousAccount: previousAccount }));
   assertEquals([step, synced.reason], ["wait", "Conflict"]);
   // A record was refused, of what was seen in another account.
   const made = learn(known(cr(), { seenUnder: "another", mayExist: true }), back, NOW - 60_000);

@@ -24,7 +24,7 @@ Deno.test("learn: an older copy and another UID's change nothing (W7)", () => {
 });
 
 Deno.test("L4: an answer of the API server that is older than what a watch has told since confirms that too", () => {
-  const heard = learn(known(rv("100")), { object: rv("103"), heard: true }, NOW);
+  const heard = learn(known(rv("100")), { object: rv("103"), fromWatch: true }, NOW);
   const k = learn(heard, { object: rv("102") }, NOW);
   assertEquals([heard.confirmed, k.object.metadata.resourceVersion, k.confirmed], [false, "103", true]);
 });
@@ -267,7 +267,7 @@ Deno.test("W8: a cluster that went back makes an actor begin anew, with what the
     ...{ mutatedAt: NOW - 20, lastReadAt: NOW - 10, modifyUnknownSince: NOW - 5, removals: { "db-1": NOW } },
   };
   const old = rv("120");
-  const back = learn(k, { object: old, rewound: "150" }, NOW);
+  const back = learn(k, { object: old, lostVersion: "150" }, NOW);
   assertEquals(back, {
     ...initialKnowledge(old, NOW),
     ...{
@@ -284,15 +284,15 @@ Deno.test("W8: a cluster that went back makes an actor begin anew, with what the
   });
   const named = learn(
     k,
-    { object: rv("120", { status: inStep({ account: "other" }) }), rewound: "150" },
+    { object: rv("120", { status: inStep({ account: "other" }) }), lostVersion: "150" },
     NOW,
   );
   assertEquals([named.account, named.named], ["other", true]);
   assertEquals(
-    learn(k, { object: rv("120"), rewound: "151" }, NOW).object,
+    learn(k, { object: rv("120"), lostVersion: "151" }, NOW).object,
     k.object,
     "it was left behind already",
   );
   const another = rv("120", { meta: { uid: "another" } });
-  assertEquals(learn(k, { object: another, rewound: "150" }, NOW).object, k.object);
+  assertEquals(learn(k, { object: another, lostVersion: "150" }, NOW).object, k.object);
 });

@@ -11,7 +11,7 @@ import type { World } from "../../../src/statechart/context.ts";
 import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import { databaseMachine, STEPS } from "../../../src/statechart/machine.ts";
 import { OperationError } from "../../../src/statechart/operation_error.ts";
-import { EFFECTS, MUTATING } from "../../../src/statechart/vocabulary.ts";
+import { MUTATING, OPERATIONS } from "../../../src/statechart/vocabulary.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 import { cr, inStep } from "./support.ts";
 
@@ -170,5 +170,5 @@ Deno.test("each effect has its state under the tops that may run it, and those t
     }
   }
   const all = new Set(Object.values(STEPS).flat());
-  assertEquals(all.size, EFFECTS.length, "every effect is run somewhere");
+  assertEquals(all.size, OPERATIONS.length, "every effect is run somewhere");
 });

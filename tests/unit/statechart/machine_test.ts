@@ -34,7 +34,7 @@ Deno.test("rule 14: a create that fails of unknown outcome after the deletion ca
     bench.deleted();
     run.reject(
       new OperationError("unknown", "the connection broke", {
-        learned: { create: { outcome: "unknown", at: bench.clock.monotonic() } },
+        result: { create: { outcome: "unknown", at: bench.clock.monotonic() } },
       }),
     );
     await settle();
@@ -87,7 +87,7 @@ Deno.test("rule 14: a deletion ends a back-off of any length at once", () =>
   onBench(LEADS.create, async (bench) => {
     bench.reports();
     bench.last.reject(
-      new OperationError("rejected", "no", { learned: { create: { outcome: "refused", at: 1 } } }),
+      new OperationError("rejected", "no", { result: { create: { outcome: "refused", at: 1 } } }),
     );
     await settle();
     assertEquals(bench.at, "Creating.backingOff");

@@ -7,16 +7,20 @@
 import type { AnyMachineSnapshot, SnapshotFrom } from "xstate";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { factsOf, factsText, type SecretSeen } from "../../../src/statechart/model/connection_secret.ts";
-import { wantedFacts } from "../../../src/statechart/binding.ts";
+import {
+  connectionDetails,
+  type ObservedSecret,
+  serializeDetails,
+} from "../../../src/statechart/model/connection_secret.ts";
+import { desiredDetails } from "../../../src/statechart/binding.ts";
 import type { DatabaseInput } from "../../../src/statechart/context.ts";
-import { isEffect } from "../../../src/statechart/decision.ts";
+import { isOperation } from "../../../src/statechart/decision.ts";
 import type { ExternalState, Knowledge } from "../../../src/statechart/knowledge.ts";
 import type { OperationResult } from "../../../src/statechart/operation_result.ts";
 import type { DatabaseMachine } from "../../../src/statechart/machine.ts";
 import { statusChange, statusOf, withTimes } from "../../../src/statechart/status.ts";
 import { OperationError } from "../../../src/statechart/operation_error.ts";
-import type { Effect } from "../../../src/statechart/vocabulary.ts";
+import type { Operation } from "../../../src/statechart/vocabulary.ts";
 import type { View } from "../../../src/statechart/view.ts";
 import { cr, db, inStep, NOW, tags, view } from "./support.ts";
 
@@ -105,7 +109,9 @@ export const STARTS: Readonly<Record<string, DatabaseInput>> = {
         resourceVersion: "1",
         providerId: "db-1",
         revision: "r1",
-        facts: factsText(factsOf("simulated", "postgres", { access: ACCESS, endpoint: db().endpoint })),
+        facts: serializeDetails(
+          connectionDetails("simulated", "postgres", { access: ACCESS, endpoint: db().endpoint }),
+        ),
       }],
     },
   ),
@@ -129,7 +135,7 @@ export function serialize(snapshot: AnyMachineSnapshot): string {
     `${d.id} ${d.identifier} ${d.state} ${d.sizeGb} ${d.tags[TAG.uid] ?? "-"} ${d.access && d.endpoint}`;
   return JSON.stringify([
     value,
-    isEffect(decision.step) ? "" : decision.synced.reason,
+    isOperation(decision.step) ? "" : decision.synced.reason,
     metadata.deletionTimestamp !== undefined,
     metadata.finalizers?.length,
     spec.paused,
@@ -168,7 +174,7 @@ export function eventsAt(snapshot: AnyMachineSnapshot): WalkEvent[] {
     { type: "world.changed" },
   ];
   const own: WalkEvent[] = [...leaf?.transitions.keys() ?? []].flatMap((type): WalkEvent[] => {
-    const effect = leaf?.key as Effect;
+    const effect = leaf?.key as Operation;
     if (type.startsWith("xstate.done.actor.")) return outcomes(effect, s).map((output) => ({ type, output }));
     if (type.startsWith("xstate.error.actor.")) return errors(effect).map((error) => ({ type, error }));
     return type.startsWith("xstate.after.") ? [{ type }] : [];
@@ -222,7 +228,7 @@ function objects(k: Knowledge): ExternalDatabase[] {
 }
 
 /** What an effect may bring. */
-function outcomes(effect: Effect, s: Snapshot): OperationResult[] {
+function outcomes(effect: Operation, s: Snapshot): OperationResult[] {
   const { context: { knowledge: k, decision } } = s;
   const status = k.object.status ?? {};
   const { spec } = k.object;
@@ -301,7 +307,7 @@ function outcomes(effect: Effect, s: Snapshot): OperationResult[] {
 }
 
 /** The Secret, in order. */
-function secret({ context: { knowledge, world } }: Snapshot, n: number): SecretSeen {
+function secret({ context: { knowledge, world } }: Snapshot, n: number): ObservedSecret {
   return {
     kind: "ours",
     name: "orders-connection",
@@ -309,18 +315,18 @@ function secret({ context: { knowledge, world } }: Snapshot, n: number): SecretS
     resourceVersion: String(n),
     providerId: knowledge.object.status?.providerId,
     revision: `r${n}`,
-    facts: factsText(wantedFacts(knowledge, world.view(knowledge.object))),
+    facts: serializeDetails(desiredDetails(knowledge, world.view(knowledge.object))),
   };
 }
 
 /** How an effect may fail. */
-function errors(effect: Effect): unknown[] {
+function errors(effect: Operation): unknown[] {
   const refused = new OperationError("kubernetes", "The API server is away");
   if (effect !== "create") return [refused];
   const failed = (outcome: "unknown" | "exists") =>
     new OperationError(outcome, "no", {
       code: "TokenUsed",
-      learned: { create: { outcome, at: NOW, code: "TokenUsed" } },
+      result: { create: { outcome, at: NOW, code: "TokenUsed" } },
     });
   return [refused, failed("unknown"), failed("exists")];
 }

@@ -9,7 +9,7 @@ import { type ActorScope, createActor, fromPromise, type InspectionEvent, setup 
 import { getShortestPaths } from "xstate/graph";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { databaseMachine } from "../../../src/statechart/machine.ts";
-import { EFFECTS } from "../../../src/statechart/vocabulary.ts";
+import { OPERATIONS } from "../../../src/statechart/vocabulary.ts";
 import { eventsAt, serialize, type Snapshot, STARTS, type WalkEvent } from "./paths_model.ts";
 import { leavesOf, Taken, transitionsOf } from "./transitions.ts";
 
@@ -105,7 +105,7 @@ Deno.test("Paths: a branch that no guard lets through is told by its name", () =
 for (const [leaf, { start, steps }] of shortest) {
   Deno.test(`Paths: ${leaf} is where a running actor ends up too, ${steps.length - 1} steps after ${start}`, () => {
     const never = fromPromise(() => new Promise(() => {}));
-    const actors = Object.fromEntries(EFFECTS.map((effect) => [effect, never]));
+    const actors = Object.fromEntries(OPERATIONS.map((effect) => [effect, never]));
     const actor = createActor(databaseMachine.provide({ actors: actors as never }), {
       input: STARTS[start] as never,
       clock: new ManualClock(),

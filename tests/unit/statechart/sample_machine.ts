@@ -1,6 +1,6 @@
 /**
- * A machine of the operator's shape for the drawing tests: nested states, invoked actors, guards, named and fixed
- * delays, `always`, transitions of the machine itself, and one that only acts.
+ * A sample machine for the chart tests. It has nested states, invoked actors, guards, delays, and eventless,
+ * root-level and targetless transitions.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { and, assign, fromPromise, not, setup } from "xstate";
 
 const effect = fromPromise(() => Promise.resolve(1));
 
-/** Never run in the tests, only drawn. */
+/** The tests draw this machine but never run it. */
 export const sampleMachine = setup({
   types: {
     context: {} as { tries: number },
@@ -40,7 +40,7 @@ export const sampleMachine = setup({
   actions: { count: assign({ tries: ({ context }) => context.tries + 1 }), reset: assign({ tries: 0 }) },
 }).createMachine({
   id: "externalDatabase",
-  description: "One external database, kept in step with one resource.",
+  description: "Keeps an external database in sync with its resource.",
   context: { tries: 0 },
   initial: "Pending",
   on: { DELETE: { target: ".Deleting", guard: not("paused") }, SEEN: { actions: "reset" } },

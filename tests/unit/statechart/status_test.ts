@@ -5,8 +5,8 @@ import type { Decision } from "../../../src/statechart/decision.ts";
 import type { Failure } from "../../../src/statechart/knowledge.ts";
 import { recordedStatus } from "../../../src/statechart/recorded.ts";
 import { statusDiffers, statusOf, withTimes } from "../../../src/statechart/status.ts";
-import { failureReason, failureVerdict, normalise } from "../../../src/statechart/conditions.ts";
-import { saysTheSame } from "../../../src/statechart/wording.ts";
+import { failureCondition, failureReason, normalize } from "../../../src/statechart/conditions.ts";
+import { isSameMessage } from "../../../src/statechart/provider_messages.ts";
 import { absent, condition, cr, db, inStep, known, NOW, seen, UID, view } from "./support.ts";
 
 const ok = { status: "True", reason: "Available", message: "as before" } as const;
@@ -179,7 +179,7 @@ Deno.test("rule 16: a UID that the reader is to copy stands in the condition, an
 });
 
 Deno.test("L4: what differs from try to try is taken out of a message, and what would break a line", () => {
-  const same = (a: string, b: string) => assertEquals(normalise(a), normalise(b));
+  const same = (a: string, b: string) => assertEquals(normalize(a), normalize(b));
   same("request id: abc-1 failed", "request id: def-2 failed");
   same("RequestID=abc", "RequestID=def");
   same("at 2026-01-01T00:00:00Z", "at 2026-01-01T00:00:01.5+02:00");
@@ -188,9 +188,9 @@ Deno.test("L4: what differs from try to try is taken out of a message, and what 
     "op 11111111-2222-3333-4444-555555555555",
     "op 66666666-7777-8888-9999-000000000000",
   );
-  assertEquals(normalise("a\r\n\u2028b\u0000c"), "a b c");
-  assert(normalise("x".repeat(9_999)).length <= 512);
-  assert(normalise("size 20 is not 50") !== normalise("size 20 is not 60"));
+  assertEquals(normalize("a\r\n\u2028b\u0000c"), "a b c");
+  assert(normalize("x".repeat(9_999)).length <= 512);
+  assert(normalize("size 20 is not 50") !== normalize("size 20 is not 60"));
 });
 
 Deno.test("L4: what differs only in ids and times is the same, and what differs in anything else is not", () => {
@@ -203,20 +203,22 @@ Deno.test("L4: what differs only in ids and times is the same, and what differs 
     ["01ARZ3NDEKTSV4RRFFQ69G5FAV", "01BX5ZZKBKACTAV9WEVGEMMVRZ"],
     ["RequestId: 4442587FB7D0A2F9", "RequestId: TX/+k="],
   ];
-  for (const [a, b] of alike) assert(saysTheSame(a, b), `${a} ${b}`);
+  for (const [a, b] of alike) assert(isSameMessage(a, b), `${a} ${b}`);
   const unlike: [string, string][] = [
     ["size 20", "size 50"],
     ["port 54321", "port 12345"],
     ["the facade", "the deadbeef"],
     ["version 14.2", "version 15.1"],
   ];
-  for (const [a, b] of unlike) assert(!saysTheSame(a, b), `${a} ${b}`);
+  for (const [a, b] of unlike) assert(!isSameMessage(a, b), `${a} ${b}`);
 });
 
 Deno.test("L4: a provider's message stays as it was first told while only its ids change; our own does not", () => {
   const say = (id: string, theirs?: true) => {
     const message = `The provider cannot be read: trace ${id}0000000`;
-    return decision({ synced: { status: "Unknown", reason: "ObserveFailed", message, theirs } });
+    return decision({
+      synced: { status: "Unknown", reason: "ObserveFailed", message, fromProvider: theirs },
+    });
   };
   const first = statusOf(known(withId()), say("1", true));
   const conditions = withTimes(undefined, first.conditions, "2026-01-01T00:00:00Z");
@@ -227,7 +229,7 @@ Deno.test("L4: a provider's message stays as it was first told while only its id
 });
 
 Deno.test("L4: no message cuts a character in two", () => {
-  for (const pad of [0, 1]) assert(normalise("x".repeat(pad) + "😀".repeat(300)).isWellFormed());
+  for (const pad of [0, 1]) assert(normalize("x".repeat(pad) + "😀".repeat(300)).isWellFormed());
 });
 
 Deno.test("L4: a failure says what was done, what came of it, and which step of the back-off it is", () => {
@@ -239,37 +241,44 @@ Deno.test("L4: a failure says what was done, what came of it, and which step of 
     attempt: 3,
     until: NOW,
   } as const;
-  assertEquals(failureVerdict(failure), {
+  assertEquals(failureCondition(failure), {
     status: "False",
     reason: "CreateFailed",
     message:
-      "Creating the database failed: Version 99 is not offered; an edit of the spec is tried at once (retry step 3, the next within 60 s)",
-    theirs: true,
+      "Creating the database failed: Version 99 is not offered. Edit the spec to retry immediately (retry step 3, next attempt within 60 s)",
+    fromProvider: true,
   });
-  assertEquals(failureVerdict({ ...failure, errorClass: "taken" }).theirs, undefined, "our own words");
-  const message = (more: Partial<Failure>) => failureVerdict({ ...failure, ...more }).message;
+  assertEquals(
+    failureCondition({ ...failure, errorClass: "taken" }).fromProvider,
+    undefined,
+    "our own words",
+  );
+  const message = (more: Partial<Failure>) => failureCondition({ ...failure, ...more }).message;
   assertEquals(
     message({ message: "Creating the database: InvalidParameter: no" }),
-    "Creating the database failed: InvalidParameter: no; an edit of the spec is tried at once (retry step 3, the next within 60 s)",
+    "Creating the database failed: InvalidParameter: no. Edit the spec to retry immediately (retry step 3, next attempt within 60 s)",
     "its own action is said once",
   );
   assertEquals(
     message({ message: "Listing databases: Unavailable" }),
-    "Creating the database failed: Listing databases: Unavailable; an edit of the spec is tried at once (retry step 3, the next within 60 s)",
+    "Creating the database failed: Listing databases: Unavailable. Edit the spec to retry immediately (retry step 3, next attempt within 60 s)",
     "another's is kept: the create was not refused",
   );
   assertStringIncludes(
     message({ effect: "remove", code: "DeletionProtected", message: "Deleting the database: no" }),
-    "Deleting the database failed: no; set spec.deletionProtection to false, lift the protection",
+    "Deleting the database failed: no. Set spec.deletionProtection",
   );
   // Bounded, so that a failure of days is not a write a try.
   assertEquals(
-    failureVerdict({ ...failure, attempt: 9 }).message,
-    failureVerdict({ ...failure, attempt: 900 }).message,
+    failureCondition({ ...failure, attempt: 9 }).message,
+    failureCondition({ ...failure, attempt: 900 }).message,
   );
-  assertStringIncludes(message({ attempt: 9 }), "(retry step 9 or later, the next within 10 min)");
+  assertStringIncludes(message({ attempt: 9 }), "(retry step 9 or later, next attempt within 10 min)");
   assertStringIncludes(message({ errorClass: "throttled" }), "(retry step 3)"); // the provider says how long
-  assertEquals(failureVerdict({ ...failure, effect: "observe", errorClass: "retryable" }).status, "Unknown");
+  assertEquals(
+    failureCondition({ ...failure, effect: "observe", errorClass: "retryable" }).status,
+    "Unknown",
+  );
   const reason = (effect: Parameters<typeof failureReason>[0]["effect"], errorClass: string, code?: string) =>
     failureReason({ ...failure, effect, errorClass, code });
   assertEquals(reason("remove", "rejected", "DeletionProtected"), "DeletionProtected");
@@ -304,20 +313,20 @@ Deno.test("L4: what helps is told after a provider's words however long they are
     attempt: 3,
     until: NOW,
   } as const;
-  const { message } = failureVerdict(failure);
+  const { message } = failureCondition(failure);
   assertEquals(message.length, 512);
   assertStringIncludes(
     message,
-    "xxx; an edit of the spec is tried at once (retry step 3, the next within 60 s)",
+    "xxx. Edit the spec to retry immediately (retry step 3, next attempt within 60 s)",
   );
-  const told = (more: Partial<Failure>) => failureVerdict({ ...failure, message: "no", ...more }).message;
+  const told = (more: Partial<Failure>) => failureCondition({ ...failure, message: "no", ...more }).message;
   assertStringIncludes(
     told({ errorClass: "throttled" }),
-    "; all calls of the account wait, and go on by themselves",
+    "resume automatically",
   );
-  assertStringIncludes(told({ errorClass: "unauthorized" }), "; renew the operator's credentials");
+  assertStringIncludes(told({ errorClass: "unauthorized" }), "credentials");
   assertStringIncludes(
     told({ effect: "lookup", errorClass: "retryable" }),
-    "failed: no (retry step 3, the next within 4 s)",
+    "failed: no (retry step 3, next attempt within 4 s)",
   );
 });

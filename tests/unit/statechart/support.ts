@@ -1,5 +1,5 @@
 /**
- * Makers of the plain data that decisions are made of: a CR, a database, a view, and what an actor knows.
+ * Builders for the resources, databases and actor contexts used in unit tests.
  *
  * @module
  */
@@ -13,23 +13,23 @@ import type {
 import { type ExternalState, initialKnowledge, type Knowledge } from "../../../src/statechart/knowledge.ts";
 import type { View } from "../../../src/statechart/view.ts";
 
-/** UID of the CR under test. */
+/** UID of the resource under test. */
 export const UID = "00000000-0000-4000-8000-000000000001";
-/** Monotonic time of every table's moment. */
+/** The current monotonic time in tests. */
 export const NOW = 1_000_000;
-/** Wall time of every table's moment. */
+/** The current wall-clock time in tests. */
 export const WALL = Date.parse("2026-01-01T00:00:00Z");
-/** The settle window of {@linkcode view}. */
+/** The consistency window of {@linkcode view}, in milliseconds. */
 export const SETTLE = 11_000;
 
-/** What a CR under test differs in. */
+/** Overrides for the resource under test. */
 export interface CrChange {
   readonly meta?: Partial<ExternalDatabase["metadata"]>;
   readonly spec?: Partial<ExternalDatabaseSpec>;
   readonly status?: ExternalDatabaseStatus;
 }
 
-/** A CR that has our finalizer and nothing else. */
+/** Returns a resource with the operator's finalizer and an empty status. */
 export function cr(change: CrChange = {}): ExternalDatabase {
   return {
     apiVersion: API_VERSION,
@@ -48,7 +48,7 @@ export function cr(change: CrChange = {}): ExternalDatabase {
   };
 }
 
-/** A CR that is being deleted. */
+/** Returns a terminating resource. */
 export function deleting(change: CrChange = {}): ExternalDatabase {
   return cr({ ...change, meta: { deletionTimestamp: "2026-01-01T00:00:00Z", ...change.meta } });
 }
@@ -69,7 +69,7 @@ export function condition(
   };
 }
 
-/** The status of a CR whose database `db-1` is in step. */
+/** Returns the status of a resource whose database `db-1` is in sync. */
 export function inStep(change: Partial<ExternalDatabaseStatus> = {}): ExternalDatabaseStatus {
   return {
     state: "Available",
@@ -85,7 +85,7 @@ export function inStep(change: Partial<ExternalDatabaseStatus> = {}): ExternalDa
   };
 }
 
-/** The tags of the CR's own database. */
+/** Returns the ownership tags of the resource's database. */
 export function tags(more: Record<string, string> = {}): Record<string, string> {
   return {
     [TAG.crName]: "orders",
@@ -98,7 +98,7 @@ export function tags(more: Record<string, string> = {}): Record<string, string> 
   };
 }
 
-/** The CR's database, in step. */
+/** Returns a database that matches the resource's spec. */
 export function db(change: Partial<ExternalState> = {}): ExternalState {
   const state = change.state ?? "Available";
   return {
@@ -120,24 +120,24 @@ export function seen(database: ExternalState = db(), ageMs = 100): Knowledge["ob
   return { kind: "present", database, sentAt: NOW - ageMs };
 }
 
-/** An absence of `db-1`, read `ageMs` ago. */
+/** Returns a "not found" observation from `ageMs` ago. */
 export function absent(ageMs = 100, id = "db-1"): Knowledge["observation"] {
   return { kind: "absent", id, sentAt: NOW - ageMs };
 }
 
-/** What an actor knows that began long ago. */
+/** Returns an actor's initial data, with overrides. */
 export function known(object: ExternalDatabase, change: Partial<Knowledge> = {}): Knowledge {
   return { ...initialKnowledge(object, NOW - 100), ...change };
 }
 
-/** A provider with tokens, 1 s read lag and 10 s effect bound, known long ago; the last list was sent just now. */
+/** Returns the view of a verified account that was just polled. */
 export function view(change: Partial<View> = {}): View {
   return {
     now: NOW,
     wallNow: WALL,
     provider: { account: "acct", clientTokens: true, readLagMs: 1_000, effectBoundMs: 10_000 },
     accountAt: NOW,
-    accountWords: Array.from({ length: 600 }, (_, i) => NOW - 1_000 * (599 - i)),
+    accountCheckTimes: Array.from({ length: 600 }, (_, i) => NOW - 1_000 * (599 - i)),
     accountSince: Number.NEGATIVE_INFINITY,
     providerError: undefined,
     settleSince: 0,

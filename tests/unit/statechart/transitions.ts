@@ -1,11 +1,11 @@
 /**
- * The statechart's transitions, read from the machine's own definition, and those that an actor takes.
+ * Measures which of a statechart's transitions the tests cover.
  *
  * @module
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition, InspectionEvent } from "xstate";
 
-/** The nodes of a machine that have no children: where an actor can be. */
+/** Returns the paths of a machine's leaf states. */
 export function leavesOf(machine: AnyStateMachine): string[] {
   const leaves = (node: AnyStateNode): string[] => {
     const children = Object.values(node.states);
@@ -14,7 +14,7 @@ export function leavesOf(machine: AnyStateMachine): string[] {
   return leaves(machine.root);
 }
 
-/** Every transition of a machine by its name, in the order of the definition. */
+/** Returns the names of all transitions, in definition order. */
 export function transitionsOf(machine: AnyStateMachine): string[] {
   const of = (node: AnyStateNode): string[] => [
     ...[...node.transitions.values()].flat().map(nameOf),
@@ -27,7 +27,7 @@ export function transitionsOf(machine: AnyStateMachine): string[] {
   return names;
 }
 
-/** A transition as `source on event [guard] → target`: the guard tells the branches of one event apart. */
+/** Formats a transition as `source on event [guard] → target`. */
 export function nameOf(transition: AnyTransitionDefinition): string {
   const { source, eventType, target, guard } = transition;
   const branches = eventType === "" ? source.always ?? [] : source.transitions.get(eventType) ?? [];
@@ -52,12 +52,11 @@ function words(guard: NonNullable<AnyTransitionDefinition["guard"]>): string {
   return ["type" in guard ? guard.type : "", ...values].join(" ");
 }
 
-/** Notes the transitions and the leaves that inspected actors take. */
+/** Counts the transitions that inspected actors take. */
 export class Taken {
   readonly transitions = new Map<string, number>();
   readonly #names = new WeakMap<AnyTransitionDefinition, string>();
 
-  /** An inspector of actors. */
   readonly inspect = (inspection: InspectionEvent): void => {
     if (inspection.type !== "@xstate.microstep") return;
     for (const transition of inspection._transitions) {

@@ -1,5 +1,5 @@
 /**
- * What a connection Secret says, and what is made of one that was changed by hand: pure.
+ * Tests for building, parsing and repairing connection Secrets.
  *
  * @module
  */
@@ -15,19 +15,19 @@ import {
 import { uriSchemeOf } from "../../../../src/api/engines.ts";
 import { accessOf } from "../../../../src/providers/access.ts";
 import {
-  factsOf,
-  factsText,
+  connectionDetails,
   isComplete,
+  serializeDetails,
   splitEndpoint,
 } from "../../../../src/statechart/model/connection_secret.ts";
 import {
-  mend,
+  describeOwner,
   newSecret,
   ownerUid,
-  ownerWords,
   type Password,
   passwordOf,
-  seenOf,
+  secretPatch,
+  summarizeSecret,
   uriOf,
 } from "../../../../src/actor/connection_secret/secret.ts";
 import { newPassword, newRevision, systemEntropy } from "../../../../src/util/passwords.ts";
@@ -36,7 +36,7 @@ import { cr } from "../../statechart/support.ts";
 
 const PASSWORD: Password = { password: "s3cret", revision: "r1" };
 const ACCESS = { type: "postgresql", database: "orders", username: "dbadmin" };
-const FACTS = factsOf("simulated", "postgres", { access: ACCESS, endpoint: "db-1.example:5432" });
+const FACTS = connectionDetails("simulated", "postgres", { access: ACCESS, endpoint: "db-1.example:5432" });
 
 function stored(facts = FACTS, password = PASSWORD): StoredSecret {
   const made = newSecret(cr(), "orders-connection", facts, { published: password });
@@ -44,11 +44,11 @@ function stored(facts = FACTS, password = PASSWORD): StoredSecret {
 }
 
 function patched(secret: StoredSecret, facts = FACTS, password = PASSWORD): StoredSecret {
-  const operations = structuredClone(mend(secret, cr(), facts, { published: password }));
+  const operations = structuredClone(secretPatch(secret, cr(), facts, { published: password }));
   return jsonpatch.applyPatch(structuredClone(secret), operations as never, true).newDocument as StoredSecret;
 }
 
-Deno.test("a new Secret is the CR's, holds all keys, and is as it is to be", () => {
+Deno.test("a new Secret belongs to its resource and needs no patch", () => {
   const secret = stored();
   assertEquals(ownerUid(secret), cr().metadata.uid);
   assertEquals(secret.metadata.labels, {
@@ -56,16 +56,16 @@ Deno.test("a new Secret is the CR's, holds all keys, and is as it is to be", () 
     [SECRET_OWNER_LABEL]: cr().metadata.uid,
   });
   assertEquals(passwordOf(secret), { ...PASSWORD, rotation: undefined });
-  const { kind, revision, facts } = seenOf(secret);
-  assertEquals([kind, revision, facts], ["ours", "r1", factsText(FACTS)]);
-  assertEquals(mend(secret, cr(), FACTS, { published: PASSWORD }), []);
-  assertEquals(JSON.stringify(seenOf(secret)).includes("s3cret"), false);
+  const { kind, revision, facts } = summarizeSecret(secret);
+  assertEquals([kind, revision, facts], ["ours", "r1", serializeDetails(FACTS)]);
+  assertEquals(secretPatch(secret, cr(), FACTS, { published: PASSWORD }), []);
+  assertEquals(JSON.stringify(summarizeSecret(secret)).includes("s3cret"), false);
 });
 
-Deno.test("K2: whatever becomes of a Secret, mending makes it as it is to be again, and touches no key of others", () => {
+Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys", () => {
   const whole = stored();
   const keys = Object.keys(whole.data ?? {});
-  const harm = fc.record({
+  const damage = fc.record({
     data: fc.dictionary(
       fc.constantFrom(...keys, "other"),
       fc.constantFrom("", "!", btoa("x"), btoa("s3cret")),
@@ -74,34 +74,34 @@ Deno.test("K2: whatever becomes of a Secret, mending makes it as it is to be aga
     labels: fc.constantFrom(undefined, {}, { [MANAGED_BY]: "helm" }, { a: "b" }),
     annotations: fc.constantFrom(undefined, {}, { [SECRET_ANNOTATION.checksum]: "0" }, { note: "mine" }),
   });
-  fc.assert(fc.property(harm, ({ data, gone, labels, annotations }) => {
+  fc.assert(fc.property(damage, ({ data, gone, labels, annotations }) => {
     const left = Object.fromEntries(Object.entries(whole.data ?? {}).filter(([key]) => !gone.includes(key)));
-    const harmed: StoredSecret = {
+    const damaged: StoredSecret = {
       ...whole,
       metadata: { ...whole.metadata, labels, annotations },
       data: { ...left, ...data },
     };
-    const again = patched(harmed);
-    assertEquals([seenOf(again).facts, passwordOf(again)], [factsText(FACTS), {
+    const again = patched(damaged);
+    assertEquals([summarizeSecret(again).facts, passwordOf(again)], [serializeDetails(FACTS), {
       ...PASSWORD,
       rotation: undefined,
     }]);
-    assertEquals(mend(again, cr(), FACTS, { published: PASSWORD }), []);
-    assertEquals(again.data?.["other"], harmed.data?.["other"]);
+    assertEquals(secretPatch(again, cr(), FACTS, { published: PASSWORD }), []);
+    assertEquals(again.data?.["other"], damaged.data?.["other"]);
     if (annotations !== undefined && "note" in annotations) {
       assertEquals(again.metadata.annotations?.["note"], "mine");
     }
   }));
 });
 
-Deno.test("K2: a password that is missing, edited, no base64, or without its checksum or revision is none", () => {
+Deno.test("a password is rejected if it is missing, edited, malformed or has no checksum or revision", () => {
   const whole = stored();
   const data = (password: string | undefined) =>
     ({ ...whole, data: { ...whole.data, ...(password === undefined ? {} : { password }) } }) as StoredSecret;
   assertEquals(passwordOf(data(btoa("hunter2"))), undefined);
   assertEquals(passwordOf(data("%%%")), undefined);
   assertEquals(passwordOf(data("")), undefined);
-  assertEquals(passwordOf(data("/w==")), undefined, "no UTF-8");
+  assertEquals(passwordOf(data("/w==")), undefined, "invalid UTF-8");
   for (const name of [SECRET_ANNOTATION.checksum, SECRET_ANNOTATION.revision]) {
     const { [name]: _, ...annotations } = whole.metadata.annotations ?? {};
     assertEquals(passwordOf({ ...whole, metadata: { ...whole.metadata, annotations } }), undefined, name);
@@ -109,23 +109,23 @@ Deno.test("K2: a password that is missing, edited, no base64, or without its che
   assertEquals(passwordOf({ metadata: whole.metadata }), undefined);
 });
 
-Deno.test("before the endpoint is known host, port and uri are absent; when it goes they go", () => {
-  const early = stored(factsOf("simulated", "postgres"));
+Deno.test("a Secret has host, port and uri only while the endpoint is known", () => {
+  const early = stored(connectionDetails("simulated", "postgres"));
   assertEquals(Object.keys(early.data ?? {}).sort(), ["password", "provider", "type"]);
   assertEquals(Object.keys(patched(early).data ?? {}).length, 8);
-  assertEquals(Object.keys(patched(stored(), factsOf("simulated", "postgres")).data ?? {}).sort(), [
+  assertEquals(Object.keys(patched(stored(), connectionDetails("simulated", "postgres")).data ?? {}).sort(), [
     ...["password", "provider", "type"],
   ]);
 });
 
-Deno.test("a URI is read back as what it was made of, whatever the parts hold", () => {
+Deno.test("a connection URI round-trips any username, password and database name", () => {
   const part = fc.string({ minLength: 1, unit: "grapheme" });
   fc.assert(fc.property(part, part, part, (username, password, database) => {
     const uri = uriOf({ ...FACTS, username, database }, password) ?? "";
     assert(URL.canParse(uri), uri);
     const url = new URL(uri);
     const read = [url.username, url.password, url.pathname.slice(1)].map(decodeURIComponent);
-    // A path of one or two dots is no path of a URL.
+    // URL parsing removes the path segments "." and "..".
     if (!/^\.{1,2}$/.test(database)) assertEquals(read, [username, password, database]);
     assertEquals([url.protocol, url.hostname, url.port], ["postgresql:", "db-1.example", "5432"]);
   }));
@@ -136,16 +136,19 @@ Deno.test("a URI is read back as what it was made of, whatever the parts hold", 
   assertEquals(uriOf({ ...FACTS, host: undefined }, "p"), undefined);
 });
 
-Deno.test("endpoints are split at the port, an IPv6 address loses its brackets, anything else is none", () => {
+Deno.test("splitEndpoint parses host names and IPv6 addresses, and rejects malformed input", () => {
   assertEquals(splitEndpoint("db.example:5432"), { host: "db.example", port: "5432" });
   assertEquals(splitEndpoint("[2001:db8::1]:3306"), { host: "2001:db8::1", port: "3306" });
   for (const bad of ["db.example", "db.example:", ":5432", "2001:db8::1:3306", "db:port", ""]) {
     assertEquals(splitEndpoint(bad), undefined, bad);
   }
-  assertEquals(isComplete(factsOf("p", "postgres", { access: ACCESS, endpoint: "nonsense" })), false);
+  assertEquals(
+    isComplete(connectionDetails("p", "postgres", { access: ACCESS, endpoint: "nonsense" })),
+    false,
+  );
 });
 
-Deno.test("engines are named by the scheme of their URIs", () => {
+Deno.test("each engine maps to its URI scheme", () => {
   const names = ["postgres", "Postgres", "pgsql", "aurora-postgresql", "mysql", "mariadb", "mssql", "oracle"];
   const schemes = [
     "postgresql",
@@ -158,22 +161,22 @@ Deno.test("engines are named by the scheme of their URIs", () => {
     "oracle",
   ];
   assertEquals(names.map(uriSchemeOf), schemes);
-  // Before the provider has told it, and after.
-  assertEquals(names.map((name) => factsOf("p", name).type), schemes);
+  // The type derived from the engine must match the type that the provider reports later.
+  assertEquals(names.map((name) => connectionDetails("p", name).type), schemes);
   assertEquals(names.map((name) => accessOf(name, "orders").type), schemes);
 });
 
-Deno.test("K2: whose a foreign Secret is, is said by its owner reference, its label, or not at all", () => {
+Deno.test("a conflict message names the Secret's owner reference or managed-by label", () => {
   const { metadata } = stored();
   const owner = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u" };
   const { annotations: _, labels: __, ...bare } = metadata;
-  assertEquals(ownerWords({ metadata: { ...bare, ownerReferences: [owner] } }), "belongs to Deployment web");
-  assertEquals(ownerWords({ metadata: { ...bare, labels: { [MANAGED_BY]: "helm" } } }), "is managed by helm");
-  assertEquals(ownerWords({ metadata: bare }), "does not belong to this resource");
+  assertMatch(describeOwner({ metadata: { ...bare, ownerReferences: [owner] } }), /Deployment web/);
+  assertMatch(describeOwner({ metadata: { ...bare, labels: { [MANAGED_BY]: "helm" } } }), /helm/);
+  assertEquals(describeOwner({ metadata: bare }), "does not belong to this resource");
   assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [owner] } }), undefined);
 });
 
-Deno.test("K2: of several owners the controller says whose a Secret is; without one it is the first resource's", () => {
+Deno.test("a Secret belongs to its controller, or else to the first ExternalDatabase owner", () => {
   const { labels: _, annotations: __, ...metadata } = stored().metadata;
   const { apiVersion, kind, metadata: { name, uid } } = cr();
   const ours = { apiVersion, kind, name, uid, controller: true };
@@ -184,10 +187,10 @@ Deno.test("K2: of several owners the controller says whose a Secret is; without 
     ownerUid({ metadata: { ...metadata, ownerReferences } });
   assertEquals([of(other, ours), of(ours, other), of(web, other, ours)], [ours.uid, ours.uid, ours.uid]);
   assertEquals([of(loose, other), of(other, loose), of(web, loose)], [ours.uid, "other", ours.uid]);
-  assertEquals(of(loose, { ...web, controller: true }), undefined, "it is that one's");
+  assertEquals(of(loose, { ...web, controller: true }), undefined, "the Deployment controls the Secret");
 });
 
-Deno.test("passwords are 32 letters and digits, revisions 12, and no two are alike", () => {
+Deno.test("passwords and revisions are unique alphanumeric strings of 32 and 12 characters", () => {
   const many = Array.from({ length: 200 }, () => newPassword(systemEntropy));
   for (const password of many) assertMatch(password, /^[A-Za-z0-9]{32}$/);
   assertEquals(new Set(many).size, many.length);
@@ -195,7 +198,7 @@ Deno.test("passwords are 32 letters and digits, revisions 12, and no two are ali
   assertNotEquals(newRevision(systemEntropy), newRevision(systemEntropy));
 });
 
-Deno.test("passwords of a source that never gives a usable byte first are made all the same", () => {
+Deno.test("password generation retries when the random bytes are out of range", () => {
   let n = 0;
   const entropy = { bytes: (size: number) => new Uint8Array(size).fill(n++ % 2 === 0 ? 255 : 7) };
   assertEquals(newPassword(entropy), "H".repeat(32));

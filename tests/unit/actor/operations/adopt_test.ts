@@ -53,7 +53,7 @@ Deno.test("rule 18: an adoption that fails tells what it read of its resource, a
   };
   for (const [words, [errorClass, answers]] of Object.entries(cases)) {
     const error = await failing(adopt, taker, { read, ...answers });
-    assertEquals([error.errorClass, error.learned.object], [errorClass, read], words);
+    assertEquals([error.errorClass, error.result.object], [errorClass, read], words);
   }
 });
 
@@ -65,7 +65,7 @@ Deno.test("L4: a database that failed can only be adopted once a person mended i
 
 Deno.test("rule 15: a tag of ours may be on a database once it was sent, unless the provider refused it", async () => {
   const tagged = async (answers: Answers) =>
-    (await failing(adopt, taker, { database: bare, ...answers })).learned.tagged;
+    (await failing(adopt, taker, { database: bare, ...answers })).result.tagged;
   assertEquals(await tagged({ then: "absent" }), { id: "db-1", at: new ManualClock().monotonic() });
   assertEquals(await tagged({ then: lost }), { id: "db-1", at: new ManualClock().monotonic() });
   assertEquals(await tagged({ refusal: lost, slowMs: 50 }), {
@@ -91,7 +91,7 @@ Deno.test("rule 18: an adoption that failed leaves the database to the next at o
   await rig.failing(adopt, taker, { database: bare, refusal: lost });
   await rig.clock.advance(9_999);
   const busy = await rig.failing(adopt, next, takes);
-  assertEquals([busy.errorClass, busy.learned.object, rig.sent], ["busy", next.object, []]);
+  assertEquals([busy.errorClass, busy.result.object, rig.sent], ["busy", next.object, []]);
   await rig.clock.advance(1);
   assertEquals((await rig.run(adopt, next, takes)).sent, ["modify"]);
 });
@@ -167,7 +167,7 @@ Deno.test("a refused adoption sends nothing and does not identify the owner", as
       /^Access to database "db-1" is not authorized(?!.*(another|owner|far|cluster-))/,
       words,
     );
-    assertEquals(error.learned.object, answers.read ?? read, words);
+    assertEquals(error.result.object, answers.read ?? read, words);
   }
 });
 

@@ -60,7 +60,7 @@ Deno.test("rule 5: how a create ended is learned from its refusal, under the acc
   const outcome = async (refusal: Error, answers: Answers = {}) => {
     const rig = new EffectRig();
     const error = await rig.failing(create, k, { refusal, slowMs: 20, ...answers });
-    const { learned, errorClass, cause } = error;
+    const { result: learned, errorClass, cause } = error;
     assert(cause === refusal, "the cause is kept");
     return [errorClass, learned, rig.told];
   };
@@ -134,12 +134,12 @@ Deno.test("rule 5, A2: after a create of unknown outcome only its own account, h
   assertEquals((await certain.run(create, k, { read })).sent, ["create"]);
   assertEquals(certain.told, [], "no other need be heard");
   for (
-    const view of [{ accountAt: NOW - 1 }, { accountWords: [] }, { provider: undefined, accountAt: NOW }]
+    const view of [{ accountAt: NOW - 1 }, { accountCheckTimes: [] }, { provider: undefined, accountAt: NOW }]
   ) {
     const error = await failing(create, unsure, { read, view });
-    assertEquals([error.errorClass, error.learned], ["retryable", { object: read, lookup: lookup() }]);
+    assertEquals([error.errorClass, error.result], ["retryable", { object: read, lookup: lookup() }]);
   }
-  const left = (sentAt: number) => ({ provider: other, accountLeft: { account: "acct", sentAt } });
+  const left = (sentAt: number) => ({ provider: other, previousAccount: { account: "acct", sentAt } });
   const elsewhere = await run(create, unsure, { read, view: left(0) });
   assertEquals([elsewhere.sent, elsewhere.learned], [[], { object: read, lookup: lookup() }]);
   assertEquals((await run(create, unsure, { read, view: left(-1) })).sent, ["create"], "nobody can tell");
@@ -150,10 +150,10 @@ Deno.test("L4: a create that is slow says so once, in words that a person unders
   const { patches, learned } = await run(create, k, { slowMs: 2_500, patched });
   assertEquals(patches.length, 1);
   const said = JSON.stringify(patches[0]);
-  assert(/Ready.*has not answered yet.*Synced.*has not answered yet/.test(said), said);
+  assert(/Ready.*create request.*Synced.*create request/.test(said), said);
   assertEquals(learned.object, patched);
   const refusal = new ProviderError("rejected", "no");
-  assertEquals((await failing(create, k, { slowMs: 2_500, patched, refusal })).learned.object, patched);
+  assertEquals((await failing(create, k, { slowMs: 2_500, patched, refusal })).result.object, patched);
   const rig = new EffectRig();
   const quick = await rig.run(create, k, { slowMs: 999 });
   assertEquals([quick.patches, quick.learned.object, rig.clock.pending], [[], undefined, 0]);
@@ -216,6 +216,6 @@ Deno.test("L4: a report of a slow create that fails is logged, and the create go
   assertEquals(rig.lines, [{
     level: "debug",
     message: "Failed to report a slow create",
-    fields: { namespace: "default", name: "orders", error: "no route" },
+    fields: { code: "SlowCreateReportFailed", namespace: "default", name: "orders", error: "no route" },
   }]);
 });

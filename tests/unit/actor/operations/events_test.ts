@@ -1,7 +1,7 @@
 /** What owners are told by Events (L4, F2, rule 16): once, when it is news. */
 import { assert, assertEquals } from "@std/assert";
 import type { Condition, ExternalDatabase } from "../../../../src/api/schema.ts";
-import { announceRelease, announceStatus } from "../../../../src/actor/operations/events.ts";
+import { emitStatusEvents, reportFinalizerRemoved } from "../../../../src/actor/operations/events.ts";
 import type { ReleaseCause } from "../../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
 import { condition, cr, deleting, inStep, known, seen, UID } from "../../statechart/support.ts";
@@ -22,13 +22,13 @@ function saying(ready: Status, synced: Status, reason = "Conflict"): ExternalDat
 /** Events of a status that follows another, as `type reason action: note`. */
 function told(before: ExternalDatabase, after: ExternalDatabase): string[] {
   const rig = new EffectRig();
-  announceStatus(rig.env, before, after);
+  emitStatusEvents(rig.env, before, after);
   return rig.events.map(({ type, reason, action, note }) => `${type} ${reason} ${action}: ${note}`);
 }
 
 Deno.test("L4: that all is well is told once, by whichever condition came last", () => {
   const well = saying("True", "True");
-  const news = ["Normal Available Observe: Ready at db-1; as asked"];
+  const news = ["Normal Available Observe: Ready at db-1. As asked"];
   assertEquals(told(cr(), well), news);
   assertEquals(told(saying("False", "True"), well), news);
   assertEquals(told(saying("True", "False"), well), news);
@@ -71,7 +71,7 @@ function released(cause: ReleaseCause, knowledge: Knowledge) {
   const rig = new EffectRig();
   const metrics: string[] = [];
   const env = { ...rig.env, metrics: { ...rig.env.metrics, released: (c: string) => metrics.push(c) } };
-  announceRelease(env as typeof rig.env, knowledge.object, cause, knowledge);
+  reportFinalizerRemoved(env as typeof rig.env, knowledge.object, cause, knowledge);
   const [event] = rig.events;
   assertEquals(rig.events.length, 1);
   assertEquals(rig.lines.map((l) => l.message), [event?.note]);
@@ -86,22 +86,22 @@ function released(cause: ReleaseCause, knowledge: Knowledge) {
 Deno.test("rule 16: why the finalizer went, and what is left behind, is told in Event, log and metric", () => {
   const k = known(deleting({ status: inStep() }));
   const expected: Record<ReleaseCause, readonly [event: string, left: boolean]> = {
-    deleted: ['Normal Deleted Delete: The database "db-1" is deleted', false],
-    neverCreated: ["Normal Deleted Delete: No database was ever created", false],
+    deleted: ['Normal Deleted Delete: Deleted database "db-1".', false],
+    neverCreated: ["Normal Deleted Delete: No database was created, so there is nothing to delete.", false],
     retain: [
-      'Normal Retained Delete: The database "db-1" is kept (deletionPolicy Retain) and marked as retained',
+      'Normal Retained Delete: Kept database "db-1" and tagged it as retained because the deletion policy is Retain.',
       true,
     ],
     abandon: [
-      'Warning Abandoned Delete: The database "db-1" is left as it is, as the abandon annotation asks',
+      'Warning Abandoned Delete: Kept database "db-1" because the abandon annotation is set.',
       true,
     ],
     observeOnly: [
-      'Normal Released Delete: The database "db-1" is left as it is, as it was only observed',
+      'Normal Released Delete: Kept database "db-1" because the resource only observed it.',
       true,
     ],
     crdDeleted: [
-      'Normal Retained Delete: The database "db-1" is kept, as the CustomResourceDefinition itself is being deleted',
+      'Normal Retained Delete: Kept database "db-1" because the CustomResourceDefinition is being deleted.',
       true,
     ],
   };
@@ -109,7 +109,14 @@ Deno.test("rule 16: why the finalizer went, and what is left behind, is told in 
     assertEquals(released(cause, k), {
       event,
       level: left ? "warn" : "info",
-      fields: { namespace: "default", name: "orders", uid: UID, providerId: "db-1", cause },
+      fields: {
+        namespace: "default",
+        name: "orders",
+        uid: UID,
+        providerId: "db-1",
+        cause,
+        code: "FinalizerRemoved",
+      },
       metrics: left ? [cause] : [],
     });
   }
@@ -119,6 +126,6 @@ Deno.test("rule 16: a database that no status names is named as it was seen; non
   const unrecorded = known(deleting(), { observation: seen() });
   assert(released("retain", unrecorded).event.includes('"db-1"'));
   const none = known({ ...deleting(), status: undefined } as unknown as ExternalDatabase);
-  assert(released("deleted", none).event.endsWith(": This resource owns no database"));
-  assert(released("abandon", none).event.includes("The database (none known) is left"));
+  assert(released("deleted", none).event.endsWith(": This resource owns no database."));
+  assert(released("abandon", none).event.includes("(ID unknown)"));
 });

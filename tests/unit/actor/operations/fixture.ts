@@ -11,9 +11,9 @@ import { noMetrics } from "../../../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../../../src/util/random.ts";
 import { type EventRecord, type JsonPatchOperation, KubeError } from "../../../../src/kube/port.ts";
 import { CrdStateCache } from "../../../../src/kube/crd_state_cache.ts";
-import type { EffectEnv, EffectFunction } from "../../../../src/actor/operations/env.ts";
+import type { OperationEnv, OperationFunction } from "../../../../src/actor/operations/env.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
-import type { EffectInput, World } from "../../../../src/statechart/context.ts";
+import type { OperationInput, World } from "../../../../src/statechart/context.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
 import type { ExternalState, Knowledge } from "../../../../src/statechart/knowledge.ts";
 import type { OperationResult } from "../../../../src/statechart/operation_result.ts";
@@ -69,7 +69,7 @@ export interface Run {
   readonly learned: OperationResult;
 }
 
-/** A world for effects that share a gateway; each run gives new answers. */
+/** A world for effects that share a client; each run gives new answers. */
 export class EffectRig {
   readonly clock = new ManualClock();
   readonly events: EventRecord[] = [];
@@ -78,7 +78,7 @@ export class EffectRig {
   readonly told: string[] = [];
   /** The lanes that the cloud was asked in. */
   readonly lanes: string[] = [];
-  readonly env: EffectEnv;
+  readonly env: OperationEnv;
   #answers: Answers = {};
   #known: ExternalDatabase | undefined;
   #reads = 0;
@@ -92,7 +92,7 @@ export class EffectRig {
 
   constructor() {
     const { clock } = this;
-    const answer = <T>(value: T) => Promise.resolve({ value, sentAt: NOW, answeredAt: NOW });
+    const answer = <T>(value: T) => Promise.resolve({ value, sentAt: NOW, receivedAt: NOW });
     const heeds = (signal: unknown, call: string) => {
       if (!(signal instanceof AbortSignal)) this.#deaf.push(call);
     };
@@ -141,7 +141,7 @@ export class EffectRig {
         patchStatus: patch,
         namespace: (name: string) => Promise.resolve({ uid: `${name}-uid`, labels: {} }),
       },
-      gateway: {
+      client: {
         get: (_id: string, lane: string, signal: AbortSignal) => {
           this.lanes.push(lane);
           heeds(signal, "get");
@@ -181,10 +181,10 @@ export class EffectRig {
         const { view: change } = this.#answers;
         return view(typeof change === "function" ? change() : change);
       },
-      requestRound: () => void this.told.push("round"),
+      requestPoll: () => void this.told.push("round"),
       requestRelist: () => void this.told.push("relist"),
-      requestAccount: () => void this.told.push("account"),
-      accountHeard: (since: number) => {
+      requestAccountCheck: () => void this.told.push("account"),
+      awaitAccountCheck: (since: number) => {
         this.told.push(`heard ${since}`);
         const { unheard } = this.#answers;
         if (unheard instanceof Error) return Promise.reject(unheard);
@@ -192,7 +192,7 @@ export class EffectRig {
       },
       noteAbsent: (uid: string) => void this.told.push(`absent ${uid}`),
       notePresent: (uid: string) => void this.told.push(`present ${uid}`),
-    } as unknown as EffectEnv;
+    } as unknown as OperationEnv;
   }
 
   /** Mutations of the cloud that the last effect sent, also where it failed. */
@@ -201,7 +201,7 @@ export class EffectRig {
   }
 
   /** Runs an effect. */
-  async run(effect: EffectFunction, knowledge: Knowledge, answers: Answers = {}): Promise<Run> {
+  async run(effect: OperationFunction, knowledge: Knowledge, answers: Answers = {}): Promise<Run> {
     [this.#answers, this.#known, this.#reads, this.#objectReads] = [answers, knowledge.object, 0, 0];
     [this.#sent, this.#asked, this.#patches, this.#requests] = [[], [], [], []];
     const verdict = { status: "False", reason: "Creating", message: "" } as const;
@@ -212,7 +212,7 @@ export class EffectRig {
     const { latest: learnedSince } = answers;
     const latest = () => typeof learnedSince === "function" ? learnedSince() : learnedSince ?? knowledge;
     const world = { view: () => this.env.view(knowledge.object.metadata.uid), random: seededRandom(1) };
-    const input: EffectInput & { readonly world: World } = { knowledge, decision, latest, world };
+    const input: OperationInput & { readonly world: World } = { knowledge, decision, latest, world };
     const learned = await effect(this.env, input, new AbortController().signal)
       .finally(() => assertEquals(this.#deaf, [], "W5: calls without a signal"));
     return {
@@ -223,7 +223,7 @@ export class EffectRig {
 
   /** Runs an effect that fails; what it failed with. */
   async failing(
-    effect: EffectFunction,
+    effect: OperationFunction,
     knowledge: Knowledge,
     answers: Answers = {},
   ): Promise<OperationError> {
@@ -243,13 +243,13 @@ export class EffectRig {
 }
 
 /** Runs an effect in a world of its own. */
-export function run(effect: EffectFunction, knowledge: Knowledge, answers: Answers = {}): Promise<Run> {
+export function run(effect: OperationFunction, knowledge: Knowledge, answers: Answers = {}): Promise<Run> {
   return new EffectRig().run(effect, knowledge, answers);
 }
 
 /** Runs an effect that fails in a world of its own; what it failed with. */
 export function failing(
-  effect: EffectFunction,
+  effect: OperationFunction,
   knowledge: Knowledge,
   answers: Answers = {},
 ): Promise<OperationError> {

@@ -6,7 +6,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
 import { adopt } from "../../../../src/actor/operations/adopt.ts";
 import { create } from "../../../../src/actor/operations/create.ts";
-import type { EffectFunction } from "../../../../src/actor/operations/env.ts";
+import type { OperationFunction } from "../../../../src/actor/operations/env.ts";
 import { modify } from "../../../../src/actor/operations/modify.ts";
 import { discard, remove } from "../../../../src/actor/operations/remove.ts";
 import { retain } from "../../../../src/actor/operations/retain.ts";
@@ -36,7 +36,7 @@ const bare = db({ tags: {} });
 
 /** Each of `cases` keeps the effect from sending anything; without any it sends `verb`. */
 async function guarded(
-  effect: EffectFunction,
+  effect: OperationFunction,
   verb: string,
   knowledge: Knowledge,
   favour: Answers,
@@ -84,7 +84,7 @@ Deno.test("L4: a slow create does not say again what its own read shows to be sa
 Deno.test("rule 15: a lookup that is refused is none that found nothing (S6)", async () => {
   const unlooked = new ProviderError("unauthorized", "no");
   const error = await assertRejects(() => run(create, known(cr()), { unlooked }), OperationError);
-  assertEquals([error.errorClass, error.learned.lookup], ["unauthorized", undefined]);
+  assertEquals([error.errorClass, error.result.lookup], ["unauthorized", undefined]);
 });
 
 /** As a newer build may let a CR ask for. */
@@ -119,7 +119,7 @@ Deno.test("rule 8: a change is decided by a read just before it, under the newes
 Deno.test("rule 8: a spec that changes between the decision and the sending keeps the change from being sent", async () => {
   const edited = known(newer({ meta: { generation: 2 }, spec: { sizeGb: 80 }, status: inStep() }));
   let asked = 0;
-  const turning: EffectFunction = (env, input, signal) =>
+  const turning: OperationFunction = (env, input, signal) =>
     modify(env, { ...input, latest: () => asked++ === 0 ? grown : edited }, signal);
   assertEquals((await run(turning, grown)).sent, []);
 });
@@ -178,12 +178,16 @@ Deno.test("rules 9 and 13: a delete asks cluster, CRD and cloud just before it, 
 });
 
 Deno.test("design 6: of a create, a change and a delete only a definite refusal says that nothing was done", async () => {
-  const learned = async (effect: EffectFunction, k: Knowledge, errorClass: ProviderError["errorClass"]) => {
+  const learned = async (
+    effect: OperationFunction,
+    k: Knowledge,
+    errorClass: ProviderError["errorClass"],
+  ) => {
     const refusal = new ProviderError(errorClass, "no");
     try {
       return (await run(effect, k, { refusal })).learned;
     } catch (error) {
-      return (error as OperationError).learned;
+      return (error as OperationError).result;
     }
   };
   const outcome = async (errorClass: ProviderError["errorClass"]) => ({
@@ -260,7 +264,7 @@ Deno.test("rule 18: an adoption reads the tags that it wrote again; whose they a
     () => run(adopt, taker, { database: bare, then: foreign, view: { allowAdoption: true } }),
     OperationError,
   );
-  assertEquals([lost.errorClass, lost.learned.tagged !== undefined], ["taken", true]);
+  assertEquals([lost.errorClass, lost.result.tagged !== undefined], ["taken", true]);
 });
 
 Deno.test("clearing the ID raises the incarnation, and tests the UID and the ownership fields", async () => {

@@ -8,12 +8,12 @@ import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
 import { OperationError } from "../../../../src/statechart/operation_error.ts";
-import type { Effect } from "../../../../src/statechart/vocabulary.ts";
+import type { Operation } from "../../../../src/statechart/vocabulary.ts";
 import { cr, deleting, inStep, known, seen, UID } from "../../statechart/support.ts";
 import { type Answers, EffectRig } from "./fixture.ts";
 
 /** Runs an effect as the machine does: what it learned, and what was counted of it. */
-function invoked(effect: Effect, knowledge: Knowledge, answers: Answers = {}, rig = new EffectRig()) {
+function invoked(effect: Operation, knowledge: Knowledge, answers: Answers = {}, rig = new EffectRig()) {
   const counted: string[] = [];
   const metrics = {
     ...rig.env.metrics,
@@ -57,8 +57,16 @@ Deno.test("F2: an effect that fails is counted and logged, once and with whom it
     counted: ["create error 0.5", "create retry busy"],
     lines: [{
       level: "warn",
-      message: "Failed: create",
-      fields: { namespace: "default", name: "orders", uid: UID, class: "busy", error: "not now" },
+      message: "The create operation failed",
+      fields: {
+        namespace: "default",
+        name: "orders",
+        uid: UID,
+        class: "busy",
+        code: "OperationFailed",
+        operation: "create",
+        error: "not now",
+      },
     }],
   });
   assertEquals((await failed(new ProviderError("throttled", "slow down"))).lines[0]?.level, "debug");
@@ -71,6 +79,8 @@ Deno.test("an error that is none of an effect's is a bug, and comes through as i
   assertEquals([counted, rig.lines[0]?.fields], [["observe error 0", "observe retry bug"], {
     ...{ namespace: "default", name: "orders", uid: UID },
     class: "bug",
+    code: "OperationFailed",
+    operation: "observe",
     error: "no such thing",
   }]);
 });
@@ -90,16 +100,18 @@ Deno.test("W8: an answer older than what was known is told as a cluster that wen
   const newest = cr({ meta: { resourceVersion: "150", finalizers: [] }, status: {} });
   const old = cr({ meta: { resourceVersion: "120" } });
   const patched = invoked("finalize", known(newest), { patched: old });
-  assertEquals((await patched.learned).rewound, "150");
+  assertEquals((await patched.learned).lostVersion, "150");
   assertEquals(patched.rig.told, ["relist"]);
   const refused = invoked("finalize", known(newest), {
     patched: new KubeError("conflict", "changed meanwhile"),
     read: { ...old, metadata: { ...old.metadata, finalizers: [] } },
   });
   const error = await assertRejects(() => refused.learned, OperationError);
-  assertEquals([error.errorClass, error.learned.rewound, refused.rig.told], ["conflict", "150", ["relist"]]);
+  assertEquals([error.errorClass, error.result.lostVersion, refused.rig.told], ["conflict", "150", [
+    "relist",
+  ]]);
   const plain = invoked("finalize", known(newest), { patched: cr({ meta: { resourceVersion: "151" } }) });
-  assertEquals([(await plain.learned).rewound, plain.rig.told], [undefined, []]);
+  assertEquals([(await plain.learned).lostVersion, plain.rig.told], [undefined, []]);
   const failing = invoked("observe", here, { database: new ProviderError("retryable", "no") });
   const same = await assertRejects(() => failing.learned, OperationError);
   assert(same.cause instanceof ProviderError, "an error that brings nothing new stays the same");
@@ -122,7 +134,7 @@ Deno.test("W8: the write that lets an object go is answered with its last versio
   const last = deleting({ meta: { resourceVersion: "150" }, status: inStep() });
   const rewound = async (patched: ExternalDatabase, decision: Partial<Decision> = {}) => {
     const { learned, rig } = invoked("release", known(last), { patched, decision });
-    return [(await learned).rewound, rig.told];
+    return [(await learned).lostVersion, rig.told];
   };
   const meta = { resourceVersion: "150", finalizers: [] };
   assertEquals(await rewound(deleting({ meta, status: inStep() })), [undefined, []]);

@@ -24,7 +24,7 @@ Deno.test("rule 8: a change is one request for what differs, told by an Event, a
     type: "Normal",
     reason: "Updating",
     action: "Update",
-    note: "Changing sizeGb 20 → 50: at the provider it is not as the spec asks",
+    note: "Updating sizeGb 20 → 50 because the database drifted from the spec.",
   }]);
 });
 
@@ -61,7 +61,7 @@ Deno.test("design 6: a change that failed is learned with what was read: an abse
   const fails = async (errorClass: ProviderError["errorClass"]) => {
     const refusal = new ProviderError(errorClass, "no");
     const error = await failing(modify, grown, { refusal, slowMs: 20 });
-    return [error.errorClass, error.learned];
+    return [error.errorClass, error.result];
   };
   assertEquals(await fails("rejected"), ["rejected", { object: grown.object, observation: observed() }]);
   assertEquals(await fails("unknown"), [
@@ -94,25 +94,25 @@ Deno.test("R5: of several fields each is sent alone once all together were refus
       ({ learned }) => learned.repair?.map(({ field }) => field).join(),
       (error: OperationError) => error.message,
     );
-    return [asked, end, rig.events.map(({ note }) => note.split(":")[0])];
+    return [asked, end, rig.events.map(({ note }) => note.split(" because")[0])];
   };
   const together = "deletionProtection,sizeGb,version";
   assertEquals(await asks(() => undefined), [
     [together],
     "version,sizeGb,deletionProtection",
-    ["Changing sizeGb 20 → 50, version 14.2 → 17, deletionProtection false → true"],
+    ["Updating sizeGb 20 → 50, version 14.2 → 17, deletionProtection false → true"],
   ]);
   assertEquals(await asks(({ version }) => version === undefined ? undefined : "rejected"), [
     [together, "deletionProtection"],
     "deletionProtection",
-    ["Changing deletionProtection false → true"],
+    ["Updating deletionProtection false → true"],
   ]);
   assertEquals(
     await asks((change) => "version" in change || "deletionProtection" in change ? "rejected" : undefined),
     [
       [together, "deletionProtection", "sizeGb"],
       "sizeGb",
-      ["Changing sizeGb 20 → 50"],
+      ["Updating sizeGb 20 → 50"],
     ],
   );
   // All of it refused: what was said of all together is told.

@@ -9,7 +9,7 @@ import { discard, remove } from "../../../../src/actor/operations/remove.ts";
 import { retain } from "../../../../src/actor/operations/retain.ts";
 import { cr, type CrChange, db, deleting, inStep, known, NOW, seen } from "../../statechart/support.ts";
 import { type Answers, run } from "./fixture.ts";
-import { doomed, last } from "../../../scenarios/removing.ts";
+import { doomed, last } from "./removing.ts";
 
 Deno.test("rule 14: a delete that waited for its turn for more than ten seconds reads the CR again (seed 91954)", async () => {
   const queued = (readAgain: Answers["read"], queuedMs = 10_001) =>

@@ -5,7 +5,7 @@
 import { assertEquals } from "@std/assert";
 import { create } from "../../../../src/actor/operations/create.ts";
 import { adopt } from "../../../../src/actor/operations/adopt.ts";
-import type { EffectFunction } from "../../../../src/actor/operations/env.ts";
+import type { OperationFunction } from "../../../../src/actor/operations/env.ts";
 import { discard, remove } from "../../../../src/actor/operations/remove.ts";
 import { retain } from "../../../../src/actor/operations/retain.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
@@ -20,7 +20,7 @@ const newer = (object: ExternalDatabase) => ({
 const broken = new ProviderError("retryable", "the connection broke");
 const lost = new ProviderError("unknown", "no answer in time");
 
-const CASES: Readonly<Record<string, readonly [EffectFunction, ExternalDatabase, Answers]>> = {
+const CASES: Readonly<Record<string, readonly [OperationFunction, ExternalDatabase, Answers]>> = {
   "a create whose lookup fails": [create, cr(), { unlooked: broken }],
   "a create that is refused": [create, cr(), { refusal: new ProviderError("rejected", "no") }],
   "a create whose answer is lost": [create, cr(), { refusal: lost }],
@@ -42,7 +42,7 @@ const CASES: Readonly<Record<string, readonly [EffectFunction, ExternalDatabase,
 for (const [words, [effect, object, answers]] of Object.entries(CASES)) {
   Deno.test(`L4: ${words} tells what it read of its resource`, async () => {
     const read = newer(object);
-    assertEquals((await failing(effect, known(object), { read, ...answers })).learned.object, read);
+    assertEquals((await failing(effect, known(object), { read, ...answers })).result.object, read);
   });
 }
 

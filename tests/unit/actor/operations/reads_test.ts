@@ -1,7 +1,7 @@
 /** The effects that only read, alone: in which lane, between which words of the account, and what is counted. */
 import { assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
-import type { EffectFunction } from "../../../../src/actor/operations/env.ts";
+import type { OperationFunction } from "../../../../src/actor/operations/env.ts";
 import { confirm, lookup, observe } from "../../../../src/actor/operations/reads.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { Knowledge } from "../../../../src/statechart/knowledge.ts";
@@ -18,7 +18,7 @@ const gone = { kind: "absent", id: "db-1", sentAt: BEGIN };
 const found = (...databases: ReturnType<typeof db>[]) => ({ sentAt: NOW, found: databases });
 
 /** What an effect learned, what it told others, and the lanes that it asked in. */
-async function read(effect: EffectFunction, knowledge: Knowledge, answers: Answers = {}) {
+async function read(effect: OperationFunction, knowledge: Knowledge, answers: Answers = {}) {
   const rig = new EffectRig();
   const { learned, asked } = await rig.run(effect, knowledge, answers);
   return { learned, asked, told: rig.told, lanes: rig.lanes };
@@ -83,7 +83,7 @@ Deno.test("S6: a read that fails is no absence", async () => {
   for (const effect of [observe, confirm]) {
     const rig = new EffectRig();
     const error = await rig.failing(effect, here, { database: new ProviderError("retryable", "no") });
-    assertEquals([error.errorClass, error.learned], ["retryable", {}]);
+    assertEquals([error.errorClass, error.result], ["retryable", {}]);
     assertEquals(rig.told.filter((t) => t.startsWith("absent")), []);
   }
 });

@@ -10,7 +10,7 @@ import type { ExternalState, Knowledge } from "../../../../src/statechart/knowle
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { cr, db, deleting, inStep, known, NOW, seen, tags, UID } from "../../statechart/support.ts";
 import { type Answers, EffectRig, failing, run } from "./fixture.ts";
-import { doomed, last } from "../../../scenarios/removing.ts";
+import { doomed, last } from "./removing.ts";
 
 /** What the rig's clock shows at first. */
 const BEGIN = new ManualClock().monotonic();
@@ -31,7 +31,7 @@ Deno.test("rule 9: a delete is told by an Event, and forgets what was cached of 
     type: "Normal",
     reason: "Deleting",
     action: "Delete",
-    note: 'Deleting the database "db-1"',
+    note: 'Deleting database "db-1".',
   }]);
   assertEquals(rig.told, [`present ${UID}`], "rule 10: it was read, whatever a list said");
   assertEquals(rig.lines, []);
@@ -128,8 +128,14 @@ Deno.test("S2: the database of a CR that vanished while it was made is deleted, 
   assertEquals([sent, learned], [["delete"], { observation: undefined, removed: { id: "db-1", at: NOW } }]);
   assertEquals(rig.lines, [{
     level: "warn",
-    message: "A resource vanished while its database was being made; the database is deleted",
-    fields: { namespace: "default", name: "orders", uid: UID, providerId: "db-1" },
+    message: "Deleting a new database because its resource was removed during the create",
+    fields: {
+      namespace: "default",
+      name: "orders",
+      uid: UID,
+      providerId: "db-1",
+      code: "UnrecordedDatabaseDeleted",
+    },
   }]);
   const found = { read: notFound, readAgain: last(), queuedMs: 10_001 };
   const late = await run(remove, vanished, found);
@@ -190,7 +196,7 @@ Deno.test("a failed delete counts as requested only if its outcome is unknown", 
   const read = last();
   const fails = async (refusal: Error) => {
     const error = await failing(remove, doomed, { read, refusal, slowMs: 20 });
-    return [error.errorClass, error.learned];
+    return [error.errorClass, error.result];
   };
   const base = { object: read, observation: observed() };
   assertEquals(await fails(new ProviderError("busy", "no")), ["busy", base]);
@@ -256,7 +262,7 @@ Deno.test("rule 16: a failed database that takes no tags is kept without; any ot
   for (const answers of [{ refusal: busy }, { database: failed, refusal: lost }]) {
     const error = await failing(retain, kept, { read, ...answers });
     const pending = answers.refusal === lost ? { modify: { at: BEGIN, outcome: "unknown" as const } } : {};
-    assertEquals([error.errorClass, error.learned], [answers.refusal.errorClass, {
+    assertEquals([error.errorClass, error.result], [answers.refusal.errorClass, {
       object: read,
       ...pending,
     }]);

@@ -20,7 +20,7 @@ Deno.test("D4, S4: who only observed lets go only while the spec still says so: 
     read: full,
     decision: { cause: "observeOnly" },
   });
-  assertEquals([error.errorClass, error.learned.object], ["conflict", full]);
+  assertEquals([error.errorClass, error.result.object], ["conflict", full]);
 });
 
 Deno.test("D6: everybody else lets go whatever else the spec says, with a test of the finalizer", async () => {
@@ -53,7 +53,7 @@ Deno.test("an observed database is not recorded if the resource becomes managed 
   });
   // It manages since, and wants a database of its own.
   const own = cr({ meta: { resourceVersion: "102", finalizers: [FINALIZER], generation: 2 } });
-  const edited = learn(watched, { object: own, heard: true }, NOW);
+  const edited = learn(watched, { object: own, fromWatch: true }, NOW);
   let changed = false;
   const { learned, patches } = await run(record, watched, {
     latest: () => changed ? edited : watched,
@@ -76,7 +76,7 @@ Deno.test("rule 16: a release that was refused and not read since may have lande
       patched,
       read: new KubeError("network", "reset"),
       decision: { cause: "abandon", step: "release" },
-    })).learned.releaseAsked;
+    })).result.releaseAsked;
   assertEquals(await failed(new KubeError("network", "reset")), true);
   assertEquals(await failed(new KubeError("invalid", "the test failed")), true);
 });

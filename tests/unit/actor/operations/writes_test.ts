@@ -4,7 +4,7 @@ import { FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../../../src/api/schema.ts";
 import { type JsonPatchOperation, KubeError, type KubeErrorKind } from "../../../../src/kube/port.ts";
 import { finalize, record, reincarnate, release, report } from "../../../../src/actor/operations/writes.ts";
-import { stepError } from "../../../../src/actor/operations/env.ts";
+import { toOperationError } from "../../../../src/actor/operations/env.ts";
 import { ProviderError, type ProviderErrorClass } from "../../../../src/providers/provider.ts";
 import type { OperationError } from "../../../../src/statechart/operation_error.ts";
 import type { Decision } from "../../../../src/statechart/decision.ts";
@@ -81,7 +81,7 @@ Deno.test("rule 5: a finalizer that another wrote first is known as such; what e
   });
   const bare = { ...fresh, metadata: { ...fresh.metadata, resourceVersion: "101" } };
   const error = await failing(finalize, k, { patched: conflict, read: bare });
-  assertEquals([error.errorClass, error.learned], ["conflict", { object: bare }]);
+  assertEquals([error.errorClass, error.result], ["conflict", { object: bare }]);
   assertEquals((await run(finalize, k, { patched: notFound })).learned, { gone: true });
   assertEquals((await failing(finalize, k, { patched: refusedAs("network") })).errorClass, "kubernetes");
   const there = await run(finalize, known(finalized));
@@ -125,7 +125,7 @@ Deno.test("rule 6: an id is recorded with all that is known, and told by an Even
     type: "Normal",
     reason: "Created",
     action: "Create",
-    note: 'Created the database "db-1" (postgres 14.2, 20 GiB)',
+    note: 'Created database "db-1" (postgres 14.2, 20 GiB).',
   }]);
   assertEquals(rig.told, [`heard ${NOW - 50}`]);
 });
@@ -169,7 +169,7 @@ Deno.test("rule 19: what was adopted is told as adopted", async () => {
   const { patches } = await rig.run(record, taker, recording());
   assertEquals(written({}, patches[0])["adopted"], true);
   assertEquals(rig.events.map((e) => [e.reason, e.action, e.note]), [
-    ["Adopted", "Adopt", 'Adopted the database "db-1" (postgres 14.2, 20 GiB)'],
+    ["Adopted", "Adopt", 'Adopted database "db-1" (postgres 14.2, 20 GiB).'],
   ]);
 });
 
@@ -208,7 +208,7 @@ Deno.test("A4: what no create of this process made is told as found by its UID, 
     "Normal",
     "Recorded",
     "Record",
-    'Recorded the database "db-1" (postgres 14.2, 20 GiB), which carries this resource\'s UID',
+    'Recorded database "db-1" (postgres 14.2, 20 GiB), found by this resource\'s UID tag.',
   ]]);
 });
 
@@ -251,7 +251,7 @@ Deno.test("S2: a record that was not answered may have landed, one that was refu
     const rig = new EffectRig();
     const error = await rig.failing(record, made, { ...recording(), patched: refusedAs(kind), read });
     assertEquals(rig.events, []);
-    return [error.learned.recordAsked, error.learned.object === read];
+    return [error.result.recordAsked, error.result.object === read];
   };
   for (const kind of ["server", "unavailable", "network", "timeout"] as const) {
     assertEquals(await asked(kind), [true, false], kind);
@@ -272,7 +272,7 @@ const conflict: { readonly decision: Partial<Decision> } = {
 Deno.test("L3: a call is tried again when its answer says so, a throttled one that names no time in a second", () => {
   const again = (errorClass: ProviderErrorClass, retryAfterMs?: number) => {
     const error = new ProviderError(errorClass, "no", retryAfterMs === undefined ? {} : { retryAfterMs });
-    return (stepError(error) as OperationError).retryAfterMs;
+    return (toOperationError(error) as OperationError).retryAfterMs;
   };
   assertEquals(again("throttled", 30_000), 30_000);
   assertEquals(again("throttled"), 1_000);
@@ -325,7 +325,7 @@ Deno.test("C2: a status write that meets a newer object brings it, for the next 
   const read = cr({ meta: { resourceVersion: "101" } });
   for (const kind of ["conflict", "invalid"] as const) {
     const error = await failing(report, known(cr()), { ...conflict, patched: refusedAs(kind), read });
-    assertEquals([error.errorClass, error.message, error.learned], ["conflict", `refused: ${kind}`, {
+    assertEquals([error.errorClass, error.message, error.result], ["conflict", `refused: ${kind}`, {
       object: read,
     }]);
     assert(error.cause instanceof KubeError);
@@ -344,7 +344,7 @@ Deno.test("L4, K4: what only a list or a watch showed is reported on under its v
   const copy = cr({ meta: { resourceVersion: "101" } });
   const patched = async (knowledge: Knowledge) => tested((await run(report, knowledge)).patches[0]);
   const uid = `/metadata/uid ${UID}`;
-  const heard = learn(known(cr()), { object: copy, heard: true }, NOW);
+  const heard = learn(known(cr()), { object: copy, fromWatch: true }, NOW);
   assertEquals(await patched(heard), [uid, "/metadata/resourceVersion 101"]);
   assertEquals(await patched(learn(known(cr()), { object: copy }, NOW)), [uid], "an answer is no old copy");
   const later = learn(heard, { object: cr({ meta: { resourceVersion: "102" } }) }, NOW);
@@ -453,7 +453,7 @@ Deno.test("rule 16: a release whose answer was lost is ours if a read shows that
     const rig = new EffectRig();
     const error = await rig.failing(release, ending, { patched: refusal, read });
     assertEquals([error.errorClass, error.message, rig.events], ["kubernetes", refusal.message, []]);
-    return error.learned;
+    return error.result;
   };
   const still = deleting({ meta: { resourceVersion: "101" } });
   assertEquals(await fails(still), { object: still });

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
-import { matchVersion, type VersionMatch } from "../../../src/statechart/model/versions.ts";
+import { matchVersion, type VersionMatch } from "../../../../src/statechart/model/versions.ts";
 
 const TABLE: readonly (readonly [wanted: string, observed: string, VersionMatch])[] = [
   ["14.2", "14.2", "satisfied"],
@@ -37,14 +37,14 @@ const TABLE: readonly (readonly [wanted: string, observed: string, VersionMatch]
 ];
 
 for (const [wanted, observed, match] of TABLE) {
-  Deno.test(`R3: wanted ${JSON.stringify(wanted)}, observed ${JSON.stringify(observed)}: ${match}`, () => {
+  Deno.test(`version: desired ${JSON.stringify(wanted)}, observed ${JSON.stringify(observed)}: ${match}`, () => {
     assertEquals(matchVersion(wanted, observed), match);
   });
 }
 
 const version = fc.array(fc.nat({ max: 30 }), { minLength: 1, maxLength: 4 }).map((n) => n.join("."));
 
-Deno.test("R3: of two different numeric versions the lower is never taken for the higher, whatever their shape", () => {
+Deno.test("numeric versions compare consistently in both directions", () => {
   fc.assert(fc.property(version, version, (a, b) => {
     const there = matchVersion(a, b), back = matchVersion(b, a);
     assert(there !== "different" && back !== "different");
@@ -55,7 +55,7 @@ Deno.test("R3: of two different numeric versions the lower is never taken for th
   }));
 });
 
-Deno.test("R3: of two builds the one with the lower number is never taken for the newer, so none is lowered", () => {
+Deno.test("builds of the same version are ordered by build number", () => {
   const build = fc.tuple(version, fc.nat({ max: 30 }));
   fc.assert(fc.property(build, build, ([v, n], [w, m]) => {
     const there = matchVersion(`${v}-R${n}`, `${w}-R${m}`), back = matchVersion(`${w}-R${m}`, `${v}-R${n}`);
@@ -64,7 +64,7 @@ Deno.test("R3: of two builds the one with the lower number is never taken for th
   }));
 });
 
-Deno.test("R3: any text can be compared", () => {
+Deno.test("any two strings can be compared as versions", () => {
   fc.assert(fc.property(fc.string({ unit: "binary" }), fc.string({ unit: "binary" }), (a, b) => {
     assert(["satisfied", "older", "newerMajor", "different"].includes(matchVersion(a, b)));
     assertEquals(matchVersion(a, a), "satisfied");

@@ -1,52 +1,60 @@
 import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
-import { type Change, describeChange, driftOf, isEmpty, quote } from "../../../src/statechart/model/drift.ts";
-import type { ExternalState } from "../../../src/statechart/knowledge.ts";
-import { cr, db } from "./support.ts";
+import {
+  type Change,
+  describeChange,
+  driftOf,
+  isEmpty,
+  quote,
+} from "../../../../src/statechart/model/drift.ts";
+import type { ExternalState } from "../../../../src/statechart/knowledge.ts";
+import { cr, db } from "../support.ts";
 
 const { spec } = cr();
 const drift = (wanted: Partial<typeof spec>, found: Partial<ExternalState>) =>
   driftOf({ ...spec, ...wanted }, db(found));
 
 const TABLE: readonly (readonly [
-  words: string,
+  name: string,
   wanted: Partial<typeof spec>,
   found: Partial<ExternalState>,
   Change,
   { pending?: boolean; engine?: boolean; irreparable?: number }?,
 ])[] = [
   ["nothing differs", {}, {}, {}],
-  ["a larger size is wanted", { sizeGb: 50 }, {}, { sizeGb: 50 }],
-  ["R2: the disk grew by itself", {}, { sizeGb: 35 }, {}],
-  ["R2: it grew, and more is wanted", { sizeGb: 50 }, { sizeGb: 35 }, { sizeGb: 50 }],
-  ["R2: it grew, and a version is wanted", { version: "15" }, { sizeGb: 35 }, { version: "15" }],
-  ["both differ", { sizeGb: 50, version: "15" }, {}, { sizeGb: 50, version: "15" }],
-  ["R3: a newer minor", {}, { version: "14.7" }, {}],
-  ["R3: a newer major is never lowered", {}, { version: "16.1" }, {}, { irreparable: 1 }],
-  ["R4: the size is pending", { sizeGb: 50 }, { pending: { sizeGb: 50 } }, {}, { pending: true }],
-  ["R4: a larger size is pending", { sizeGb: 50 }, { pending: { sizeGb: 60 } }, {}, { pending: true }],
-  ["R4: a smaller size is pending", { sizeGb: 50 }, { pending: { sizeGb: 40 } }, { sizeGb: 50 }],
-  ["R4: the version is pending", { version: "15" }, { pending: { version: "15.2" } }, {}, { pending: true }],
-  ["R4: another version is pending", { version: "15" }, { pending: { version: "14.9" } }, { version: "15" }],
+  ["a larger spec size needs an update", { sizeGb: 50 }, {}, { sizeGb: 50 }],
+  ["an autoscaled disk is not drift", {}, { sizeGb: 35 }, {}],
+  ["an autoscaled disk below the spec size needs an update", { sizeGb: 50 }, { sizeGb: 35 }, { sizeGb: 50 }],
+  ["an upgrade leaves an autoscaled disk unchanged", { version: "15" }, { sizeGb: 35 }, { version: "15" }],
+  ["size and version both differ", { sizeGb: 50, version: "15" }, {}, { sizeGb: 50, version: "15" }],
+  ["a newer minor version is not drift", {}, { version: "14.7" }, {}],
+  ["a newer major version is never downgraded", {}, { version: "16.1" }, {}, { irreparable: 1 }],
+  ["the desired size is pending", { sizeGb: 50 }, { pending: { sizeGb: 50 } }, {}, { pending: true }],
+  ["a larger size is pending", { sizeGb: 50 }, { pending: { sizeGb: 60 } }, {}, { pending: true }],
+  ["a smaller size is pending", { sizeGb: 50 }, { pending: { sizeGb: 40 } }, { sizeGb: 50 }],
+  ["the desired version is pending", { version: "15" }, { pending: { version: "15.2" } }, {}, {
+    pending: true,
+  }],
+  ["a different version is pending", { version: "15" }, { pending: { version: "14.9" } }, { version: "15" }],
   [
-    "R4: one is pending, one is not",
+    "only the field that is not pending needs an update",
     { version: "15", sizeGb: 50 },
     { pending: { version: "15" } },
     { sizeGb: 50 },
     { pending: true },
   ],
-  ["R4: what is pending and not wanted is no matter", {}, { pending: { sizeGb: 99, version: "19" } }, {}],
-  ["R6: another name of the engine", {}, { engine: "PostgreSQL" }, {}],
-  ["R6: the same, the other way", { engine: "PGSQL" }, { engine: "postgres" }, {}],
-  ["R6: and of another", { engine: "mssql" }, { engine: "SQLServer" }, {}],
+  ["unrequested pending changes are ignored", {}, { pending: { sizeGb: 99, version: "19" } }, {}],
+  ["the provider reports an engine alias", {}, { engine: "PostgreSQL" }, {}],
+  ["the spec uses an engine alias", { engine: "PGSQL" }, { engine: "postgres" }, {}],
+  ["mssql is an alias of SQLServer", { engine: "mssql" }, { engine: "SQLServer" }, {}],
   [
-    "R5: mariadb is not mysql",
+    "mariadb is not mysql",
     { engine: "mysql" },
     { engine: "mariadb" },
     {},
     { engine: true, irreparable: 1 },
   ],
-  ["R5: the engine differs", {}, { engine: "mysql" }, {}, { engine: true, irreparable: 1 }],
+  ["the engine differs", {}, { engine: "mysql" }, {}, { engine: true, irreparable: 1 }],
   [
     "an engine mismatch suppresses other changes",
     { sizeGb: 50 },
@@ -54,12 +62,12 @@ const TABLE: readonly (readonly [
     {},
     { engine: true, irreparable: 1 },
   ],
-  ["R6: case and space", { engine: "Postgres" }, { engine: " POSTGRES " }, {}],
-  ["R6: a version that is not a number is asked for", { version: "14-lts" }, {}, { version: "14-lts" }],
+  ["engine names ignore case and whitespace", { engine: "Postgres" }, { engine: " POSTGRES " }, {}],
+  ["the spec has a non-numeric version", { version: "14-lts" }, {}, { version: "14-lts" }],
 ];
 
-for (const [words, wanted, found, change, more = {}] of TABLE) {
-  Deno.test(`drift: ${words}`, () => {
+for (const [name, wanted, found, change, more = {}] of TABLE) {
+  Deno.test(`drift: ${name}`, () => {
     const d = drift(wanted, found);
     assertEquals(d.change, change);
     assertEquals(d.pending, more.pending ?? false);
@@ -69,7 +77,7 @@ for (const [words, wanted, found, change, more = {}] of TABLE) {
   });
 }
 
-Deno.test("drift: a change never shrinks a disk and never lowers a version, whatever is found", () => {
+Deno.test("drift: an update never shrinks a disk or downgrades a version", () => {
   const version = fc.tuple(fc.nat({ max: 20 }), fc.nat({ max: 20 })).map(([a, b]) => `${a}.${b}`);
   fc.assert(fc.property(
     version,
@@ -89,7 +97,7 @@ Deno.test("drift: a change never shrinks a disk and never lowers a version, what
   ));
 });
 
-Deno.test("drift: what was sent and took effect leaves nothing to send", () => {
+Deno.test("drift: applying the update leaves nothing to change", () => {
   fc.assert(fc.property(
     fc.constantFrom("14", "14.2", "15.1", "16"),
     fc.integer({ min: 1, max: 100 }),
@@ -103,7 +111,7 @@ Deno.test("drift: what was sent and took effect leaves nothing to send", () => {
   ));
 });
 
-Deno.test("drift: changes and values are told in words, cut where they are long", () => {
+Deno.test("drift: changes are formatted, and long values are truncated", () => {
   assertEquals(
     describeChange({ sizeGb: 50, version: "15" }, db()),
     "sizeGb 20 → 50, version 14.2 → 15",

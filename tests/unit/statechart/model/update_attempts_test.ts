@@ -1,0 +1,103 @@
+import { assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../../src/api/constants.ts";
+import type { UpdateAttempt } from "../../../../src/api/schema.ts";
+import {
+  countAttempts,
+  MAX_UPDATE_ATTEMPTS,
+  pendingAttempts,
+  permitted,
+  UPDATE_RETRY_MS,
+} from "../../../../src/statechart/model/update_attempts.ts";
+import { cr, inStep, known, view, WALL } from "../support.ts";
+
+const at = (ms: number) => new Date(WALL + ms).toISOString();
+const size = (attempts: number, lastMs = -1_000, wanted = "50"): UpdateAttempt => ({
+  field: "sizeGb",
+  desired: wanted,
+  attempts,
+  lastAttemptTime: at(lastMs),
+});
+const k = (repair: readonly UpdateAttempt[], more: Parameters<typeof cr>[0] = {}) =>
+  known(cr({ status: inStep(), ...more }), { repair });
+
+Deno.test("a field gets three update attempts, then a long delay", () => {
+  for (let n = 0; n < MAX_UPDATE_ATTEMPTS; n++) {
+    assertEquals(permitted(k(n === 0 ? [] : [size(n)]), view(), { sizeGb: 50 }), {
+      change: { sizeGb: 50 },
+      againMs: undefined,
+    });
+  }
+  assertEquals(permitted(k([size(MAX_UPDATE_ATTEMPTS)]), view(), { sizeGb: 50 }), {
+    change: {},
+    againMs: UPDATE_RETRY_MS - 1_000,
+  });
+});
+
+Deno.test("the attempt limit applies to each field separately", () => {
+  const both = { sizeGb: 50, version: "15" };
+  assertEquals(permitted(k([size(3)]), view(), both).change, { version: "15" });
+  const version: UpdateAttempt = {
+    field: "version",
+    desired: "15",
+    attempts: 3,
+    lastAttemptTime: at(-60_000),
+  };
+  assertEquals(permitted(k([version]), view(), both).change, { sizeGb: 50 });
+  assertEquals(permitted(k([version, size(3)]), view(), both), {
+    change: {},
+    againMs: UPDATE_RETRY_MS - 60_000, // The earlier of the two retries.
+  });
+});
+
+Deno.test("the retry delay, a spec edit, a reconcile request or a new value allows another attempt", () => {
+  const tries = (repair: readonly UpdateAttempt[], more: Parameters<typeof cr>[0] = {}) =>
+    permitted(k(repair, more), view(), { sizeGb: 50 }).change.sizeGb;
+  assertEquals(tries([size(3, -UPDATE_RETRY_MS)]), 50);
+  assertEquals(tries([size(3, 1 - UPDATE_RETRY_MS)]), undefined);
+  assertEquals(tries([size(3)], { meta: { generation: 2 } }), 50);
+  assertEquals(tries([size(3)], { meta: { annotations: { [ANNOTATION.reconcile]: "x" } } }), 50);
+  assertEquals(
+    tries([size(3)], {
+      meta: { annotations: { [ANNOTATION.reconcile]: "x" } },
+      status: inStep({ lastHandledReconcile: "x" }),
+    }),
+    undefined,
+  );
+  assertEquals(tries([size(3)], { meta: { annotations: { other: "x" } } }), undefined);
+  assertEquals(tries([size(3, -1_000, "49")]), 50);
+});
+
+Deno.test("a future or invalid timestamp does not block updates", () => {
+  const tries = (repair: UpdateAttempt) => permitted(k([repair]), view(), { sizeGb: 50 });
+  assertEquals(tries(size(3, 365 * 86_400_000)).change, { sizeGb: 50 });
+  assertEquals(tries({ ...size(3), lastAttemptTime: "yesterday" }).change, { sizeGb: 50 });
+});
+
+Deno.test("an accepted update increments the count, and a new value resets it", () => {
+  const once = countAttempts([], { sizeGb: 50, version: "15" }, at(0));
+  assertEquals(once.map((r) => [r.field, r.desired, r.attempts]), [["version", "15", 1], [
+    "sizeGb",
+    "50",
+    1,
+  ]]);
+  const twice = countAttempts(once, { sizeGb: 50 }, at(1_000));
+  assertEquals(twice.map((r) => [r.field, r.attempts, r.lastAttemptTime]), [
+    ["version", 1, at(0)],
+    ["sizeGb", 2, at(1_000)],
+  ]);
+  assertEquals(countAttempts(twice, { sizeGb: 60 }, at(2_000)).at(-1)?.attempts, 1);
+});
+
+Deno.test("the count is dropped when a field is in sync or has a new desired value", () => {
+  assertEquals(pendingAttempts([size(2)], { sizeGb: 50 }), [size(2)]);
+  assertEquals(pendingAttempts([size(2)], {}), []);
+  assertEquals(pendingAttempts([size(2)], { sizeGb: 60 }), []);
+  assertEquals(pendingAttempts([size(2)], { version: "50" }), []);
+});
+
+Deno.test("an update counts only for the fields that it changes", () => {
+  const fields = (change: { version?: string; sizeGb?: number }) =>
+    countAttempts([], change, at(0)).map((r) => `${r.field} ${r.desired} ${r.attempts}`);
+  assertEquals(fields({ version: "15" }), ["version 15 1"]);
+  assertEquals(fields({ sizeGb: 50 }), ["sizeGb 50 1"]);
+});
