@@ -22,8 +22,8 @@ export function masked(text: string, namespace: string): string {
     .replace(/^( *Resource Version: +)\d+$/m, "$14711")
     .replace(/\(retry step \d+( or later)?\)/g, "(retry step 1)")
     .replace(
-      /\(retry step \d+( or later)?, the next within [^)]+\)/g,
-      "(retry step 1, the next within 15 s)",
+      /\(retry step \d+( or later)?, next attempt within [^)]+\)/g,
+      "(retry step 1, next attempt within 15 s)",
     );
   const at = steady.indexOf("\nEvents:");
   return at < 0 ? steady : `${steady.slice(0, at)}\n${events(steady.slice(at + 1))}`;
@@ -41,7 +41,7 @@ function numbered(names: readonly string[]): (found: string) => string {
 }
 
 /** The order in which Events are shown; those of no such kind come last. */
-const LIFE = [["Created", /./], ["Available", /./], ["Updating", /was edited$/], ["Updating", /./]] as const;
+const LIFE = [["Created", /./], ["Available", /./], ["Updating", /was edited/], ["Updating", /./]] as const;
 
 /** The table of Events: without counts, in the order of a life, and with ages that do not differ. */
 function events(text: string): string {

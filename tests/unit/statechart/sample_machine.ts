@@ -91,7 +91,7 @@ export const sampleMachine = setup({
       },
     },
     Available: {
-      description: "In step",
+      description: "In sync",
       initial: "reporting",
       states: {
         reporting: { invoke: { src: "report", onDone: "idle", onError: "idle" } },
