@@ -34,7 +34,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "any read error counts as a missing database": {
     file: "src/actor/operations/env.ts",
     edit: ['error.errorClass === "absent"', "true"],
-    test: "tests/simulation/scenarios/c5_outage_test.ts",
+    test: "tests/simulation/scenarios/provider_outage.ts",
   },
   "the mass absence circuit breaker never opens": {
     file: "src/account/circuit_breaker.ts",
@@ -59,12 +59,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a former leader keeps calling the cloud": {
     file: "src/account/client.ts",
     edit: ["this.#o.fence();", ""],
-    test: "tests/simulation/scenarios/h1_frozen_leader_test.ts",
+    test: "tests/simulation/scenarios/leader_election.ts",
   },
   "spec.paused is ignored": {
     file: "src/statechart/decide.ts",
     edit: ["specOf(object).paused", "false"],
-    test: "tests/simulation/scenarios/d4_paused_test.ts",
+    test: "tests/simulation/scenarios/blocked_deletion.ts",
   },
   "ObserveOnly is ignored": {
     file: "src/statechart/decide.ts",
@@ -74,12 +74,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "deletion protection does not hold a deletion": {
     file: "src/statechart/decide_removal.ts",
     edit: ["specOf(k.object).deletionProtection === true", "false"],
-    test: "tests/simulation/scenarios/d5_protection_test.ts",
+    test: "tests/simulation/scenarios/blocked_deletion.ts",
   },
   "the final snapshot is skipped": {
     file: "src/statechart/model/snapshot.ts",
     edit: ['database.state === "Failed" && !used', "true"],
-    test: "tests/simulation/scenarios/d7_snapshot_test.ts",
+    test: "tests/simulation/scenarios/final_snapshot.ts",
   },
   "an adopted database is deleted by default": {
     file: "src/statechart/facts.ts",
@@ -154,6 +154,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a deletion trusts the watch cache": {
     file: "src/actor/operations/remove.ts",
     edit: ["await readObject(env, knowledge.object, signal)", "knowledge.object"],
-    test: "tests/simulation/scenarios/d5_protection_test.ts",
+    test: "tests/simulation/scenarios/blocked_deletion.ts",
   },
 };

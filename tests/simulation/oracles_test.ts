@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
-import { KIND_CLUSTER } from "../support/kube/client.ts";
+import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { CONVERGENCE_LIMIT_MS } from "./harness/oracles/final_phases.ts";
 import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
@@ -21,7 +21,7 @@ function quiet(actions: readonly TimedAction[] = [CREATE], change: Partial<Plan>
   return {
     ...EMPTY_PLAN,
     cloud: { latencyMs: 5, provisionMs: 100, modifyMs: 5_000, deleteMs: 5_000, jitter: 0 },
-    kube: { ...KIND_CLUSTER, watchLagMs: 5 },
+    kube: { ...HEALTHY_CLUSTER, watchLagMs: 5 },
     chaosMs: 3 * MINUTE,
     restartMs: 500,
     actions,

@@ -394,7 +394,7 @@ for (const detected of [true, false]) {
       await world.run(1_000);
       const { cloud, cluster } = world;
       cloud.faults.loseResponse("create");
-      const down = { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } };
+      const down = { response: { status: 503, code: "Unavailable", message: "Service unavailable" } };
       cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: down });
       cluster.create("default", "orders");
       await world.until("created", () => cloud.databases().length === 1);
@@ -420,7 +420,7 @@ Deno.test("A create sent after an undetected account switch does not wait for th
     world.start({ pollIntervalMs: 10 * MINUTE });
     await world.run(1_000);
     cloud.configure({ account });
-    const down = { answer: { status: 503, code: "Unavailable", message: "Service unavailable" } };
+    const down = { response: { status: 503, code: "Unavailable", message: "Service unavailable" } };
     cloud.faults.add({ verbs: ["create"], forMs: 1_000, fault: down });
     cluster.create("default", "orders");
     await world.available("orders");

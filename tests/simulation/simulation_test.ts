@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
 import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
-import { KIND_CLUSTER } from "../support/kube/client.ts";
+import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
 import { LONG } from "../support/long.ts";
 import {
   ARTICLE_INVARIANTS,
@@ -263,7 +263,7 @@ const SILENT_RESTORE: Plan = {
     snapshots: true,
     snapshotFailures: 0,
   },
-  kube: { ...KIND_CLUSTER, latencyMs: 10, watchLagMs: 50 },
+  kube: { ...HEALTHY_CLUSTER, latencyMs: 10, watchLagMs: 50 },
   chaosMs: 600000,
   restartMs: 60000,
   actions: [

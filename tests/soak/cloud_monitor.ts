@@ -154,7 +154,7 @@ export class CloudMonitor {
     const { id, uid, kind, by } = effect;
     this.options.stats.effects.add(kind);
     if (by !== "api") return;
-    if (kind === "create") this.#saw(uid ?? "nobody", id);
+    if (kind === "create") this.#saw(uid ?? "untagged", id);
     if (kind === "delete" && (uid === undefined || !this.options.deleteRequested.has(uid))) {
       this.#report("S3", `${id} of ${uid} was deleted, but its resource was not`);
     }

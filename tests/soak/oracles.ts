@@ -58,13 +58,16 @@ function condition(object: ExternalDatabase, type: "Ready" | "Synced"): string {
 }
 
 /** Describes the resources that differ between two lists. */
-export function changes(before: readonly ExternalDatabase[], after: readonly ExternalDatabase[]): string[] {
-  const versions = new Map(before.map((o) => [o.metadata.uid, o.metadata.resourceVersion]));
-  const changed = after
+export function changes(
+  previous: readonly ExternalDatabase[],
+  current: readonly ExternalDatabase[],
+): string[] {
+  const versions = new Map(previous.map((o) => [o.metadata.uid, o.metadata.resourceVersion]));
+  const changed = current
     .filter((o) => versions.get(o.metadata.uid) !== o.metadata.resourceVersion)
     .map((o) => `${o.metadata.name} changed: Synced ${condition(o, "Synced")}`);
-  const left = new Set(after.map((o) => o.metadata.uid));
-  for (const o of before) if (!left.has(o.metadata.uid)) changed.push(`${o.metadata.name} was removed`);
+  const left = new Set(current.map((o) => o.metadata.uid));
+  for (const o of previous) if (!left.has(o.metadata.uid)) changed.push(`${o.metadata.name} was removed`);
   return changed;
 }
 

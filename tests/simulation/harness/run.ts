@@ -187,7 +187,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       return false;
     }
     if ((oracles === undefined && violations.length > 0) || end.over) return false;
-    if (!world.clock.step(world.origin + end.until)) end.next();
+    if (!world.clock.fireNext(world.origin + end.until)) end.next();
     return true;
   }, options).finally(() => globalThis.removeEventListener("unhandledrejection", onRejection));
   const tokens = tokenProblem(world.cloud.ledger);

@@ -1,5 +1,5 @@
 /** Minimizes a failing plan by removing actions, crashes and faults. @module */
-import { KIND_CLUSTER, type KubeFaults } from "../../support/kube/client.ts";
+import { HEALTHY_CLUSTER, type KubeFaults } from "../../support/kube/faults.ts";
 import type { Plan } from "./plans/plan.ts";
 import { runAndCompare, type RunOptions } from "./run.ts";
 
@@ -49,8 +49,8 @@ function simplerWorlds(plan: Plan): Simpler[] {
     if (crashPoint !== null) simpler.push((p) => ({ crashes: p.crashes.map((d, n) => n === i ? null : d) }));
   });
   for (const key of Object.keys(plan.kube) as (keyof KubeFaults)[]) {
-    if (plan.kube[key] !== KIND_CLUSTER[key]) {
-      simpler.push((p) => ({ kube: { ...p.kube, [key]: KIND_CLUSTER[key] } }));
+    if (plan.kube[key] !== HEALTHY_CLUSTER[key]) {
+      simpler.push((p) => ({ kube: { ...p.kube, [key]: HEALTHY_CLUSTER[key] } }));
     }
   }
   for (const key of CLOUD_FAULTS) {

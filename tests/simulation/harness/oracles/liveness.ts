@@ -12,8 +12,8 @@ import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
 import { secretName } from "../../../../src/statechart/binding.ts";
 import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
-import { ofAnotherCluster } from "../../../support/kube/client.ts";
-import { isLabelled } from "../../../support/kube/secrets.ts";
+import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
+import { isManaged } from "../../../support/kube/secrets.ts";
 import type { Subject } from "../world/subject.ts";
 import { ACCOUNT, OTHER_ACCOUNT, type World } from "../world/world.ts";
 import type { SafetyOracle } from "./safety.ts";
@@ -40,7 +40,7 @@ export function convergenceProblems(world: World, safety: SafetyOracle): string[
   for (const record of world.cloud.databases(ACCOUNT)) {
     const uid = record.tags[TAG.uid];
     if (uid === undefined || uids.has(uid) || record.tags[TAG.retained] !== undefined) continue;
-    if (ofAnotherCluster(record.tags) || safety.provenance.isCopy(record.id)) continue;
+    if (belongsToAnotherCluster(record.tags) || safety.provenance.isCopy(record.id)) continue;
     if (safety.ledger.disowned.has(record.id)) continue;
     if (mustBeCleanedUp(world, safety, uid, record)) {
       problems.push(`${record.id} (${record.state}) outlives ${record.tags[TAG.crName]}, which vanished`);
@@ -129,7 +129,7 @@ function secretCacheProblems(
 ): string[] {
   const versions = (owner: SecretOwner) =>
     bindings.of(owner).map((s) => s.kind === "ours" ? `${s.name} ${s.uid} ${s.resourceVersion}` : s.kind);
-  const secrets = kube.secrets.all().filter(isLabelled);
+  const secrets = kube.secrets.all().filter(isManaged);
   return store.all().flatMap(({ metadata }) => {
     const { name, namespace, uid } = metadata;
     const actual = secrets.filter((s) => s.metadata.namespace === namespace && ownerUid(s) === uid)
@@ -327,7 +327,7 @@ function bindingProblem(world: World, safety: SafetyOracle, object: ExternalData
   }
   if (object.status?.binding !== undefined) return "its status still names a Secret";
   // The operator cannot see a Secret whose label was removed.
-  const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isLabelled(s));
+  const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isManaged(s));
   // Secrets are not watched unless some resource requests one.
   return left === undefined || world.working?.operator.secretInformer?.listed === false ||
       safety.ledger.isTainted(uid, "restored", "looksNew")

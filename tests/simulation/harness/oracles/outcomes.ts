@@ -9,7 +9,7 @@
  */
 import { TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
-import { KIND_CLUSTER } from "../../../support/kube/client.ts";
+import { HEALTHY_CLUSTER } from "../../../support/kube/faults.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import type { World } from "../world/world.ts";
 
@@ -60,7 +60,7 @@ export function withoutFaults(plan: Plan): Plan | undefined {
     ...plan,
     crashes: [],
     actions: plan.actions.filter((a) => USER_ACTIONS.has(a.do)),
-    kube: { ...KIND_CLUSTER, latencyMs, watchLagMs: Math.min(watchLagMs, 1_000) },
+    kube: { ...HEALTHY_CLUSTER, latencyMs, watchLagMs: Math.min(watchLagMs, 1_000) },
     cloud: {
       ...plan.cloud,
       loseAnswers: 0,
@@ -164,7 +164,7 @@ export class Outcomes {
     return new Map(
       [...this.#actions].map((
         [name, actions],
-      ) => [name, { ...outcomeOf(world, name, actions), deaths: exits }]),
+      ) => [name, { ...outcomeOf(world, name, actions), exits }]),
     );
   }
 }
@@ -195,7 +195,7 @@ function outcomeOf(
           observedGeneration: object.status?.observedGeneration,
           observed: object.status?.observed,
           incarnation: object.status?.incarnation,
-          words: conditions,
+          conditions,
         }
         : {}),
     }),

@@ -5,7 +5,7 @@ import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
 import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
-import { ofAnotherCluster } from "../../../support/kube/client.ts";
+import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import type { Change } from "../../../support/kube/store.ts";
 import { Coverage } from "../coverage.ts";
 import type { World } from "../world/world.ts";
@@ -88,7 +88,9 @@ export class SafetyOracle {
     if (effect.by === "console") this.ledger.touch(effect.id);
     if (effect.by !== "api") return;
     // Ignore changes that another cluster's operator makes to its own databases.
-    if (ofAnotherCluster(effect.tags) && (before === undefined || ofAnotherCluster(before))) return;
+    if (belongsToAnotherCluster(effect.tags) && (before === undefined || belongsToAnotherCluster(before))) {
+      return;
+    }
     const { uid } = effect;
     if (!this.ledger.wasTouched(effect.id)) this.#policies.effect(effect);
     switch (effect.kind) {
@@ -107,7 +109,7 @@ export class SafetyOracle {
   #onTakeover(effect: Effect, before: Readonly<Record<string, string>>): void {
     const owner = before[TAG.uid];
     if (owner === undefined || before[TAG.retained] === owner) return;
-    if (this.provenance.isCopy(effect.id) || ofAnotherCluster(before)) return; // The ownership oracle checks grants.
+    if (this.provenance.isCopy(effect.id) || belongsToAnotherCluster(before)) return; // The ownership oracle checks grants.
     const { metadata, status } = this.world.store.byUid(owner) ?? {};
     if (metadata === undefined || (status?.providerId ?? effect.id) !== effect.id) return;
     if (metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes(FINALIZER)) return;
@@ -165,7 +167,7 @@ export class SafetyOracle {
   }
 
   #onChange(change: Change): void {
-    const { before, by, left: object = change.object } = change;
+    const { before, by, patched: object = change.object } = change;
     const { uid, name } = object.metadata;
     this.ledger.seen.set(uid, object);
     if (before?.status?.account === undefined && object.status?.account !== undefined) {

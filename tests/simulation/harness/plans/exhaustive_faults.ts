@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { KubeFaults } from "../../../support/kube/client.ts";
+import type { KubeFaults } from "../../../support/kube/faults.ts";
 import { type Action, OUTAGES, type Plan, type TimedAction } from "./plan.ts";
 
 type Change = (plan: Plan) => Plan;

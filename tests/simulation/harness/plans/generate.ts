@@ -10,7 +10,7 @@
 import { ANNOTATION } from "../../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
-import { KIND_CLUSTER, type KubeFaults } from "../../../support/kube/client.ts";
+import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
 import { Rng } from "../random.ts";
 import {
   type Action,
@@ -90,7 +90,7 @@ function drawCloud(rng: Rng): Partial<CloudSettings> {
 function drawKube(rng: Rng): KubeFaults {
   const some = (p: number, max: number) => rng.chance(p) ? rng.between(0.01, max) : 0;
   return {
-    ...KIND_CLUSTER,
+    ...HEALTHY_CLUSTER,
     latencyMs: rng.pick([2, 20, 1_000]),
     watchLagMs: rng.pick([10, 200, 5_000, 30_000]),
     failBefore: some(0.3, 0.2),

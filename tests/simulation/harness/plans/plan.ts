@@ -6,7 +6,8 @@
 import type { ExternalDatabaseSpec, ObjectKey } from "../../../../src/api/schema.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
-import { KIND_CLUSTER, type KubeFaults, type KubeVerb } from "../../../support/kube/client.ts";
+import type { KubeVerb } from "../../../support/kube/api.ts";
+import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
 
 export const OUTAGES = [
   "unavailable",
@@ -181,7 +182,7 @@ export const EMPTY_PLAN: Plan = {
   concurrency: 64,
   pageSize: 500,
   cloud: {},
-  kube: KIND_CLUSTER,
+  kube: HEALTHY_CLUSTER,
   chaosMs: 30_000,
   restartMs: 200,
   crashes: [],

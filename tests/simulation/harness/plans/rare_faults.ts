@@ -7,7 +7,7 @@
  * @module
  */
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
-import type { KubeFaults } from "../../../support/kube/client.ts";
+import type { KubeFaults } from "../../../support/kube/faults.ts";
 import { Rng } from "../random.ts";
 import type { Action, Plan, TimedAction } from "./plan.ts";
 

@@ -24,10 +24,10 @@ export function drawSecrets(plan: Plan, names: readonly string[]): Plan {
     if (rng.chance(0.3)) actions.push({ at: at(), do: "delete", name });
     if (rng.chance(0.3)) actions.push({ at: at(), ...action });
   }
-  const harmful = rng.chance(0.7);
+  const tampers = rng.chance(0.7);
   for (let n = rng.int(0, 4 * own.length); n > 0; n--) {
     const name = rng.pick(always && rng.chance(0.3) ? names : own);
-    actions.push({ at: at(), ...drawAction(rng, name, harmful) });
+    actions.push({ at: at(), ...drawAction(rng, name, tampers) });
   }
   return {
     ...plan,
@@ -47,13 +47,13 @@ function drawRef(rng: Rng): Pick<ExternalDatabaseSpec, "connectionSecretRef"> {
   };
 }
 
-function drawAction(rng: Rng, name: string, harmful: boolean): Action {
+function drawAction(rng: Rng, name: string, tampers: boolean): Action {
   switch (
-    rng.weighted({ rotate: 4, harm: harmful ? 5 : 0, ref: 2, unref: 1, size: 1, policy: 1, delete: 0.5 })
+    rng.weighted({ rotate: 4, tamper: tampers ? 5 : 0, ref: 2, unref: 1, size: 1, policy: 1, delete: 0.5 })
   ) {
     case "rotate":
       return { do: "annotate", name, key: ANNOTATION.rotatePassword, value: String(rng.int(1, 1_000)) };
-    case "harm":
+    case "tamper":
       return { do: "secret", name, change: rng.pick(SECRET_CHANGES) };
     case "ref":
       return { do: "edit", name, change: drawRef(rng) };

@@ -60,8 +60,8 @@ function act(world: World, action: Action): void {
       store.delete(key);
       return;
     case "crossDelete":
-      store.deleteAcross(key);
-      clock.setTimeout(() => store.endCrossing(key), action.ms);
+      store.startRacingDelete(key);
+      clock.setTimeout(() => store.finishRacingDelete(key), action.ms);
       return;
     case "annotate":
       store.annotate(key, { [action.key]: action.value });

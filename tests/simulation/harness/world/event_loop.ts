@@ -75,6 +75,6 @@ function someSteps(step: () => boolean, runMicrotasks: () => void): Promise<bool
   });
 }
 
-function check({ misuse: stray }: DisabledGlobals): void {
-  if (stray !== undefined) throw stray;
+function check({ misuse }: DisabledGlobals): void {
+  if (misuse !== undefined) throw misuse;
 }

@@ -56,14 +56,14 @@ const OriginalDate = Date;
 
 /** Overrides the properties and returns a function that restores them. */
 function replace(values: Descriptors): () => void {
-  const before = values.map(([object, name]) =>
+  const originals = values.map(([object, name]) =>
     [object, name, Object.getOwnPropertyDescriptor(object, name)] as const
   );
   for (const [object, name, value] of values) {
     Object.defineProperty(object, name, { value, configurable: true, writable: true });
   }
   return () => {
-    for (const [object, name, descriptor] of before) {
+    for (const [object, name, descriptor] of originals) {
       if (descriptor === undefined) Reflect.deleteProperty(object, name);
       else Object.defineProperty(object, name, descriptor);
     }

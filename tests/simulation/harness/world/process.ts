@@ -5,7 +5,7 @@
  * @module
  */
 import type { Transition } from "../../../../src/actor/runner.ts";
-import { LeaderRunner } from "../../../../src/controller/leader_runner.ts";
+import { LeaderRunner, LeaseLostError } from "../../../../src/controller/leader_runner.ts";
 import type { OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { ClassesPort } from "../../../../src/kube/class_port.ts";
 import type { EventRecord } from "../../../../src/kube/port.ts";
@@ -14,9 +14,9 @@ import type { SimulatedCloud } from "../../../../src/providers/simulated/cloud.t
 import { createSimulatedProvider } from "../../../../src/providers/simulated/provider.ts";
 import type { Logger } from "../../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../../src/telemetry/metrics.ts";
-import type { SimulatedKube } from "../../../support/kube/client.ts";
+import type { SimulatedKube } from "../../../support/kube/faults.ts";
 import type { SimulatedLease } from "../../../support/kube/lease.ts";
-import type { VirtualClock } from "../../../support/virtual_clock.ts";
+import type { ManualClock } from "../../../support/manual_clock.ts";
 import type { CrashPoint } from "../plans/plan.ts";
 import type { Rng } from "../random.ts";
 import { type Gate, gatedClasses, gatedLease, gatedProvider, gatedSecrets, type Mutation } from "./gates.ts";
@@ -40,7 +40,7 @@ export interface ProcessObserver {
 
 export interface ProcessOptions {
   readonly name: string;
-  readonly clock: VirtualClock;
+  readonly clock: ManualClock;
   readonly kube: SimulatedKube;
   readonly cloud: SimulatedCloud;
   readonly lease: SimulatedLease | undefined;
@@ -77,7 +77,6 @@ export class SimulatedProcess {
   readonly #cloudCalls: string[] = [];
   #dead = false;
   #crashCanceled = false;
-  #lostLease = false;
 
   constructor(options: ProcessOptions) {
     this.#o = options;
@@ -88,12 +87,7 @@ export class SimulatedProcess {
     const shared = {
       clock: this.clock,
       random: rng,
-      log: {
-        log: (level, message, fields) => {
-          this.#lostLease ||= fields?.code === "LeaseLost";
-          observer.log(this, level, message, fields);
-        },
-      } satisfies Logger,
+      log: { log: (...line: Parameters<Logger["log"]>) => observer.log(this, ...line) },
     };
     const gate: Gate = {
       call: (what, send, of) => this.#call(what, send, of),
@@ -158,7 +152,7 @@ export class SimulatedProcess {
         this.crash("stopped");
       },
       (error: unknown) => {
-        if (this.#lostLease) return this.crash("lost the Lease");
+        if (error instanceof LeaseLostError) return this.crash("lost the Lease");
         observer.log(this, "error", "The operator failed", { code: "OperatorFailed", error: String(error) });
       },
     );

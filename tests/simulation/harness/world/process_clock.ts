@@ -4,7 +4,7 @@
  * @module
  */
 import type { Clock, TimerId } from "../../../../src/util/clock.ts";
-import type { VirtualClock } from "../../../support/virtual_clock.ts";
+import type { ManualClock } from "../../../support/manual_clock.ts";
 
 interface Owned {
   world: TimerId;
@@ -13,14 +13,14 @@ interface Owned {
 
 export class ProcessClock implements Clock {
   readonly #timers = new Set<Owned>();
-  readonly #world: VirtualClock;
+  readonly #world: ManualClock;
   readonly #origin: number;
   #backlog: (() => void)[] | undefined;
   #dead = false;
   /** The wall clock's error, in milliseconds. */
   skewMs = 0;
 
-  constructor(world: VirtualClock) {
+  constructor(world: ManualClock) {
     this.#world = world;
     this.#origin = world.monotonic() - 1;
   }

@@ -11,7 +11,7 @@ import {
   KubeError,
   UNKNOWN_OUTCOME_KINDS,
 } from "../../../../src/kube/port.ts";
-import type { VirtualClock } from "../../../support/virtual_clock.ts";
+import type { ManualClock } from "../../../support/manual_clock.ts";
 import { type Gate, gatedWatch, summarizePatch } from "./gates.ts";
 import type { Subject } from "./subject.ts";
 
@@ -34,7 +34,7 @@ export class ProcessView {
   readonly #refused = new Map<string, string>();
 
   constructor(
-    private readonly clock: VirtualClock,
+    private readonly clock: ManualClock,
     private readonly supervisor: () => Subject["supervisor"],
     /** The cloud calls that the process has in flight. */
     private readonly cloudCalls: readonly string[],

@@ -2,11 +2,11 @@
 import type { OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../../src/providers/simulated/cloud.ts";
-import { ModelClasses } from "../../../support/kube/classes.ts";
-import { KIND_CLUSTER, SimulatedKube } from "../../../support/kube/client.ts";
+import { FakeClasses } from "../../../support/kube/classes.ts";
+import { HEALTHY_CLUSTER, SimulatedKube } from "../../../support/kube/faults.ts";
 import { SimulatedLease } from "../../../support/kube/lease.ts";
 import { KubeStore } from "../../../support/kube/store.ts";
-import { VirtualClock } from "../../../support/virtual_clock.ts";
+import { ManualClock } from "../../../support/manual_clock.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import { Rng } from "../random.ts";
 import { type ProcessObserver, SimulatedProcess } from "./process.ts";
@@ -38,7 +38,7 @@ export interface WorldOptions {
 }
 
 export class World {
-  readonly clock = new VirtualClock();
+  readonly clock = new ManualClock();
   readonly store: KubeStore;
   readonly kube: SimulatedKube;
   readonly cloud: SimulatedCloud;
@@ -47,7 +47,7 @@ export class World {
   /** The source of each copied database, by the ID of the copy. */
   readonly copies = new Map<string, string>();
   readonly #grants: { namespace: string; providerIds: string[] }[] = [];
-  readonly #classes: ModelClasses | undefined;
+  readonly #classes: FakeClasses | undefined;
   readonly #lease: SimulatedLease | undefined;
   readonly #seed: number;
   #started = 0;
@@ -72,7 +72,7 @@ export class World {
       ...plan.cloud,
     });
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
-    this.#classes = plan.adoption === "class" ? new ModelClasses(clock) : undefined;
+    this.#classes = plan.adoption === "class" ? new FakeClasses(clock) : undefined;
     this.#applyClass();
     for (const action of plan.actions) {
       clock.setTimeout(() => perform(this, action), action.at);
@@ -185,7 +185,7 @@ export class World {
     this.observer.trace("world", "all faults end");
     const { latencyMs, ratePerSecond } = this.plan.kube;
     this.kube.faults = {
-      ...KIND_CLUSTER,
+      ...HEALTHY_CLUSTER,
       latencyMs,
       watchLagMs: 1_000,
       ...(ratePerSecond === undefined ? {} : { ratePerSecond }),

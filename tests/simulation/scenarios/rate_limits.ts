@@ -4,7 +4,7 @@ import { FINALIZER, OPERATOR_NAME, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { httpError } from "../../../src/providers/classify.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import { CLUSTER_ID } from "../../support/kube/client.ts";
+import { CLUSTER_ID } from "../../support/kube/api.ts";
 import { LONG } from "../../support/long.ts";
 import {
   HOUR,

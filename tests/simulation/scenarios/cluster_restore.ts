@@ -12,7 +12,8 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { CLUSTER_ID, KIND_CLUSTER, SimulatedKube } from "../../support/kube/client.ts";
+import { CLUSTER_ID } from "../../support/kube/api.ts";
+import { HEALTHY_CLUSTER, SimulatedKube } from "../../support/kube/faults.ts";
 import { KubeStore } from "../../support/kube/store.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
 import { Rng } from "../harness/random.ts";
@@ -294,7 +295,7 @@ each(
   (bump) =>
     runScenario({
       minutes: 60,
-      plan: { cloud: { deleteMs: 2 * MINUTE }, kube: { ...KIND_CLUSTER, watchLagMs: 30 * SECOND } },
+      plan: { cloud: { deleteMs: 2 * MINUTE }, kube: { ...HEALTHY_CLUSTER, watchLagMs: 30 * SECOND } },
     }, async (sim) => {
       sim.create("a");
       await sim.available("a");

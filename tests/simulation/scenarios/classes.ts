@@ -11,7 +11,7 @@ import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import { ClassError } from "../../../src/providers/from_class.ts";
 import { type Database, type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { ModelClasses } from "../../support/kube/classes.ts";
+import { FakeClasses } from "../../support/kube/classes.ts";
 import { MINUTE, runScenario, runWithCrashes, SECOND, type Setup, type Simulation } from "./support.ts";
 
 /** The tag that assigns a database to an account. */
@@ -19,7 +19,7 @@ const ACCOUNT_TAG = "test/account";
 
 class Accounts {
   #sim: Simulation | undefined;
-  #classes: ModelClasses | undefined;
+  #classes: FakeClasses | undefined;
   /** Accounts that are unreachable. */
   readonly down = new Set<string>();
   /** The token that each account requires, if any. */
@@ -30,8 +30,8 @@ class Accounts {
     return this.#sim;
   }
 
-  get classes(): ModelClasses {
-    return this.#classes ??= new ModelClasses(this.sim.world.clock);
+  get classes(): FakeClasses {
+    return this.#classes ??= new FakeClasses(this.sim.world.clock);
   }
 
   set(sim: Simulation): void {
@@ -199,14 +199,14 @@ Deno.test("Resources survive credential rotation and the temporary deletion of t
     async (sim, accounts) => {
       const { classes, tokens } = accounts;
       tokens.set("gold", "one");
-      classes.write("operator-system", "gold", { token: "one" });
+      classes.writeSecret("operator-system", "gold", { token: "one" });
       classes.apply("gold", { ...gold, credentialsSecretRef: { name: "gold" } });
       sim.create(["a", "b"], { className: "gold" });
       sim.create("x", { className: "silver" });
       await sim.available(["a", "b", "x"], 4 * MINUTE);
       tokens.set("gold", "two");
       await sim.advance(2 * MINUTE);
-      classes.write("operator-system", "gold", { token: "two" });
+      classes.writeSecret("operator-system", "gold", { token: "two" });
       sim.edit("a", { sizeGb: 40 });
       await sim.until("grown", () => sim.database("a").sizeGb === 40, 3 * MINUTE);
       classes.remove("gold");
