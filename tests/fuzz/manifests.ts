@@ -1,12 +1,12 @@
 /**
- * Whole ExternalDatabases made by fast-check from the CRD's own schema.
+ * Generates ExternalDatabase manifests from the CRD schema.
  *
  * @module
  */
 import * as fc from "fast-check";
 import { ANNOTATION, API_VERSION, KIND } from "../../src/api/constants.ts";
 import { customResourceDefinition } from "../../src/api/crd.ts";
-import { anyJson, anyText, HOSTILE, mixedObject, rightValue, type Schema } from "./values.ts";
+import { anyJson, anyText, HOSTILE, mixedObject, type Schema, validValue } from "./values.ts";
 
 // deno-lint-ignore no-explicit-any
 const root = (customResourceDefinition() as any).spec.versions[0].schema.openAPIV3Schema as Schema;
@@ -17,7 +17,7 @@ export const STATUS: Schema = root.properties!["status"]!;
 
 const ANNOTATIONS_LIMIT = 262_144;
 
-/** A duration: right, at the limits, and wrong. */
+/** Valid, borderline and invalid durations. */
 const duration = fc.oneof(
   fc.constantFrom(
     "10s",
@@ -36,21 +36,21 @@ const duration = fc.oneof(
   fc.constantFrom("", "10", "s", "10s ", "١٠s", "100000s", "10s".repeat(10), "00010s", "5m5m5m"),
 );
 
-/** A spec that the API server takes: every optional field set or not. */
-export const rightSpec: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
-  rightValue(SPEC) as fc.Arbitrary<Record<string, unknown>>,
+/** A valid spec with any subset of the optional fields. */
+export const validSpec: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
+  validValue(SPEC) as fc.Arbitrary<Record<string, unknown>>,
   fc.option(fc.constantFrom("10s", "24h", "1h30m", "86400s", "5m"), { nil: undefined }),
   fc.integer({ min: 0, max: 7 }),
 ).map(([spec, pollInterval, chance]) => {
   const { pollInterval: _, className, ...others } = spec;
-  // A class that is not there keeps all else from being looked at: few name one.
+  // A missing class blocks all other processing, so few specs name one.
   const rest = className === undefined || chance > 0 ? others : { ...others, className };
   return pollInterval === undefined ? rest : { ...rest, pollInterval };
 });
 
-/** A spec that may be wrong. */
+/** A spec that may be invalid. */
 export const mixedSpec: fc.Arbitrary<unknown> = fc.oneof(
-  { weight: 3, arbitrary: rightSpec },
+  { weight: 3, arbitrary: validSpec },
   {
     weight: 6,
     arbitrary: fc.tuple(mixedObject(SPEC), fc.option(duration, { nil: undefined })).map((
@@ -123,7 +123,7 @@ const finalizers = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom([], null, ["nodomain"], ["a/b/c"], [""], "x", [1]) },
 );
 
-/** The metadata of a manifest; most of it is left out most of the time. */
+/** Metadata, usually with only a name. */
 export const metadata: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
   name,
   fc.option(annotations, { freq: 1, nil: undefined }),
@@ -138,7 +138,7 @@ export const metadata: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
   ...(RARE[rare] ?? {}),
 }));
 
-/** What users should not set and do. */
+/** Fields that users should not set. */
 const RARE: readonly Record<string, unknown>[] = [
   { uid: "11111111-2222-3333-4444-555555555555" },
   { resourceVersion: "1" },
@@ -146,11 +146,11 @@ const RARE: readonly Record<string, unknown>[] = [
   { deletionTimestamp: "2026-01-02T03:04:05Z" },
   { creationTimestamp: "yesterday" },
   { ownerReferences: [{ apiVersion: "v1", kind: "ConfigMap", name: "x", uid: "" }] },
-  { colour: "red" },
+  { color: "red" },
   { managedFields: [{ manager: "x", operation: "Update" }] },
 ];
 
-/** A manifest; some are wrong in one place, some in many. */
+/** A manifest with any number of errors. */
 export const manifest: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
   metadata,
   mixedSpec,
@@ -160,7 +160,7 @@ export const manifest: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
   const object: Record<string, unknown> = { apiVersion: API_VERSION, kind: KIND, metadata, spec };
   if (status !== undefined) object["status"] = status;
   if (odd === 0) delete object["spec"];
-  // Of another kind and another shape at once is what no client sends, and the double does not know CEL's words for it.
+  // Avoid combining a wrong kind with a malformed spec, which no client sends.
   if (odd === 1 && typeof spec === "object" && !Array.isArray(spec)) object["kind"] = "externaldatabase";
   if (odd === 2) object["apiVersion"] = "crd.my.domain/v2";
   if (odd === 3) object["extra"] = { deep: { deeper: [HOSTILE[0]] } };
@@ -182,15 +182,15 @@ export const mergePatch: fc.Arbitrary<Record<string, unknown>> = fc.oneof(
 export const statusPatch: fc.Arbitrary<Record<string, unknown>> = mixedObject({ ...STATUS, required: [] })
   .map((status) => ({ status }));
 
-/** A batch of resources, half of them right. */
+/** A batch of resources, about half of them valid. */
 export const resources: fc.Arbitrary<Record<string, unknown>[]> = fc.array(
-  fc.tuple(manifest, rightSpec, fc.boolean(), fc.uuid()).map(([object, spec, right, name]) =>
-    right ? { apiVersion: API_VERSION, kind: KIND, metadata: { name: `r-${name}` }, spec } : object
+  fc.tuple(manifest, validSpec, fc.boolean(), fc.uuid()).map(([object, spec, valid, name]) =>
+    valid ? { apiVersion: API_VERSION, kind: KIND, metadata: { name: `r-${name}` }, spec } : object
   ),
   { minLength: 1, maxLength: 60, size: "max" },
 );
 
-/** What users change in a batch. */
+/** Merge patches to apply to a batch. */
 export const patches: fc.Arbitrary<Record<string, unknown>[]> = fc.array(mergePatch, {
   maxLength: 30,
   size: "max",

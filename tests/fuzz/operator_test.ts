@@ -1,18 +1,18 @@
 /**
- * Random resources through the embedded API and the operator.
+ * Runs random resources through the embedded API and the operator.
  *
  * @module
  */
 import * as fc from "fast-check";
 import { API_VERSION, KIND } from "../../src/api/constants.ts";
 import { customResourceDefinition } from "../../src/api/crd.ts";
-import { live, OFFERED } from "./batch.ts";
+import { checkBatch, OFFERED } from "./batch.ts";
 import { mixedSpec, patches, resources } from "./manifests.ts";
 import { embeddedApi, type Engines, type FuzzRig, startFuzzRig } from "./rig.ts";
 import { parameters } from "./settings.ts";
 import { HOSTILE } from "./values.ts";
 
-/** Runs one batch in a world of its own, so that what fails can be made smaller. */
+/** Runs each batch in a fresh environment, so that fast-check can shrink failures. */
 async function inRig(crd: unknown, engines: Engines, batch: (rig: FuzzRig) => Promise<void>): Promise<void> {
   const rig = await startFuzzRig(await embeddedApi(crd), engines);
   try {
@@ -22,21 +22,21 @@ async function inRig(crd: unknown, engines: Engines, batch: (rig: FuzzRig) => Pr
   }
 }
 
-for (const [words, engines] of [["takes any engine", null], ["offers two engines", OFFERED]] as const) {
-  Deno.test(`Whatever resource the API takes becomes usable or says what is wrong, and leaves nothing in a cloud that ${words}`, async () => {
+for (const [label, engines] of [["accepts any engine", null], ["offers two engines", OFFERED]] as const) {
+  Deno.test(`random resources settle and leak nothing in a cloud that ${label}`, async () => {
     await fc.assert(
       fc.asyncProperty(
         resources,
         patches,
         (objects, patches) =>
-          inRig(customResourceDefinition(), engines, (rig) => live(rig, objects, patches)),
+          inRig(customResourceDefinition(), engines, (rig) => checkBatch(rig, objects, patches)),
       ),
       parameters(3, 60_000),
     );
   });
 }
 
-Deno.test("A resource of any shape that an older schema let in crashes nothing and is told by its field", async () => {
+Deno.test("malformed specs from an older schema are reported and crash nothing", async () => {
   const loose = structuredClone(customResourceDefinition()) as {
     spec: { versions: { schema: { openAPIV3Schema: unknown } }[] };
   };
@@ -61,7 +61,7 @@ Deno.test("A resource of any shape that an older schema let in crashes nothing a
         metadata: { name: `loose-${i}` },
         spec,
       }));
-      await inRig(loose, null, (rig) => live(rig, objects, []));
+      await inRig(loose, null, (rig) => checkBatch(rig, objects, []));
     }),
     parameters(4, 60_000),
   );

@@ -1,73 +1,72 @@
 /**
- * The whole operator on a Kubernetes API, embedded or real, with a fast simulated cloud; and all that it shows to
- * people, collected.
+ * Runs the operator against an embedded or real Kubernetes API and a fast simulated cloud, and collects its
+ * output.
  *
  * @module
  */
 import { GROUP, PLURAL, VERSION } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import { fleetRows } from "../../src/cli/fleet_rows.ts";
+import { fleetRows } from "../../src/dashboard/server/operator/rows.ts";
 import { systemClock } from "../../src/util/clock.ts";
 import { noMetrics } from "../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import { createEmbeddedApi } from "../../src/demo/kube_api/api.ts";
-import { createCluster } from "../../src/kube/client.ts";
-import { createSecrets } from "../../src/kube/secrets.ts";
+import { createCluster } from "../../src/kube/client/cluster.ts";
+import { createSecrets } from "../../src/kube/client/secrets.ts";
 import { createEventRecorder, createEventsPort } from "../../src/kube/events.ts";
-import { Transport } from "../../src/kube/transport.ts";
+import { Transport } from "../../src/kube/transport/transport.ts";
 import { createOperator, type Operator } from "../../src/controller/manager.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { createLogger } from "../../src/telemetry/logger.ts";
 import { viewOf } from "../support/fleet_view.ts";
-import { serveView } from "../support/served.ts";
+import { serveView } from "../support/operator_server.ts";
 import { loopbackConfig } from "../unit/kube/support.ts";
 
-/** Everything that runs. */
+/** A running operator and its environment. */
 export interface FuzzRig {
   readonly operator: Operator;
   readonly cloud: SimulatedCloud;
-  /** Lines of the log, each with its line feed, as JSON and as text. */
+  /** Log lines in both JSON and text format, including line feeds. */
   readonly lines: readonly string[];
-  /** Path of the resources. */
+  /** API path of the resource collection. */
   readonly path: string;
-  /** The resources that the API holds. */
+  /** Lists the resources. */
   readonly resources: () => Promise<ExternalDatabase[]>;
   /** Sends a request to the API; the body is a JSON value. */
-  readonly ask: (method: string, path: string, body?: unknown, type?: string) => Promise<Answer>;
-  /** The page, its JSON, and the Events' notes. */
-  readonly shown: () => Promise<Shown>;
+  readonly request: (method: string, path: string, body?: unknown, type?: string) => Promise<ApiResponse>;
+  /** Returns the dashboard's JSON and the Event notes. */
+  readonly output: () => Promise<Output>;
   readonly close: () => Promise<void>;
 }
 
-/** An answer of the API. */
-export interface Answer {
+/** A parsed API response. */
+export interface ApiResponse {
   readonly status: number;
   // deno-lint-ignore no-explicit-any
   readonly body: any;
 }
 
-/** What people see. */
-export interface Shown {
-  readonly page: string;
+/** Output that users see. */
+export interface Output {
   readonly json: string;
   readonly notes: readonly string[];
 }
 
-/** The engines and versions that a cloud offers; `null`: whatever is asked for. */
+/** The engines and versions that a cloud offers. `null` allows all. */
 export type Engines = Record<string, string[]> | null;
 
-/** An API that a rig runs on. */
+/** The Kubernetes API to run against. */
 export interface FuzzApi {
   readonly namespace: string;
-  /** A request as an admin. */
+  /** Sends a request as an administrator. */
   readonly fetch: (path: string, init: RequestInit) => Promise<Response>;
-  /** The operator's own way to it. */
+  /** The operator's connection. */
   readonly transport: Transport;
   readonly close: () => void;
 }
 
-/** An embedded API under a CustomResourceDefinition. */
+/** Starts an embedded API with `crd` installed. */
 export async function embeddedApi(crd: unknown): Promise<FuzzApi> {
   const clock = systemClock;
   const api = createEmbeddedApi({ clock, random: seededRandom(1) });
@@ -88,7 +87,7 @@ export async function embeddedApi(crd: unknown): Promise<FuzzApi> {
   return { namespace: "default", fetch, transport, close: () => api.close() };
 }
 
-/** Starts the operator on an API, with a cloud. */
+/** Starts the operator and a simulated cloud. */
 export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<FuzzRig> {
   const clock = systemClock;
   const cloud = new SimulatedCloud({
@@ -102,13 +101,13 @@ export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<Fuzz
     readLagMs: 0,
     effectBoundMs: 100,
   });
-  const ask: FuzzRig["ask"] = async (method, path, body, type = "application/json") => {
+  const request: FuzzRig["request"] = async (method, path, body, type = "application/json") => {
     const init = body === undefined
       ? { method }
       : { method, headers: { "content-type": type }, body: JSON.stringify(body) };
-    const answer = await api.fetch(path, init);
-    const text = await answer.text();
-    return { status: answer.status, body: text.startsWith("{") ? JSON.parse(text) : text };
+    const response = await api.fetch(path, init);
+    const text = await response.text();
+    return { status: response.status, body: text.startsWith("{") ? JSON.parse(text) : text };
   };
   const path = `/apis/${GROUP}/${VERSION}/namespaces/${api.namespace}/${PLURAL}`;
   const lines: string[] = [];
@@ -149,15 +148,14 @@ export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<Fuzz
     operator,
     cloud,
     lines,
-    ask,
+    request,
     path,
-    resources: async () => (await ask("GET", path)).body.items,
-    shown: async () => {
+    resources: async () => (await request("GET", path)).body.items,
+    output: async () => {
       await recorder.flush(2_000);
       const get = async (path: string) => await (await fetch(server.url + path)).text();
-      const events = await ask("GET", `/apis/events.k8s.io/v1/namespaces/${api.namespace}/events`);
+      const events = await request("GET", `/apis/events.k8s.io/v1/namespaces/${api.namespace}/events`);
       return {
-        page: await get("/?limit=1000"),
         json: await get("/api/databases?limit=1000"),
         notes: events.body.items.map((event: { note?: string }) => event.note ?? ""),
       };

@@ -1,5 +1,5 @@
 /**
- * Values made from a structural schema by fast-check: right ones, those at the limits, and wrong ones.
+ * Generates valid, borderline and invalid values from a structural schema.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export interface Schema {
   readonly maxItems?: number;
 }
 
-/** Texts that break what does not escape: markup, control characters, quotes, templates, other directions, unpaired halves. */
+/** Strings that expose missing escaping. */
 export const HOSTILE: readonly string[] = [
   "<script>alert(1)</script>",
   '"><img src=x onerror=alert(1)>',
@@ -73,8 +73,8 @@ export function anyJson(depth = 3): fc.Arbitrary<unknown> {
   );
 }
 
-/** A value that the schema takes; rules beyond the schema (CEL) may refuse it. */
-export function rightValue(schema: Schema): fc.Arbitrary<unknown> {
+/** A value that satisfies the schema. CEL rules may still reject it. */
+export function validValue(schema: Schema): fc.Arbitrary<unknown> {
   switch (schema.type) {
     case "boolean":
       return fc.boolean();
@@ -83,18 +83,18 @@ export function rightValue(schema: Schema): fc.Arbitrary<unknown> {
       return fc.oneof(fc.integer({ min, max }), fc.constantFrom(min, max));
     }
     case "array":
-      return fc.array(rightValue(schema.items!), { maxLength: Math.min(3, schema.maxItems ?? 3) });
+      return fc.array(validValue(schema.items!), { maxLength: Math.min(3, schema.maxItems ?? 3) });
     case "object":
       return fc.record(
-        mapValues(schema.properties ?? {}, rightValue),
+        mapValues(schema.properties ?? {}, validValue),
         { requiredKeys: [...schema.required ?? []] },
       );
     default:
-      return rightText(schema);
+      return validText(schema);
   }
 }
 
-function rightText(schema: Schema): fc.Arbitrary<string> {
+function validText(schema: Schema): fc.Arbitrary<string> {
   const { minLength: min = 0, maxLength: max = 4_096 } = schema;
   if (schema.enum !== undefined) return fc.constantFrom(...schema.enum);
   if (schema.format === "date-time") {
@@ -114,8 +114,8 @@ function rightText(schema: Schema): fc.Arbitrary<string> {
   );
 }
 
-/** A value that the schema may refuse: another type, beyond a limit, null. */
-export function wrongValue(schema: Schema): fc.Arbitrary<unknown> {
+/** A value that is probably invalid: the wrong type, out of range, or null. */
+export function invalidValue(schema: Schema): fc.Arbitrary<unknown> {
   const { minimum, maximum, minLength, maxLength } = schema;
   const limits: unknown[] = [null, "", 0, -1, 0.5, [], {}, true, "true", "20", 2 ** 31, 2 ** 53, 1e21];
   if (minimum !== undefined) limits.push(minimum - 1);
@@ -127,11 +127,11 @@ export function wrongValue(schema: Schema): fc.Arbitrary<unknown> {
   return fc.oneof(fc.constantFrom(...limits), anyText, anyJson(2));
 }
 
-/** An object of the schema with right and wrong fields, fields left out, and fields that nobody knows. */
+/** An object with a mix of valid, invalid, missing and unknown fields. */
 export function mixedObject(schema: Schema, wrong = 1): fc.Arbitrary<Record<string, unknown>> {
   const field = (s: Schema): fc.Arbitrary<unknown> => {
-    const mixed = s.type === "object" ? mixedObject(s, wrong) : rightValue(s);
-    return fc.oneof({ weight: 9, arbitrary: mixed }, { weight: wrong, arbitrary: wrongValue(s) });
+    const mixed = s.type === "object" ? mixedObject(s, wrong) : validValue(s);
+    return fc.oneof({ weight: 9, arbitrary: mixed }, { weight: wrong, arbitrary: invalidValue(s) });
   };
   const required = schema.required ?? [];
   const known = fc.record(mapValues(schema.properties ?? {}, field), { requiredKeys: [...required] });
@@ -141,7 +141,7 @@ export function mixedObject(schema: Schema, wrong = 1): fc.Arbitrary<Record<stri
   });
   const unknown = fc.oneof({ weight: 14, arbitrary: fc.constant({}) }, {
     weight: wrong,
-    arbitrary: fc.dictionary(fc.constantFrom("colour", "Engine", "size_gb", "<b>"), anyJson(4), {
+    arbitrary: fc.dictionary(fc.constantFrom("color", "Engine", "size_gb", "<b>"), anyJson(4), {
       maxKeys: 2,
     }),
   });

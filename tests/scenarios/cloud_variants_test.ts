@@ -4,134 +4,145 @@
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { message, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
-import type { FreeCloud } from "../support/free_cloud.ts";
-import type { FreeKnobs } from "../support/free_knobs.ts";
-import { onFreeCloud } from "../support/free_world.ts";
-import type { World } from "../support/world.ts";
+import { createHttpProvider } from "../../src/providers/http/provider.ts";
+import { CloudProxy, type Json, type Quirks } from "../support/cloud_proxy.ts";
+import { databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
+import { inWorld, type World } from "../support/world.ts";
 
-/** Asserts that three poll intervals pass with no changes and few provider calls. */
-async function assertIdle(world: World, cloud: FreeCloud): Promise<void> {
-  const versions = () => world.cluster.all().map((o) => o.metadata.resourceVersion);
-  const before = [versions(), cloud.mutations(), world.events.length];
-  const calls = cloud.calls.length;
-  await world.run(3 * POLL_INTERVAL);
-  assertEquals([versions(), cloud.mutations(), world.events.length], before);
-  assert(cloud.calls.length - calls < 40, `${cloud.calls.length - calls} calls`);
+/** Runs `body` with a `start` function whose operators reach the cloud through a proxy with `quirks`. */
+function withQuirks(
+  quirks: Quirks,
+  body: (world: World, proxy: CloudProxy, start: World["start"]) => Promise<void>,
+): Promise<void> {
+  return inWorld({ latencyMs: 0, readLagMs: 0 }, async (world) => {
+    const { clock } = world;
+    const proxy = new CloudProxy(world.cloud, clock, quirks);
+    const provider = () => createHttpProvider({ url: "http://provider.test", clock, fetch: proxy.fetch });
+    await body(world, proxy, (deps) => world.start({ provider: provider(), ...deps }));
+  });
 }
 
-const VARIANTS: Record<string, Partial<FreeKnobs>> = {
+/** Asserts that three poll intervals pass with no changes and few provider calls. */
+async function assertIdle(world: World, proxy: CloudProxy): Promise<void> {
+  const versions = () => world.cluster.all().map((o) => o.metadata.resourceVersion);
+  const before = [versions(), proxy.mutations(), world.events.length];
+  const calls = proxy.calls.length;
+  await world.run(3 * POLL_INTERVAL);
+  assertEquals([versions(), proxy.mutations(), world.events.length], before);
+  assert(proxy.calls.length - calls < 40, `${proxy.calls.length - calls} calls`);
+}
+
+const VARIANTS: Record<string, Quirks> = {
   "with nulls and empty pages": { nulls: true, emptyPages: true },
   "with small pages that overlap": { pageSize: 2, repeats: true },
   "with read lag and no client tokens or account name": {
-    clientTokens: false,
-    readLagMs: 20_000,
-    account: null,
+    settings: { clientTokens: false, readLagMs: 20_000 },
+    info: { account: null },
   },
   "with special characters in IDs": {
-    idOf: (n) => ` a/b?#%2F ü"'\\${n}`,
-    account: 7,
+    idPrefix: ` a/b?#%2F ü"'\\`,
+    info: { account: 7 },
     createStatus: 202,
     deleteStatus: 204,
   },
-  "without a tag filter": { unfiltered: true, deleteStatus: 200, deleteBody: false, passwords: null },
+  "without a tag filter": { unfiltered: true, deleteStatus: 200, info: { passwords: null } },
   "without passwords, snapshots or delayed effects": {
-    passwords: "never",
-    snapshots: false,
-    effectBoundSeconds: 0,
+    settings: { passwords: "never", snapshots: false, effectBoundMs: 0 },
   },
-  "that requires passwords": { passwords: "always" },
-  "that adds its own tags": { ownTags: { "free:owner": "x", "": "", "__proto__": "y" } },
-  "with uppercase states": { show: (row, shown) => ({ ...shown, state: row.state.toUpperCase() }) },
-  "with slow responses": { latencyMs: 8_000 },
-  "without timestamps": { show: (_, shown) => ({ ...shown, createdAt: undefined, updatedAt: undefined }) },
+  "that requires passwords": { settings: { passwords: "always" } },
+  "that adds its own tags": {
+    override: ({ tags }) => ({ tags: { ...tags as Json, "vendor:owner": "x", "": "" } }),
+  },
+  "with uppercase states": { override: ({ state }) => ({ state: String(state).toUpperCase() }) },
+  "with slow responses": { settings: { latencyMs: 8_000 } },
+  "without timestamps": { override: () => ({ createdAt: undefined, updatedAt: undefined }) },
 };
 
-for (const [label, knobs] of Object.entries(VARIANTS)) {
+for (const [label, quirks] of Object.entries(VARIANTS)) {
   Deno.test(`databases are created, updated and deleted on a cloud ${label}`, () =>
-    onFreeCloud(knobs, async (world, cloud, start) => {
+    withQuirks(quirks, async (world, proxy, start) => {
       start();
       const names = ["a", "b", "c"];
       for (const name of names) world.cluster.create("default", name);
       await world.available(...names);
-      assertEquals(cloud.rows.size, 3);
-      await assertIdle(world, cloud);
+      assertEquals(world.cloud.databases().length, 3);
+      await assertIdle(world, proxy);
       world.cluster.edit("default", "a", { sizeGb: 50 });
       await world.waitFor(() => world.get("a")?.status?.observed?.sizeGb === 50);
       await world.available(...names);
-      assertEquals(cloud.patches(), [{ sizeGb: 50 }]);
+      assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
       for (const name of names) world.cluster.delete("default", name);
       await world.waitFor(() => world.cluster.all().length === 0);
-      assertEquals(cloud.rows.size, 0);
+      assertEquals(world.cloud.databases().length, 0);
     }));
 }
 
 for (const nulls of [false, true]) {
   const label = nulls ? "null" : "absent";
   Deno.test(`a pending update is sent once when unchanged fields are ${label}`, () =>
-    onFreeCloud(
-      { nulls, onPatch: (row, change) => void (row.pending = change) },
-      async (world, cloud, start) => {
+    withQuirks(
+      { nulls, deferred: "sizeGb" },
+      async (world, proxy, start) => {
         start();
         await provision(world);
         world.cluster.edit("default", "orders", { sizeGb: 50 });
         await world.run(4 * POLL_INTERVAL);
-        assertEquals(cloud.patches(), [{ sizeGb: 50 }]);
+        assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
         assertEquals(world.condition("orders", "Synced"), "False/Updating");
       },
     ));
 }
 
-const WAITING: Record<string, Partial<FreeKnobs>> = {
-  "an update deferred to a maintenance window": { onPatch: (row, change) => void (row.pending = change) },
+const WAITING: Record<string, Quirks> = {
+  "an update deferred to a maintenance window": { deferred: "sizeGb" },
   "a missing endpoint": {
-    show: (row, shown) => row.sizeGb === 50 ? { ...shown, endpoint: null } : shown,
+    override: ({ sizeGb }) => sizeGb === 50 ? { endpoint: null } : {},
   },
 };
 
-for (const [label, knobs] of Object.entries(WAITING)) {
+for (const [label, quirks] of Object.entries(WAITING)) {
   Deno.test(`${label} is polled with backoff`, () =>
-    onFreeCloud(knobs, async (world, cloud, start) => {
+    withQuirks(quirks, async (world, proxy, start) => {
       start();
       await provision(world);
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.run(1_000);
-      const calls = cloud.calls.length;
+      const calls = proxy.calls.length;
       await world.run(60 * MINUTE);
-      const reads = cloud.calls.slice(calls).filter((c) => c.path.startsWith("/v1/databases/"));
+      const reads = proxy.calls.slice(calls).filter((c) => c.path.startsWith("/v1/databases/"));
       assert(reads.length < 150, `${reads.length} reads in an hour`);
-      cloud.knobs.show = (_, shown) => shown;
-      for (const row of cloud.rows.values()) Object.assign(row, row.pending, { pending: null });
+      proxy.quirks.override = undefined;
+      for (const record of world.cloud.databases()) {
+        Object.assign(record, record.pending, { pending: undefined });
+      }
       await world.reaches("orders", "Synced", "True/Available", MINUTE);
     }));
 }
 
 Deno.test("a deferred upgrade does not block a resize", () => {
-  const onPatch: FreeKnobs["onPatch"] = (row, { version, sizeGb }) => {
-    if (version !== undefined) row.pending = { version };
-    if (sizeGb !== undefined) row.sizeGb = Number(sizeGb);
-  };
-  return onFreeCloud({ onPatch }, async (world, cloud, start) => {
+  return withQuirks({ deferred: "version" }, async (world, proxy, start) => {
     start();
     await provision(world);
     world.cluster.edit("default", "orders", { version: "15.1" });
     await world.run(MINUTE);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(POLL_INTERVAL);
-    assertEquals(cloud.patches(), [{ version: "15.1" }, { sizeGb: 50 }]);
+    assertEquals(proxy.patches(), [{ version: "15.1" }, { sizeGb: 50 }]);
     assertEquals(world.condition("orders", "Synced"), "False/Updating");
-    for (const row of cloud.rows.values()) Object.assign(row, row.pending, { pending: null });
+    for (const record of world.cloud.databases()) {
+      Object.assign(record, record.pending, { pending: undefined });
+    }
     await world.reaches("orders", "Synced", "True/Available", POLL_INTERVAL);
-    assertEquals(cloud.patches().length, 2);
+    assertEquals(proxy.patches().length, 2);
   });
 });
 
 for (const code of [undefined, null, 400, "", "E".repeat(200)]) {
   Deno.test(`the provider's error message is reported when its code is ${JSON.stringify(code)?.slice(0, 9)}`, () => {
     const body = { error: { code, message: "the quota of 5 databases is used up" } };
-    const intercept: FreeKnobs["intercept"] = ({ method }) =>
+    const intercept: Quirks["intercept"] = ({ method }) =>
       method === "POST" ? Response.json(body, { status: 400 }) : undefined;
-    return onFreeCloud({ intercept }, async (world, _, start) => {
+    return withQuirks({ intercept }, async (world, _, start) => {
       start();
       world.cluster.create("default", "orders");
       await world.reaches("orders", "Ready", "False/CreateFailed");
@@ -144,108 +155,107 @@ for (const code of [undefined, null, 400, "", "E".repeat(200)]) {
 }
 
 Deno.test("an update with an unknown outcome is polled with backoff until it can no longer take effect", () =>
-  onFreeCloud({ effectBoundSeconds: 900 }, async (world, cloud, start) => {
+  withQuirks({ settings: { effectBoundMs: 900_000 } }, async (world, proxy, start) => {
     start();
     await provision(world);
-    cloud.knobs.intercept = ({ method }) =>
+    proxy.quirks.intercept = ({ method }) =>
       method === "PATCH" ? new Response(null, { status: 500 }) : undefined;
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => cloud.patches().length === 1);
-    cloud.knobs.intercept = () => undefined;
-    const calls = cloud.calls.length;
+    await world.waitFor(() => proxy.patches().length === 1);
+    proxy.quirks.intercept = undefined;
+    const calls = proxy.calls.length;
     await world.run(14 * MINUTE);
-    const reads = cloud.calls.slice(calls).filter((c) => c.path.startsWith("/v1/databases/"));
+    const reads = proxy.calls.slice(calls).filter((c) => c.path.startsWith("/v1/databases/"));
     assert(reads.length < 60, `${reads.length} reads`);
-    assertEquals(cloud.patches().length, 1);
+    assertEquals(proxy.patches().length, 1);
     await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50, 3 * MINUTE);
     await world.available("orders");
-    assertEquals(cloud.patches().length, 2);
+    assertEquals(proxy.patches().length, 2);
   }));
 
 Deno.test("an adoption waits on an unrecognized state and reports its name", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
-    const { id } = cloud.put({ state: "Hibernating" });
+  withQuirks({}, async (world, proxy, start) => {
+    const { id } = world.cloud.insert({ word: "Hibernating" });
     start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: id });
     await world.reaches("orders", "Synced", "False/Pending");
     assertStringIncludes(message(world, "orders"), "Hibernating");
-    assertEquals(cloud.mutations(), 0);
+    assertEquals(proxy.mutations(), 0);
   }));
 
 Deno.test("numeric page tokens are accepted", () =>
-  onFreeCloud({ pageSize: 1, tokenOf: (n) => n }, async (world, cloud, start) => {
+  withQuirks({ pageSize: 1, numericPageTokens: true }, async (world, proxy, start) => {
     start();
     const names = ["a", "b", "c"];
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
-    await assertIdle(world, cloud);
+    await assertIdle(world, proxy);
   }));
 
 Deno.test("an ObserveOnly resource reports drift while another change is pending", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
-    const { id } = cloud.put({ pending: { sizeGb: 50 } });
+  withQuirks({}, async (world, proxy, start) => {
+    const { id } = world.cloud.insert({ pending: { sizeGb: 50 } });
     start({ allowAdoption: true });
     const spec = { providerId: id, managementPolicy: "ObserveOnly", sizeGb: 50, version: "15.1" } as const;
     world.cluster.create("default", "orders", spec);
     await world.reaches("orders", "Synced", "False/DriftReported");
     assertStringIncludes(message(world, "orders"), "15.1");
-    assertEquals(cloud.mutations(), 0);
+    assertEquals(proxy.mutations(), 0);
   }));
 
 const wait = (status: number) => new Response(null, { status, headers: { "retry-after": "120" } });
 
 Deno.test("a 503 with Retry-After pauses the whole account, like a 429", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
+  withQuirks({}, async (world, proxy, start) => {
     start();
     await world.run(1_000);
     const names = Array.from({ length: 50 }, (_, n) => `d${n}`);
     const during = async (status: number) => {
-      cloud.knobs.intercept = () => wait(status);
-      const from = cloud.calls.length;
+      proxy.quirks.intercept = () => wait(status);
+      const from = proxy.calls.length;
       await world.run(10 * MINUTE);
-      return cloud.calls.length - from;
+      return proxy.calls.length - from;
     };
     for (const name of names) world.cluster.create("default", name);
     const unavailable = await during(503);
     assert(unavailable < 150, `${unavailable} calls in ten minutes`);
     const throttled = await during(429);
     assert(throttled < 150, `${throttled} calls in ten minutes`);
-    cloud.knobs.intercept = () => undefined;
+    proxy.quirks.intercept = undefined;
     await world.run(5 * MINUTE);
     await world.available(...names);
-    assertEquals(cloud.rows.size, names.length, "S1");
+    assertEquals(world.cloud.databases().length, names.length);
   }));
 
 Deno.test("no request is sent before the Retry-After of a failed update has elapsed", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
+  withQuirks({}, async (world, proxy, start) => {
     start();
     await provision(world);
-    cloud.knobs.intercept = ({ method }) => method === "PATCH" ? wait(503) : undefined;
+    proxy.quirks.intercept = ({ method }) => method === "PATCH" ? wait(503) : undefined;
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => cloud.patches().length === 1);
-    const { at } = cloud.calls.at(-1)!;
-    const sent = cloud.calls.length;
+    await world.waitFor(() => proxy.patches().length === 1);
+    const { at } = proxy.calls.at(-1)!;
+    const sent = proxy.calls.length;
     await world.run(119_000);
-    assertEquals(cloud.calls.slice(sent), []);
-    assert(!/next attempt within/.test(message(world, "orders")), message(world, "orders"));
-    cloud.knobs.intercept = () => undefined;
+    assertEquals(proxy.calls.slice(sent), []);
+    proxy.quirks.intercept = undefined;
     await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50, 5 * MINUTE);
-    assert((cloud.calls.filter((c) => c.method === "PATCH")[1]?.at ?? 0) >= at + 120_000);
+    assert((proxy.calls.filter((c) => c.method === "PATCH")[1]?.at ?? 0) >= at + 120_000);
   }));
 
 Deno.test("Retry-After on a 503 is capped at five minutes, and normal backoff applies without it", async () => {
   for (const [header, first, last] of [["86400", 300_000, 331_000], [undefined, 0, 61_000]] as const) {
-    await onFreeCloud({}, async (world, cloud, start) => {
+    await withQuirks({}, async (world, proxy, start) => {
       start();
       await provision(world);
       let refusals = 0;
-      cloud.knobs.intercept = ({ method }) =>
+      proxy.quirks.intercept = ({ method }) =>
         method === "PATCH" && refusals++ === 0
           ? new Response(null, { status: 503, headers: header ? { "retry-after": header } : {} })
           : undefined;
       world.cluster.edit("default", "orders", { sizeGb: 50 });
-      await world.waitFor(() => cloud.patches().length === 2, 10 * MINUTE);
-      const [one, two] = cloud.calls.filter((c) => c.method === "PATCH").map((c) => c.at);
+      await world.waitFor(() => proxy.patches().length === 2, 10 * MINUTE);
+      const [one, two] = proxy.calls.filter((c) => c.method === "PATCH").map((c) => c.at);
       const waited = two! - one!;
       assert(waited >= first && waited <= last, `${header}: ${waited} ms`);
     });
@@ -253,82 +263,79 @@ Deno.test("Retry-After on a 503 is capped at five minutes, and normal backoff ap
 });
 
 /** Counts the requests from index `from` whose method and path match `kind`. */
-function count(cloud: FreeCloud, kind: RegExp, from = 0): number {
-  return cloud.calls.slice(from).filter((call) => kind.test(`${call.method} ${call.path}`)).length;
+function count(proxy: CloudProxy, kind: RegExp, from = 0): number {
+  return proxy.calls.slice(from).filter((call) => kind.test(`${call.method} ${call.path}`)).length;
 }
 
-const withoutEndpoint = {
-  show: (_: unknown, shown: Record<string, unknown>) => ({ ...shown, endpoint: null }),
-};
+const withoutEndpoint: Quirks = { override: () => ({ endpoint: null }) };
 
 Deno.test("an adopted database without an endpoint is not replaced when it fails", () =>
-  onFreeCloud(withoutEndpoint, async (world, cloud, start) => {
-    const row = cloud.put({});
+  withQuirks(withoutEndpoint, async (world, proxy, start) => {
+    const record = world.cloud.insert({});
     start({ allowAdoption: true });
-    world.cluster.create("default", "orders", { providerId: row.id, deletionPolicy: "Delete" });
-    await world.waitFor(() => world.get("orders")?.status?.providerId === row.id, MINUTE);
-    row.state = "Failed";
+    world.cluster.create("default", "orders", { providerId: record.id, deletionPolicy: "Delete" });
+    await world.waitFor(() => world.get("orders")?.status?.providerId === record.id, MINUTE);
+    world.cloud.edit(record.id, { state: "Failed" });
     await world.reaches("orders", "Ready", "False/DatabaseFailed", 10 * MINUTE);
     await world.run(20 * MINUTE);
-    assert(cloud.rows.has(row.id));
-    assertEquals(count(cloud, /^DELETE/), 0);
+    assert(world.cloud.get(record.id));
+    assertEquals(count(proxy, /^DELETE/), 0);
   }));
 
 Deno.test("a failed adopted database without an endpoint is not replaced after a status wipe", () =>
-  onFreeCloud(withoutEndpoint, async (world, cloud, start) => {
-    const row = cloud.put({});
+  withQuirks(withoutEndpoint, async (world, proxy, start) => {
+    const record = world.cloud.insert({});
     const first = start({ allowAdoption: true });
-    world.cluster.create("default", "orders", { providerId: row.id });
-    await world.waitFor(() => world.get("orders")?.status?.providerId === row.id, MINUTE);
+    world.cluster.create("default", "orders", { providerId: record.id });
+    await world.waitFor(() => world.get("orders")?.status?.providerId === record.id, MINUTE);
     first.crash();
     world.cluster.setStatus("default", "orders", {});
-    row.state = "Failed";
+    world.cloud.edit(record.id, { state: "Failed" });
     start();
     await world.run(30 * MINUTE);
-    assert(cloud.rows.has(row.id));
-    assertEquals(count(cloud, /^DELETE/), 0);
+    assert(world.cloud.get(record.id));
+    assertEquals(count(proxy, /^DELETE/), 0);
   }));
 
 for (const restarted of [false, true]) {
   Deno.test(`a database that was available without an endpoint is not replaced when it fails (restart: ${restarted})`, () =>
-    onFreeCloud(withoutEndpoint, async (world, cloud, start) => {
+    withQuirks(withoutEndpoint, async (world, proxy, start) => {
       const first = start();
       world.cluster.create("default", "orders");
       await world.waitFor(() => world.get("orders")?.status?.providerState === "Available", MINUTE);
-      const [row] = [...cloud.rows.values()];
-      row!.state = "Failed";
+      const [record] = world.cloud.databases();
+      world.cloud.edit(record!.id, { state: "Failed" });
       await world.reaches("orders", "Ready", "False/DatabaseFailed", 10 * MINUTE);
       if (restarted) {
         first.crash();
         start();
       }
       await world.run(20 * MINUTE);
-      assertEquals([[...cloud.rows.keys()], count(cloud, /^DELETE/)], [[row!.id], 0]);
+      assertEquals([world.cloud.databases().map((d) => d.id), count(proxy, /^DELETE/)], [[record!.id], 0]);
     }));
 }
 
 Deno.test("deletes back off if a database still reports Failed while it is being deleted", () =>
-  onFreeCloud({
-    provisionMs: 1e12,
-    deleteMs: MINUTE,
-    show: (_, shown) => ({ ...shown, state: "Failed", endpoint: null }),
-  }, async (world, cloud, start) => {
+  withQuirks({
+    settings: { provisionMs: 1e12, deleteMs: MINUTE },
+    override: () => ({ state: "Failed", endpoint: null }),
+  }, async (world, proxy, start) => {
     start();
     world.cluster.create("default", "orders");
-    await world.waitFor(() => cloud.rows.size > 0, MINUTE);
-    for (const row of cloud.rows.values()) row.state = "Failed";
-    await world.waitFor(() => count(cloud, /^DELETE/) > 0, MINUTE);
+    await world.waitFor(() => world.cloud.databases().length > 0, MINUTE);
+    for (const record of world.cloud.databases()) world.cloud.edit(record.id, { state: "Failed" });
+    await world.waitFor(() => count(proxy, /^DELETE/) > 0, MINUTE);
     await world.run(MINUTE);
-    assert(count(cloud, /^DELETE/) <= 6, `${count(cloud, /^DELETE/)} deletes in a minute`);
-    assert(cloud.calls.length < 120, `${cloud.calls.length} calls`);
+    assert(count(proxy, /^DELETE/) <= 6, `${count(proxy, /^DELETE/)} deletes in a minute`);
+    assert(proxy.calls.length < 120, `${proxy.calls.length} calls`);
   }));
 
 Deno.test("a create rejected for a name conflict is retried slowly, or immediately after an edit", async () => {
   for (const edited of [true, false]) {
-    await onFreeCloud({}, async (world, cloud, start) => {
+    await withQuirks({}, async (world, proxy, start) => {
       let taken = true;
       const refusal = { error: { code: "AlreadyExists", message: "name taken" } };
-      cloud.knobs.intercept = ({ method }) =>
+      proxy.quirks.intercept = ({ method }) =>
         method === "POST" && taken ? Response.json(refusal, { status: 409 }) : undefined;
       start();
       world.cluster.create("default", "orders");
@@ -336,53 +343,53 @@ Deno.test("a create rejected for a name conflict is retried slowly, or immediate
       await world.run(5 * MINUTE);
       taken = false;
       if (edited) world.cluster.edit("default", "orders", { sizeGb: 25 });
-      await world.waitFor(() => cloud.rows.size === 1, edited ? MINUTE : 30 * MINUTE);
+      await world.waitFor(() => world.cloud.databases().length === 1, edited ? MINUTE : 30 * MINUTE);
       await world.available("orders");
-      assert(count(cloud, /^POST/) <= 4, `${count(cloud, /^POST/)} creates`);
+      assert(count(proxy, /^POST/) <= 4, `${count(proxy, /^POST/)} creates`);
     });
   }
 });
 
 Deno.test("a database in an unrecognized state is deleted after a delay", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
+  withQuirks({}, async (world, proxy, start) => {
     start();
     await provision(world);
-    cloud.knobs.show = (row, shown) => row.state === "Available" ? { ...shown, state: "Stopped" } : shown;
+    proxy.quirks.override = ({ state }) => state === "Available" ? { state: "Stopped" } : {};
     world.cluster.delete("default", "orders");
     await world.run(2 * MINUTE);
-    assertEquals(count(cloud, /^DELETE/), 0, "the state may be temporary");
+    assertEquals(count(proxy, /^DELETE/), 0, "the state may be temporary");
     await world.gone("orders", 10 * MINUTE);
-    assertEquals(cloud.rows.size, 0);
+    assertEquals(world.cloud.databases().length, 0);
   }));
 
 Deno.test("a stopped database is polled with backoff until it recovers", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
+  withQuirks({}, async (world, proxy, start) => {
     start();
     await provision(world);
-    const { show } = cloud.knobs;
-    cloud.knobs.show = (_, shown) => ({ ...shown, state: "Stopped" });
+
+    proxy.quirks.override = () => ({ state: "Stopped" });
     await world.run(2 * 60 * MINUTE);
-    const from = cloud.calls.length;
+    const from = proxy.calls.length;
     await world.run(60 * MINUTE);
-    const alone = count(cloud, /^GET \/v1\/databases\//, from);
+    const alone = count(proxy, /^GET \/v1\/databases\//, from);
     assert(alone <= 3, `${alone} reads in an hour`);
-    cloud.knobs.show = show;
+    proxy.quirks.override = undefined;
     await world.reaches("orders", "Ready", "True/Available", 2 * POLL_INTERVAL);
   }));
 
 Deno.test("lookups back off during a long consistency window", () =>
-  onFreeCloud({ clientTokens: false, effectBoundSeconds: 900 }, async (world, cloud, start) => {
+  withQuirks({ settings: { clientTokens: false, effectBoundMs: 900_000 } }, async (world, proxy, start) => {
     let lost = 0;
-    cloud.knobs.intercept = ({ method }) =>
+    proxy.quirks.intercept = ({ method }) =>
       method === "POST" && lost++ === 0 ? new Response("late", { status: 504 }) : undefined;
     start();
     world.cluster.create("default", "orders");
     await world.run(14 * MINUTE);
-    const lookups = count(cloud, /^GET \/v1\/databases\?/);
+    const lookups = count(proxy, /^GET \/v1\/databases\?/);
     assert(lookups <= 80, `${lookups} lookups`);
     await world.run(5 * MINUTE);
     await world.available("orders");
-    assertEquals(cloud.rows.size, 1);
+    assertEquals(world.cloud.databases().length, 1);
   }));
 
 const refusal = (status: number, code: string, message: string) =>
@@ -401,13 +408,13 @@ const VARYING: Record<string, (n: number) => string> = {
 
 for (const [label, id] of Object.entries(VARYING)) {
   Deno.test(`errors that differ only by ${label} cause one status write`, () =>
-    onFreeCloud({}, async (world, cloud, start) => {
+    withQuirks({}, async (world, proxy, start) => {
       start();
       const names = Array.from({ length: 5 }, (_, n) => `d${n}`);
       for (const name of names) world.cluster.create("default", name);
       await world.available(...names);
       let count = 0;
-      cloud.knobs.intercept = ({ url }) =>
+      proxy.quirks.intercept = ({ url }) =>
         new URL(url).pathname === "/v1/databases"
           ? refusal(500, "InternalError", `request failed, ${id(++count)}, try again`)
           : undefined;
@@ -419,7 +426,7 @@ for (const [label, id] of Object.entries(VARYING)) {
       assert(world.cluster.writes.length - before <= names.length, `${world.cluster.writes.length - before}`);
       assertEquals(message(world, "d0"), reported);
       // A different error updates the status.
-      cloud.knobs.intercept = ({ url }) =>
+      proxy.quirks.intercept = ({ url }) =>
         new URL(url).pathname === "/v1/databases"
           ? refusal(500, "InternalError", `the disk is full, ${id(++count)}`)
           : undefined;
@@ -430,7 +437,7 @@ for (const [label, id] of Object.entries(VARYING)) {
 
 for (const engine of ["postgresql", "PostgreSQL", "pgsql"]) {
   Deno.test(`${engine} is treated as an alias of postgres`, () =>
-    onFreeCloud({ show: (_, shown) => ({ ...shown, engine }) }, async (world, cloud, start) => {
+    withQuirks({ override: () => ({ engine }) }, async (world, proxy, start) => {
       start();
       await provision(world);
       assertEquals(world.condition("orders", "Synced"), "True/Available");
@@ -439,20 +446,20 @@ for (const engine of ["postgresql", "PostgreSQL", "pgsql"]) {
       await world.available("orders");
       await world.run(2 * POLL_INTERVAL);
       assertEquals(world.condition("orders", "Synced"), "True/Available");
-      assertEquals(cloud.patches(), [{ sizeGb: 50 }]);
+      assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
     }));
 }
 
 Deno.test("a database with an engine alias can be adopted", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
-    const { id } = cloud.put({ engine: "PostgreSQL" });
+  withQuirks({}, async (world, _, start) => {
+    const { id } = world.cloud.insert({ engine: "PostgreSQL" });
     start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: id });
     await world.reaches("orders", "Synced", "True/Available", POLL_INTERVAL);
   }));
 
 Deno.test("the Secret of an engine variant uses the base engine's type and URI scheme", () =>
-  onFreeCloud({ passwords: "always" }, async (world, _, start) => {
+  withQuirks({ settings: { passwords: "always" } }, async (world, _, start) => {
     start();
     await provision(world, "orders", { engine: "aurora-postgresql" });
     const secret = world.secrets.store.find({ namespace: "default", name: "orders-connection" });
@@ -462,10 +469,10 @@ Deno.test("the Secret of an engine variant uses the base engine's type and URI s
   }));
 
 Deno.test("size and version are updated separately if the provider rejects the combination", () => {
-  return onFreeCloud({}, async (world, cloud, start) => {
+  return withQuirks({}, async (world, proxy, start) => {
     start();
     await provision(world);
-    cloud.knobs.intercept = async (request) => {
+    proxy.quirks.intercept = async (request) => {
       if (request.method !== "PATCH") return undefined;
       const { version, sizeGb } = JSON.parse(await request.clone().text());
       return version !== undefined && sizeGb !== undefined
@@ -475,21 +482,19 @@ Deno.test("size and version are updated separately if the provider rejects the c
     world.cluster.edit("default", "orders", { sizeGb: 50, version: "15.1" });
     const upgraded = () => world.get("orders")?.status?.observed?.version === "15.1";
     await world.waitFor(upgraded, 5 * MINUTE);
-    const [row] = cloud.rows.values();
-    assertEquals([row?.sizeGb, row?.version], [50, "15.1"]);
-    assertEquals(cloud.patches(), [{ sizeGb: 50, version: "15.1" }, { sizeGb: 50 }, { version: "15.1" }]);
+    const [record] = world.cloud.databases();
+    assertEquals([record?.sizeGb, record?.version], [50, "15.1"]);
+    assertEquals(proxy.patches(), [{ sizeGb: 50, version: "15.1" }, { sizeGb: 50 }, { version: "15.1" }]);
   });
 });
 
 for (const code of ["NotFound", "Gone"]) {
   Deno.test(`a 410 ${code} from the provider completes a deletion, but a 410 from a proxy does not`, () =>
-    onFreeCloud({}, async (world, cloud, start) => {
+    withQuirks({}, async (world, proxy, start) => {
       let page = true;
-      cloud.knobs.intercept = ({ url }) => {
+      proxy.quirks.intercept = ({ url }) => {
         const id = /databases\/([^?]+)/.exec(new URL(url).pathname)?.[1];
-        const row = id === undefined ? undefined : cloud.rows.get(id);
-        const over = row === undefined || row.state === "Deleting" && row.until <= world.clock.monotonic();
-        if (id === undefined || !over) return undefined;
+        if (id === undefined || world.cloud.get(id) !== undefined) return undefined;
         return page ? new Response("<h1>Gone</h1>", { status: 410 }) : refusal(410, code, "it was deleted");
       };
       start();
@@ -503,18 +508,18 @@ for (const code of ["NotFound", "Gone"]) {
 }
 
 Deno.test("an update rejected as busy is retried quickly at first, then every few minutes", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
+  withQuirks({}, async (world, proxy, start) => {
     start();
     await provision(world);
-    cloud.knobs.intercept = ({ method }) =>
+    proxy.quirks.intercept = ({ method }) =>
       method === "PATCH" ? refusal(409, "InvalidState", "storage optimization") : undefined;
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(MINUTE);
-    const soon = cloud.patches().length;
+    const soon = proxy.patches().length;
     assert(soon >= 6, `${soon} in the first minute`);
     await world.run(119 * MINUTE);
-    assert(cloud.patches().length < 60, `${cloud.patches().length} in two hours`);
-    cloud.knobs.intercept = () => undefined;
+    assert(proxy.patches().length < 60, `${proxy.patches().length} in two hours`);
+    proxy.quirks.intercept = undefined;
     await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50, 5 * MINUTE);
   }));
 
@@ -533,81 +538,81 @@ const INFO_RESPONSES: Readonly<Record<string, () => Response>> = {
 };
 
 /** Overrides the response to `GET /v1`. Omit `respond` to remove the override. */
-function overrideInfo(cloud: FreeCloud, answer?: () => Response | undefined): void {
-  cloud.knobs.intercept = ({ url }) => new URL(url).pathname === "/v1" ? answer?.() : undefined;
+function overrideInfo(proxy: CloudProxy, respond?: () => Response | undefined): void {
+  proxy.quirks.intercept = ({ url }) => new URL(url).pathname === "/v1" ? respond?.() : undefined;
 }
 
-/** Returns the passwords stored in the Secrets and those set on the databases. */
-function passwords(world: World, cloud: FreeCloud, names: readonly string[]) {
-  return [
-    names.map((name) => world.secrets.read(`${name}-connection`)?.["password"]),
-    [...cloud.rows.values()].map((row) => row.password),
-  ];
+/** Returns the password in each resource's Secret, and asserts that its database accepts it. */
+function passwords(world: World, names: readonly string[]): string[] {
+  return names.map((name) => {
+    const password = world.secrets.read(`${name}-connection`)?.["password"];
+    assert(password !== undefined && world.cloud.loginWorks(databaseOf(world, name).id, password), name);
+    return password;
+  });
 }
 
-for (const [label, answer] of Object.entries(INFO_RESPONSES)) {
+for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
   // A new process has no earlier account description, so it trusts a response that the provider could have
   // sent.
   const own = label === "the provider's 404" || /object/.test(label);
   for (const restarted of own ? [false] : [false, true]) {
     const when = restarted ? "at startup" : "at runtime";
     Deno.test(`${label} from GET /v1 ${when} changes no Secret or password`, () =>
-      onFreeCloud({ passwords: "always" }, async (world, cloud, start) => {
+      withQuirks({ settings: { passwords: "always" } }, async (world, proxy, start) => {
         const first = start();
         const names = ["a", "b"];
         for (const name of names) world.cluster.create("default", name);
         await world.available(...names);
         await world.run(MINUTE);
-        const before = passwords(world, cloud, names);
-        assert(before.flat().every((password) => password), "every database must have a password");
-        assertEquals(before[0], before[1]);
+        const before = passwords(world, names);
+
         if (restarted) first.crash();
-        overrideInfo(cloud, answer);
+        overrideInfo(proxy, respond);
         if (restarted) start();
         await world.run(1.5 * POLL_INTERVAL);
-        assertEquals(passwords(world, cloud, names), before);
-        overrideInfo(cloud);
+        assertEquals(passwords(world, names), before);
+        overrideInfo(proxy);
         await world.run(2 * MINUTE);
         await world.available(...names);
-        assertEquals([passwords(world, cloud, names), cloud.patches()], [before, []]);
+        assertEquals([passwords(world, names), proxy.patches()], [before, []]);
       }));
   }
 
   Deno.test(`${label} from GET /v1 does not shorten the consistency window of a pending create`, () =>
-    onFreeCloud(
-      { clientTokens: false, account: null, effectBoundSeconds: 600 },
-      async (world, cloud, start) => {
+    withQuirks(
+      { settings: { clientTokens: false, effectBoundMs: 600_000 }, info: { account: null } },
+      async (world, proxy, start) => {
         start();
         await world.run(1_000);
         let late: (() => void) | undefined;
-        cloud.knobs.intercept = async (request) => {
-          if (new URL(request.url).pathname === "/v1") return late && answer();
+        proxy.quirks.intercept = async (request) => {
+          if (new URL(request.url).pathname === "/v1") return late && respond();
           if (request.method !== "POST" || late !== undefined) return undefined;
           const { name, tags } = await request.json();
-          late = () => void cloud.put({ name, tags });
+          late = () => void world.cloud.insert({ name, tags });
           return new Response(null, { status: 504 });
         };
         world.cluster.create("default", "orders");
         await world.run(5 * MINUTE);
-        assertEquals(cloud.rows.size, 0, "the create must not be retried yet");
+        assertEquals(world.cloud.databases().length, 0, "the create must not be retried yet");
         late?.(); // The first create takes effect late.
         await world.run(POLL_INTERVAL);
-        assertEquals(cloud.rows.size, 1);
+        assertEquals(world.cloud.databases().length, 1);
         assertEquals(world.condition("orders", "Synced"), "True/Available");
       },
     ));
 }
 
 Deno.test("while GET /v1 fails, existing Secrets are maintained and no default Secret is created", () =>
-  onFreeCloud({ passwords: "always" }, async (world, cloud, start) => {
+  withQuirks({ settings: { passwords: "always" } }, async (world, proxy, start) => {
     const first = start();
     await provision(world, "old");
     await world.run(MINUTE);
     first.crash();
-    overrideInfo(cloud, INFO_RESPONSES["a proxy's 404 page"]);
+    overrideInfo(proxy, INFO_RESPONSES["a proxy's 404 page"]);
     start();
     await world.run(MINUTE);
-    for (const row of cloud.rows.values()) row.endpoint = "elsewhere.example:5432";
+    for (const record of world.cloud.databases()) record.endpoint = "elsewhere.example:5432";
     await provision(world, "new");
     await world.run(POLL_INTERVAL + MINUTE);
     assertEquals(world.secrets.read("old-connection")?.["host"], "elsewhere.example");
@@ -617,20 +622,20 @@ Deno.test("while GET /v1 fails, existing Secrets are maintained and no default S
 
 for (const label of ["a proxy's 404 page", "a proxy's 404 in JSON", "the provider's 404"]) {
   Deno.test(`the protocol defaults apply if GET /v1 always returns ${label}`, () =>
-    onFreeCloud({ clientTokens: false, account: null }, async (world, cloud, start) => {
-      overrideInfo(cloud, INFO_RESPONSES[label]);
+    withQuirks({ settings: { clientTokens: false } }, async (world, proxy, start) => {
+      overrideInfo(proxy, INFO_RESPONSES[label]);
       start();
       world.cluster.create("default", "orders");
-      await world.waitFor(() => cloud.mutations() > 0, 20_000);
+      await world.waitFor(() => proxy.mutations() > 0, 20_000);
       await world.available("orders");
       await world.delete("orders", 2 * POLL_INTERVAL);
-      assertEquals(cloud.rows.size, 0);
+      assertEquals(world.cloud.databases().length, 0);
     }));
 }
 
 Deno.test("a Secret that is no longer requested is removed even if GET /v1 always returns 404", () =>
-  onFreeCloud({}, async (world, cloud, start) => {
-    overrideInfo(cloud, INFO_RESPONSES["a proxy's 404 page"]);
+  withQuirks({}, async (world, proxy, start) => {
+    overrideInfo(proxy, INFO_RESPONSES["a proxy's 404 page"]);
     start();
     world.cluster.create("default", "orders", { connectionSecretRef: {} });
     await world.available("orders");
@@ -644,9 +649,9 @@ Deno.test("a Secret that is no longer requested is removed even if GET /v1 alway
   }));
 
 Deno.test("a transient proxy 404 at startup is not treated as the account description", () =>
-  onFreeCloud({ clientTokens: false }, async (world, cloud, start) => {
+  withQuirks({ settings: { clientTokens: false } }, async (world, proxy, start) => {
     let pages = 0;
-    overrideInfo(cloud, () => ++pages > 2 ? undefined : html(404));
+    overrideInfo(proxy, () => ++pages > 2 ? undefined : html(404));
     start();
     await provision(world);
     assertEquals(

@@ -9,7 +9,7 @@ import { type CallOptions, type DatabaseProvider, ProviderError } from "../../sr
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import type { OperatorDeps } from "../../src/controller/manager.ts";
-import { ModelClasses } from "./kube/classes.ts";
+import { FakeClasses } from "./kube/classes.ts";
 import { type Process, World } from "./world.ts";
 
 /** The default namespace for class credentials. */
@@ -18,7 +18,7 @@ export const OWN_NAMESPACE = "operator-system";
 /** Several accounts. A class selects one with its `cloud` parameter. */
 export class Accounts {
   readonly world = new World();
-  readonly classes = new ModelClasses(this.world.clock);
+  readonly classes = new FakeClasses(this.world.clock);
   readonly clouds = new Map<string, SimulatedCloud>();
   /** The token that each account requires. Accounts without an entry accept any token. */
   readonly tokens = new Map<string, string>();

@@ -1,10 +1,10 @@
 /**
- * Waits for a condition in real time, bounded.
+ * Polls for a condition in real time.
  *
  * @module
  */
 
-/** Resolves once `condition` holds, looked at every `everyMs` milliseconds; throws after `limitMs`, naming `what`. */
+/** Checks `condition` every `everyMs` milliseconds until it holds. Throws after `limitMs`. */
 export async function eventually(
   what: string,
   condition: () => boolean | Promise<boolean>,
@@ -13,7 +13,7 @@ export async function eventually(
 ): Promise<void> {
   const end = performance.now() + limitMs;
   while (!await condition()) {
-    if (performance.now() > end) throw new Error(`${what}: not within ${limitMs} ms`);
+    if (performance.now() > end) throw new Error(`Timed out after ${limitMs} ms waiting for: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, everyMs));
   }
 }

@@ -1,43 +1,35 @@
 /**
- * A clock that stands still until a test moves it, event by event: timers fire in the order of their due time, ties
- * in the order of their creation, and between two timers all microtasks run, so that a timer set by the effect of
- * another one (a chain) still fires within the same `advance`.
+ * The fake clock for all tests. Timers fire in order of due time, then in order of creation.
  *
  * @module
  */
 import { setImmediate } from "node:timers";
-import type { Clock, TimerId } from "../../src/util/clock.ts";
-import { MAX_TIMER_MS } from "../../src/util/clock.ts";
+import { type Clock, MAX_TIMER_MS, type TimerId } from "../../src/util/clock.ts";
 
 interface Timer {
   readonly order: number;
   readonly due: number;
-  readonly fn: () => void;
+  /** Unset once the timer has fired or been canceled. */
+  fn: (() => void) | undefined;
 }
 
-/** What a {@linkcode ManualClock} starts from. */
-export interface ManualClockOptions {
-  /** Wall time at the start, in milliseconds since the Unix epoch. @default 1_760_000_000_000 */
-  readonly now?: number;
-  /** Monotonic time at the start, in milliseconds. @default 1_000 */
-  readonly monotonic?: number;
-}
-
-/** Lets every microtask and every already completed I/O callback run: one turn of the event loop. */
+/** Yields for one turn of the event loop, so that microtasks and completed I/O callbacks run. */
 export function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A {@linkcode Clock} that a test owns. */
+/** A {@linkcode Clock} that only moves when a test advances it. */
 export class ManualClock implements Clock {
   #monotonic: number;
   #wallOffset: number;
   #order = 0;
-  readonly #timers = new Map<number, Timer>();
+  #pending = 0;
+  readonly #heap: Timer[] = [];
 
-  constructor(options: ManualClockOptions = {}) {
-    this.#monotonic = options.monotonic ?? 1_000;
-    this.#wallOffset = (options.now ?? 1_760_000_000_000) - this.#monotonic;
+  /** Takes the initial wall and monotonic times, in milliseconds. */
+  constructor({ now = 1_760_000_000_000, monotonic = 1_000 } = {}) {
+    this.#monotonic = monotonic;
+    this.#wallOffset = now - monotonic;
   }
 
   now(): number {
@@ -48,77 +40,120 @@ export class ManualClock implements Clock {
     return this.#monotonic;
   }
 
+  /** The number of pending timers. */
+  get pending(): number {
+    return this.#pending;
+  }
+
   setTimeout(fn: () => void, ms: number): TimerId {
-    const order = ++this.#order;
     const wait = Math.min(Math.max(0, Number.isNaN(ms) ? 0 : ms), MAX_TIMER_MS);
-    this.#timers.set(order, { order, due: this.#monotonic + wait, fn });
-    return order;
+    const timer: Timer = { order: this.#order++, due: this.#monotonic + wait, fn };
+    this.#push(timer);
+    this.#pending++;
+    return timer;
   }
 
   clearTimeout(id: TimerId): void {
-    this.#timers.delete(id as number);
+    const timer = id as Timer | undefined;
+    if (timer?.fn === undefined) return;
+    timer.fn = undefined;
+    this.#pending--;
   }
 
-  /** Timers that are set and have not fired. */
-  get pending(): number {
-    return this.#timers.size;
-  }
-
-  /** Monotonic time of the next timer, or `undefined` when none is set. */
-  get nextDue(): number | undefined {
-    return this.#next()?.due;
-  }
-
-  /** Moves the wall clock alone by `ms` (may be negative), as a step of NTP does. */
+  /** Moves only the wall clock, forward or backward, like an NTP step. */
   jumpWall(ms: number): void {
     this.#wallOffset += ms;
   }
 
-  /** Moves both clocks by `ms` without firing a timer, as a process sees that was frozen; what is due fires at the next `advance`. */
+  /** Moves time without firing timers, as if the process were suspended. */
   freeze(ms: number): void {
     this.#monotonic += ms;
   }
 
-  /** Moves both clocks by `ms`, fires what falls due on the way, and lets all microtasks run after each timer. */
-  async advance(ms: number): Promise<void> {
-    const end = this.#monotonic + ms;
-    await settle();
-    for (let next = this.#next(); next && next.due <= end; next = this.#next()) {
-      this.#timers.delete(next.order);
-      this.#monotonic = Math.max(this.#monotonic, next.due);
-      next.fn();
-      await settle();
-    }
-    this.#monotonic = Math.max(this.#monotonic, end);
+  /** Fires the next timer due by monotonic time `limit`. If there is none, moves to `limit` and returns false. */
+  fireNext(limit: number): boolean {
+    const next = this.#peek();
+    this.#monotonic = Math.max(this.#monotonic, Math.min(next?.due ?? limit, limit));
+    if (next?.fn === undefined || next.due > limit) return false;
+    const { fn } = next;
+    this.clearTimeout(next);
+    fn();
+    return true;
   }
 
-  /** Fires the next timer, however far away, and moves the clocks to it; `false` when none is set. */
+  /** Advances by `ms`. Microtasks run after each timer, so chained timers fire too. */
+  async advance(ms: number): Promise<void> {
+    const end = this.#monotonic + ms;
+    do await settle(); while (this.fireNext(end));
+  }
+
+  /** Advances to the next timer. Returns false if there is none. */
   async step(): Promise<boolean> {
     await settle();
-    const next = this.#next();
-    if (!next) return false;
+    const next = this.#peek();
+    if (next === undefined) return false;
     await this.advance(Math.max(0, next.due - this.#monotonic));
     return true;
   }
 
-  /**
-   * Advances in steps of `stepMs` until `condition` holds. Throws when it does not within `limitMs` of clock time,
-   * naming `what`.
-   */
+  /** Advances in steps of `stepMs` until `condition` holds. Throws after `limitMs`. */
   async until(what: string, condition: () => boolean, limitMs = 600_000, stepMs = 100): Promise<void> {
     const end = this.#monotonic + limitMs;
     await settle();
     while (!condition()) {
-      if (this.#monotonic >= end) throw new Error(`${what}: not within ${limitMs} ms of the manual clock`);
+      if (this.#monotonic >= end) throw timeout(what, limitMs);
       await this.advance(stepMs);
     }
   }
 
-  #next(): Timer | undefined {
-    let best: Timer | undefined;
-    for (const timer of this.#timers.values()) {
-      if (!best || timer.due < best.due || (timer.due === best.due && timer.order < best.order)) best = timer;
-    }
-    return best;
+  /** Advances until `promise` settles and returns its result. Throws after `limitMs`. */
+  async resolve<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
+    const end = this.#monotonic + limitMs;
+    let settled = false;
+    Promise.allSettled([promise]).then(() => settled = true);
+    do await settle(); while (!settled && this.fireNext(end));
+    if (!settled) throw timeout("a promise", limitMs);
+    return await promise;
   }
+
+  #peek(): Timer | undefined {
+    while (this.#heap.length > 0 && this.#heap[0]!.fn === undefined) this.#pop();
+    return this.#heap[0];
+  }
+
+  #push(timer: Timer): void {
+    const heap = this.#heap;
+    let i = heap.push(timer) - 1;
+    while (i > 0) {
+      const parent = (i - 1) >> 1;
+      if (before(heap[parent]!, timer)) break;
+      heap[i] = heap[parent]!;
+      i = parent;
+    }
+    heap[i] = timer;
+  }
+
+  #pop(): void {
+    const heap = this.#heap;
+    const last = heap.pop()!;
+    if (heap.length === 0) return;
+    let i = 0;
+    for (;;) {
+      let child = 2 * i + 1;
+      if (child >= heap.length) break;
+      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++;
+      if (before(last, heap[child]!)) break;
+      heap[i] = heap[child]!;
+      i = child;
+    }
+    heap[i] = last;
+  }
+}
+
+function before(a: Timer, b: Timer): boolean {
+  return a.due < b.due || (a.due === b.due && a.order < b.order);
+}
+
+function timeout(what: string, limitMs: number): Error {
+  return new Error(`Timed out after ${limitMs} ms of virtual time waiting for: ${what}`);
 }

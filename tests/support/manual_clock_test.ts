@@ -2,14 +2,14 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { sleep } from "../../src/util/wait.ts";
 import { ManualClock } from "./manual_clock.ts";
 
-Deno.test("The manual clock fires timers by due time, ties by creation, at their own time", async () => {
+Deno.test("The manual clock fires timers in order of due time, then creation", async () => {
   const clock = new ManualClock({ monotonic: 0 });
   const fired: string[] = [];
   clock.setTimeout(() => fired.push(`b@${clock.monotonic()}`), 20);
   clock.setTimeout(() => fired.push(`a@${clock.monotonic()}`), 10);
   clock.setTimeout(() => fired.push(`c@${clock.monotonic()}`), 20);
-  const cancelled = clock.setTimeout(() => fired.push("never"), 5);
-  clock.clearTimeout(cancelled);
+  const canceled = clock.setTimeout(() => fired.push("never"), 5);
+  clock.clearTimeout(canceled);
   await clock.advance(19);
   assertEquals(fired, ["a@10"]);
   await clock.advance(1);

@@ -1,21 +1,21 @@
 /**
- * Scrapes of the metrics of an operator that runs in a {@linkcode World}, in virtual time.
+ * Reads the Prometheus metrics of an operator in a {@linkcode World}.
  *
  * @module
  */
-import { readOperator } from "../../src/cli/readings.ts";
+import { readOperator } from "../../src/cli/runtime/metrics.ts";
 import type { OperatorDeps } from "../../src/controller/manager.ts";
 import type { Phase } from "../../src/controller/leader_runner.ts";
 import { createMetrics, type PrometheusMetrics } from "../../src/telemetry/prometheus.ts";
 import type { Process, World } from "./world.ts";
 
-/** A process whose metrics are read as `start`'s are. */
+/** An operator process with metrics. */
 export interface Metered {
   readonly process: Process;
   readonly metrics: PrometheusMetrics;
-  /** What it is doing; tests may set it. */
+  /** The leader election phase to report. Tests can change it. */
   phase: Phase;
-  /** One sample's value; 0 where there is no such series. */
+  /** Returns the value of a series, or 0 if it does not exist. */
   sample(series: string): Promise<number>;
 }
 

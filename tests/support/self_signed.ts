@@ -1,9 +1,9 @@
 /**
- * Self-signed certificates for loopback, made with the platform's own cryptography.
+ * Generates self-signed loopback certificates with Web Crypto.
  *
  * @module
  */
-/** A certificate and its key, PEM. */
+/** A certificate and its key in PEM format. */
 export interface TestPair {
   readonly cert: string;
   readonly key: string;
@@ -29,7 +29,7 @@ export async function selfSigned(name: string, now: number, validMs = 86_400_000
     tlv(
       0xa3,
       sequence(
-        extension(oid(0x55, 29, 19), sequence()), // no authority
+        extension(oid(0x55, 29, 19), sequence()), // Not a CA.
         extension(oid(0x55, 29, 17), sequence(tlv(0x87, Uint8Array.of(127, 0, 0, 1)))),
       ),
     ),
@@ -46,7 +46,7 @@ function pem(label: string, bytes: Uint8Array): string {
   return `-----BEGIN ${label}-----\n${lines.join("\n")}\n-----END ${label}-----\n`;
 }
 
-/** Tag, length, value. */
+/** Encodes a DER tag, length and value. */
 function tlv(tag: number, ...parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const size = length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length & 0xff];

@@ -14,8 +14,7 @@ import { createOperator, type Operator, type OperatorDeps } from "../../src/cont
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { ManualClock } from "./manual_clock.ts";
-import { ModelSecrets } from "./model_secrets.ts";
-import { ModelCluster } from "./model_cluster.ts";
+import { createTestCluster } from "./kube/test_cluster.ts";
 
 export type ConditionType = "Ready" | "Synced" | "WithinQuota";
 
@@ -31,11 +30,9 @@ export interface Process {
 /** A cluster, a cloud, a clock, and the logs and Events of the operators that use them. */
 export class World {
   readonly clock = new ManualClock();
-  readonly cluster = new ModelCluster(this.clock);
-  readonly secrets = new ModelSecrets(
-    this.clock,
-    (uid) => this.cluster.all().some((o) => o.metadata.uid === uid),
-  );
+  readonly #kube = createTestCluster(this.clock);
+  readonly cluster = this.#kube.cluster;
+  readonly secrets = this.#kube.secrets;
   readonly cloud: SimulatedCloud;
   readonly events: EventRecord[] = [];
   readonly lines: { level: LogLevel; message: string; fields: LogFields }[] = [];

@@ -1,5 +1,5 @@
 /**
- * The models of the cluster held to the embedded API; `tests/e2e/kube/contract_test.ts` holds them to a real API server.
+ * Compares the fake Kubernetes API with the embedded API. The e2e tests compare it with a real API server.
  *
  * @module
  */
@@ -8,25 +8,25 @@ import { CRD_NAME } from "../../../src/api/constants.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
-import { Transport } from "../../../src/kube/transport.ts";
+import { Transport } from "../../../src/kube/transport/transport.ts";
 import { loopbackConfig } from "../../unit/kube/support.ts";
 import { httpSubject } from "./subjects.ts";
-import { assertModelsAreAlike } from "./suite.ts";
+import { assertFakeMatches } from "./suite.ts";
 
 const SEEDS = 40;
 
-Deno.test(`What users and an operator do, drawn from ${SEEDS} seeds, comes out alike on the embedded API, in the simulation and in the tests' model`, async () => {
+Deno.test(`the fake and the embedded Kubernetes API agree on ${SEEDS} random request sequences`, async () => {
   const served = await serveEmbeddedApi({ clock: systemClock, random: seededRandom(7) });
   const transport = new Transport({ config: loopbackConfig(served.url), clock: systemClock });
   const request = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, init);
   const post = async (path: string, body: string, type = "application/json") => {
-    const answer = await request(path, { method: "POST", headers: { "content-type": type }, body });
-    assertEquals(answer.status, 201, await answer.text());
+    const response = await request(path, { method: "POST", headers: { "content-type": type }, body });
+    assertEquals(response.status, 201, await response.text());
   };
   try {
     const crd = await Deno.readTextFile(new URL(`../../../crds/${CRD_NAME}.yaml`, import.meta.url));
     await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd, "application/yaml");
-    await assertModelsAreAlike(SEEDS, async (seed) => {
+    await assertFakeMatches(SEEDS, async (seed) => {
       const namespace = `seed-${seed}`;
       await post("/api/v1/namespaces", JSON.stringify({ metadata: { name: namespace } }));
       return httpSubject(transport, request, namespace);

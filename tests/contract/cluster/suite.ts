@@ -1,29 +1,32 @@
 /**
- * Holds the models of the cluster that the simulation and the operator's tests run on to the client over HTTP: the same
- * deeds must come out alike.
+ * Checks that the fake Kubernetes API responds like a reference server.
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { drawDeeds } from "./deeds.ts";
-import { modelSubject, simulatedSubject } from "./subjects.ts";
+import { generateActions } from "./actions.ts";
+import { fakeSubject } from "./subjects.ts";
 import { type ClusterSubject, transcribe } from "./transcript.ts";
 
-/** Deeds of one seed. */
-const DEEDS = 60;
+/** Number of actions per seed. */
+const ACTIONS = 60;
 
-/** Does the deeds of seeds 1 to `seeds` on what `open` gives, a cluster with a namespace of its own, and on each model. */
-export async function assertModelsAreAlike(
+/**
+ * Replays each seed on the fake and on the reference cluster. `open` must use a new namespace for each seed.
+ */
+export async function assertFakeMatches(
   seeds: number,
   open: (seed: number) => Promise<ClusterSubject>,
 ): Promise<void> {
-  const drawn = Array.from({ length: seeds }, (_, i) => ({ seed: i + 1, deeds: drawDeeds(i + 1, DEEDS) }));
-  // Side by side, for each waits for the ends of its watches; the models have their own time and no company.
-  const real = await Promise.all(
-    drawn.map(async ({ seed, deeds }) => await transcribe(await open(seed), deeds)),
+  const drawn = Array.from(
+    { length: seeds },
+    (_, i) => ({ seed: i + 1, actions: generateActions(i + 1, ACTIONS) }),
   );
-  for (const [i, { seed, deeds }] of drawn.entries()) {
-    assertEquals(await transcribe(simulatedSubject(), deeds), real[i], `seed ${seed}: the simulation`);
-    assertEquals(await transcribe(modelSubject(), deeds), real[i], `seed ${seed}: the tests' model`);
+  // These run concurrently because each waits in real time for its watches to end.
+  const real = await Promise.all(
+    drawn.map(async ({ seed, actions }) => await transcribe(await open(seed), actions)),
+  );
+  for (const [i, { seed, actions }] of drawn.entries()) {
+    assertEquals(await transcribe(fakeSubject(), actions), real[i], `seed ${seed}`);
   }
 }

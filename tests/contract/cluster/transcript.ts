@@ -1,6 +1,6 @@
 /**
- * Does drawn deeds to one implementation of the cluster's ports and writes down what came of each, without what differs
- * between any two clusters: UIDs, versions and times are told by their order and shape.
+ * Replays actions on a cluster and records the results. UIDs, versions and timestamps are normalized so that
+ * transcripts can be compared.
  *
  * @module
  */
@@ -16,16 +16,16 @@ import {
 } from "../../../src/kube/patches.ts";
 import { type Cluster, KubeError, type Source, type Watched } from "../../../src/kube/port.ts";
 import type { Secrets, StoredSecret } from "../../../src/kube/secrets_port.ts";
-import type { Age, ClusterDeed } from "./deeds.ts";
+import type { Age, ClusterAction } from "./actions.ts";
 
-/** What users do past the operator's ports. Each rejects with a {@linkcode KubeError}. */
+/** User actions that the operator's client does not offer. Failures are {@linkcode KubeError}s. */
 export interface ClusterUsers {
-  create(name: string, spec: ExternalDatabaseSpec, finalizers: readonly string[]): Promise<void>;
-  edit(name: string, spec: Partial<ExternalDatabaseSpec>): Promise<void>;
-  annotate(name: string, annotations: Readonly<Record<string, string>>): Promise<void>;
-  finalizers(name: string, finalizers: readonly string[]): Promise<void>;
-  wipeStatus(name: string): Promise<void>;
-  delete(name: string): Promise<void>;
+  create(name: string, spec: ExternalDatabaseSpec, finalizers: readonly string[]): unknown;
+  edit(name: string, spec: Partial<ExternalDatabaseSpec>): unknown;
+  annotate(name: string, annotations: Readonly<Record<string, string>>): unknown;
+  finalizers(name: string, finalizers: readonly string[]): unknown;
+  wipeStatus(name: string): unknown;
+  delete(name: string): unknown;
 }
 
 /** One cluster under test. */
@@ -34,125 +34,129 @@ export interface ClusterSubject {
   readonly secrets: Secrets;
   readonly namespace: string;
   readonly users: ClusterUsers;
-  /** Whether lists are cut into pages. */
-  readonly pages: boolean;
-  /** Lets the subject's time pass until `work` is done. */
+
+  /** Advances the cluster's clock until `work` finishes. */
   run<T>(work: () => Promise<T>): Promise<T>;
 }
 
 const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
-/** How long a watch of the past is open, in seconds: what it has to tell comes at once. */
+/** Watches only replay past events, so they can be short. */
 const WATCH_SECONDS = 1;
 
-/** What came of the deeds, one line each, and then what watches since the beginning told. */
-export async function transcribe(subject: ClusterSubject, deeds: readonly ClusterDeed[]): Promise<string[]> {
-  return await subject.run(() => new Transcript(subject).of(deeds));
+/** Returns the result of each action, followed by all watch events. */
+export async function transcribe(
+  subject: ClusterSubject,
+  actions: readonly ClusterAction[],
+): Promise<string[]> {
+  return await subject.run(() => new Transcript(subject).of(actions));
 }
 
 class Transcript {
   readonly #signal = new AbortController().signal;
-  /** Copies of each object that were read or answered, newest first. */
+  /** The versions of each object received so far, newest first. */
   readonly #copies = new Map<string, ExternalDatabase[]>();
   readonly #secretCopies = new Map<string, StoredSecret[]>();
   readonly #uids = new Map<string, string>();
-  readonly #newest = new Map<string, { readonly told: string; readonly version: bigint }>();
+  readonly #newest = new Map<string, { readonly text: string; readonly version: bigint }>();
 
   constructor(private readonly s: ClusterSubject) {}
 
-  async of(deeds: readonly ClusterDeed[]): Promise<string[]> {
+  async of(actions: readonly ClusterAction[]): Promise<string[]> {
     const { cluster, secrets } = this.s;
-    const [resources, kept] = [await this.#versionOf(cluster), await this.#versionOf(secrets)];
+    const [resources, secretsVersion] = [await this.#versionOf(cluster), await this.#versionOf(secrets)];
     const lines: string[] = [];
-    for (const deed of deeds) {
-      lines.push(`${JSON.stringify(deed)} → ${await this.#outcome(deed)}`);
-      // A user's write answers nothing here: a read afterwards tells what it did.
-      if ("name" in deed && !deed.do.startsWith("secret") && deed.do !== "get") {
-        lines.push(`  ${await this.#outcome({ do: "get", name: deed.name })}`);
+    for (const action of actions) {
+      lines.push(`${JSON.stringify(action)} → ${await this.#outcome(action)}`);
+      // User actions return nothing, so read the object to see their result.
+      if ("name" in action && !action.do.startsWith("secret") && action.do !== "get") {
+        lines.push(`  ${await this.#outcome({ do: "get", name: action.name })}`);
       }
     }
-    lines.push("what the watch of resources told:");
-    for (const line of await this.#events(cluster, resources, (o) => this.#told(o))) lines.push(line);
-    lines.push("what the watch of Secrets told:");
-    for (const line of await this.#events(secrets, kept, (o) => this.#toldSecret(o))) lines.push(line);
+    lines.push("resource events:");
+    for (const line of await this.#events(cluster, resources, (o) => this.#describe(o))) lines.push(line);
+    lines.push("Secret events:");
+    for (const line of await this.#events(secrets, secretsVersion, (o) => this.#describeSecret(o))) {
+      lines.push(line);
+    }
     return lines;
   }
 
-  async #outcome(deed: ClusterDeed): Promise<string> {
+  async #outcome(action: ClusterAction): Promise<string> {
     try {
-      return await this.#do(deed);
+      return await this.#do(action);
     } catch (error) {
       if (!(error instanceof KubeError)) throw error;
       return `${error.kind} ${error.status ?? "-"}`;
     }
   }
 
-  async #do(deed: ClusterDeed): Promise<string> {
+  async #do(action: ClusterAction): Promise<string> {
     const { cluster, secrets, users, namespace } = this.s;
     const options = { signal: this.#signal };
-    switch (deed.do) {
+    switch (action.do) {
       case "create":
-        await users.create(deed.name, SPEC, deed.finalizers);
+        await users.create(action.name, SPEC, action.finalizers);
         return "done";
       case "edit":
-        await users.edit(deed.name, deed.spec);
+        await users.edit(action.name, action.spec);
         return "done";
       case "annotate":
-        await users.annotate(deed.name, { "example.com/note": deed.value });
+        await users.annotate(action.name, { "example.com/note": action.value });
         return "done";
       case "finalizers":
-        await users.finalizers(deed.name, deed.finalizers);
+        await users.finalizers(action.name, action.finalizers);
         return "done";
       case "wipe status":
-        await users.wipeStatus(deed.name);
+        await users.wipeStatus(action.name);
         return "done";
       case "delete":
-        await users.delete(deed.name);
+        await users.delete(action.name);
         return "done";
       case "get":
-        return this.#seen(await cluster.get({ namespace, name: deed.name }, options));
+        return this.#record(await cluster.get({ namespace, name: action.name }, options));
       case "list":
-        return await this.#list(cluster, deed.limit, (o) => this.#told(o));
+        return await this.#list(cluster, action.limit, (o) => this.#describe(o));
       case "add finalizer":
-        return await this.#patch(deed.name, deed.age, (o) => addFinalizer(o));
+        return await this.#patch(action.name, action.age, (o) => addFinalizer(o));
       case "remove finalizer":
-        return await this.#patch(deed.name, deed.age, (o) => removeFinalizer(o.metadata));
+        return await this.#patch(action.name, action.age, (o) => removeFinalizer(o.metadata));
       case "annotate patch":
-        return await this.#patch(deed.name, deed.age, ({ metadata }) => [
+        return await this.#patch(action.name, action.age, ({ metadata }) => [
           ...[testUid(metadata.uid), testVersion(metadata.resourceVersion)],
-          ...annotate(metadata, "example.com/note", deed.value),
+          ...annotate(metadata, "example.com/note", action.value),
         ]);
-      case "meddle": // what goes to one of the two must leave the other as it is
-        return await this.#meddle(deed.name, deed.through);
+      case "patch both": // A status patch must not change the main resource, and vice versa.
+        return await this.#patchBoth(action.name, action.through);
       case "status":
-        return await this.#writeStatus(deed);
+        return await this.#writeStatus(action);
       case "secret create": {
-        const labels = deed.labelled ? { [MANAGED_BY]: OPERATOR_NAME } : { other: "x" };
+        const labels = action.labeled ? { [MANAGED_BY]: OPERATOR_NAME } : { other: "x" };
         const data = { host: btoa("h") };
-        const metadata = { namespace, name: deed.name, labels };
-        return this.#seenSecret(await secrets.create({ metadata, type: "Opaque", data }, options));
+        const metadata = { namespace, name: action.name, labels };
+        return this.#recordSecret(await secrets.create({ metadata, type: "Opaque", data }, options));
       }
       case "secret patch":
-        return await this.#patchSecret(deed.name, deed.age, (s) => [
-          { op: "add", path: `/data/${deed.key}`, value: btoa(`${Object.keys(s.data ?? {}).length}`) },
+        return await this.#patchSecret(action.name, action.age, (s) => [
+          { op: "add", path: `/data/${action.key}`, value: btoa(`${Object.keys(s.data ?? {}).length}`) },
         ]);
       case "secret label":
-        return await this.#patchSecret(deed.name, deed.age, () => [
+        return await this.#patchSecret(action.name, action.age, () => [
           {
             op: "add",
             path: "/metadata/labels",
-            value: deed.labelled ? { [MANAGED_BY]: OPERATOR_NAME } : {},
+            value: action.labeled ? { [MANAGED_BY]: OPERATOR_NAME } : {},
           },
         ]);
       case "secret delete": {
-        const copy = this.#copy(this.#secretCopies, deed.name, deed.age);
+        const copy = this.#copy(this.#secretCopies, action.name, action.age);
         if (copy === undefined) return "no copy";
-        await secrets.delete({ namespace, name: deed.name }, copy.metadata.uid, options);
+        await secrets.delete({ namespace, name: action.name }, copy.metadata.uid, options);
         return "done";
       }
       case "secret get":
-        return this.#seenSecret(await secrets.get({ namespace, name: deed.name }, options));
+        return this.#recordSecret(await secrets.get({ namespace, name: action.name }, options));
       case "secret list":
-        return await this.#list(secrets, 10, (s) => this.#toldSecret(s));
+        return await this.#list(secrets, 10, (s) => this.#describeSecret(s));
     }
   }
 
@@ -165,39 +169,39 @@ class Transcript {
     const operations = copy && make(copy);
     if (operations === undefined) return "nothing to send";
     const { cluster, namespace } = this.s;
-    return this.#seen(await cluster.patch({ namespace, name }, operations, { signal: this.#signal }));
+    return this.#record(await cluster.patch({ namespace, name }, operations, { signal: this.#signal }));
   }
 
-  async #meddle(name: string, through: "status" | "object"): Promise<string> {
+  async #patchBoth(name: string, through: "status" | "object"): Promise<string> {
     const { cluster, namespace } = this.s;
     const options = { signal: this.#signal };
     const key = { namespace, name };
-    return this.#seen(
+    return this.#record(
       through === "status"
         ? await cluster.patchStatus(key, [
-          { op: "add", path: "/metadata/annotations", value: { "example.com/note": "meddled" } },
+          { op: "add", path: "/metadata/annotations", value: { "example.com/note": "ignored" } },
           { op: "replace", path: "/spec/sizeGb", value: 99 },
           { op: "add", path: "/status/account", value: "mine" },
         ], options)
         : await cluster.patch(key, [
-          { op: "add", path: "/status/account", value: "meddled" },
+          { op: "add", path: "/status/account", value: "ignored" },
           { op: "add", path: "/metadata/labels", value: { own: "x" } },
         ], options),
     );
   }
 
-  async #writeStatus(deed: ClusterDeed & { readonly do: "status" }): Promise<string> {
-    const copy = this.#copy(this.#copies, deed.name, deed.age);
+  async #writeStatus(action: ClusterAction & { readonly do: "status" }): Promise<string> {
+    const copy = this.#copy(this.#copies, action.name, action.age);
     if (copy === undefined) return "no copy";
-    const observed = deed.id === undefined
+    const observed = action.id === undefined
       ? undefined
       : { engine: copy.spec.engine, sizeGb: copy.spec.sizeGb };
-    const change = { state: "Available", providerId: deed.id, observed } as const;
-    const operations = patchStatus(copy, change, { resourceVersion: deed.version });
+    const change = { state: "Available", providerId: action.id, observed } as const;
+    const operations = patchStatus(copy, change, { resourceVersion: action.version });
     if (operations === undefined) return "nothing to send";
     const { cluster, namespace } = this.s;
-    const key = { namespace, name: deed.name };
-    return this.#seen(await cluster.patchStatus(key, operations, { signal: this.#signal }));
+    const key = { namespace, name: action.name };
+    return this.#record(await cluster.patchStatus(key, operations, { signal: this.#signal }));
   }
 
   async #patchSecret(
@@ -210,21 +214,26 @@ class Transcript {
     const { secrets, namespace } = this.s;
     const tests = [testUid(copy.metadata.uid), testVersion(copy.metadata.resourceVersion)];
     const operations = [...tests, ...make(copy)];
-    return this.#seenSecret(await secrets.patch({ namespace, name }, operations, { signal: this.#signal }));
+    return this.#recordSecret(await secrets.patch({ namespace, name }, operations, { signal: this.#signal }));
   }
 
-  async #list<T extends Watched>(source: Source<T>, limit: number, told: (o: T) => string): Promise<string> {
+  async #list<T extends Watched>(
+    source: Source<T>,
+    limit: number,
+    describe: (o: T) => string,
+  ): Promise<string> {
     const items: T[] = [];
     let continueToken: string | undefined;
     let pages = 0;
     do {
       const { namespace } = this.s;
       const page = await source.list({ namespace, limit, continueToken, signal: this.#signal });
-      if (this.s.pages && page.items.length > limit) throw new Error("A page is longer than was asked");
+      if (page.items.length > limit) throw new Error("A page exceeds the requested limit");
       items.push(...page.items);
       continueToken = page.continueToken;
     } while (continueToken !== undefined && ++pages < 10);
-    return items.sort((a, b) => a.metadata.name < b.metadata.name ? -1 : 1).map(told).join(" | ") || "none";
+    return items.sort((a, b) => a.metadata.name < b.metadata.name ? -1 : 1).map(describe).join(" | ") ||
+      "none";
   }
 
   async #versionOf<T extends Watched>(source: Source<T>): Promise<string> {
@@ -234,7 +243,7 @@ class Transcript {
   async #events<T extends Watched>(
     source: Source<T>,
     resourceVersion: string,
-    told: (o: T) => string,
+    describe: (o: T) => string,
   ): Promise<string[]> {
     const { namespace } = this.s;
     const lines: string[] = [];
@@ -249,9 +258,9 @@ class Transcript {
     for await (const event of watch) {
       if (event.type === "BOOKMARK") continue;
       const version = BigInt(event.object.metadata.resourceVersion);
-      const text = told(event.object);
+      const text = describe(event.object);
       const { uid } = event.object.metadata;
-      // Only its managedFields have changed, which no model knows.
+      // Skip events that only change managedFields, which the fake does not implement.
       if (event.type !== "MODIFIED" || known.get(uid) !== text) {
         lines.push(`  ${event.type} ${text}${version > last ? "" : " OUT OF ORDER"}`);
       }
@@ -265,33 +274,33 @@ class Transcript {
     return copies.get(name)?.[age];
   }
 
-  #seen(object: ExternalDatabase): string {
+  #record(object: ExternalDatabase): string {
     const { name, resourceVersion } = object.metadata;
     const known = this.#copies.get(name) ?? [];
     if (known[0]?.metadata.resourceVersion !== resourceVersion) this.#copies.set(name, [object, ...known]);
-    const told = this.#told(object);
-    return `${told}${this.#moved(object, told)}`;
+    const text = this.#describe(object);
+    return text + this.#versionChange(object, text);
   }
 
-  #seenSecret(secret: StoredSecret): string {
+  #recordSecret(secret: StoredSecret): string {
     const { name, resourceVersion } = secret.metadata;
     const known = this.#secretCopies.get(name) ?? [];
     if (known[0]?.metadata.resourceVersion !== resourceVersion) {
       this.#secretCopies.set(name, [secret, ...known]);
     }
-    return this.#toldSecret(secret);
+    return this.#describeSecret(secret);
   }
 
-  /** Whether what is told anew has a newer version too; a real API server also moves it where only managedFields change. */
-  #moved({ metadata: { uid, resourceVersion } }: ExternalDatabase, told: string): string {
+  /** Checks that changed content has a newer version. Unchanged content may too, because of managedFields. */
+  #versionChange({ metadata: { uid, resourceVersion } }: ExternalDatabase, text: string): string {
     const known = this.#newest.get(uid);
     const version = BigInt(resourceVersion);
-    if (known?.told === told) return "";
-    this.#newest.set(uid, { told, version });
+    if (known?.text === text) return "";
+    this.#newest.set(uid, { text, version });
     return known === undefined || version > known.version ? " new" : " NOT NEWER";
   }
 
-  #told({ metadata, spec, status }: ExternalDatabase): string {
+  #describe({ metadata, spec, status }: ExternalDatabase): string {
     const { name, uid, generation, finalizers, annotations, labels, deletionTimestamp, creationTimestamp } =
       metadata;
     return JSON.stringify({
@@ -301,7 +310,7 @@ class Transcript {
     });
   }
 
-  #toldSecret({ metadata, data, type }: StoredSecret): string {
+  #describeSecret({ metadata, data, type }: StoredSecret): string {
     const { name, uid, labels } = metadata;
     return JSON.stringify({
       name,
@@ -319,7 +328,7 @@ class Transcript {
   }
 }
 
-/** What a time looks like: API servers tell whole seconds. */
+/** Reduces a timestamp to its format. */
 function shape(time: string | undefined): string | undefined {
   return time?.replace(/\d/g, "9");
 }

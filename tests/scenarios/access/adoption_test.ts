@@ -67,10 +67,10 @@ Deno.test("a missing adopted database is reported and never recreated", () =>
 
 for (
   const [label, fault] of [
-    ["succeeds without a response", { answer: "lost", effect: "done" }],
-    ["is lost without effect", { answer: "lost", effect: "none" }],
-    ["takes effect late", { answer: "lost", effect: "late" }],
-    ["is refused as busy", { answer: { status: 409, code: "InvalidState", message: "busy" } }],
+    ["succeeds without a response", { response: "lost", effect: "done" }],
+    ["is lost without effect", { response: "lost", effect: "none" }],
+    ["takes effect late", { response: "lost", effect: "late" }],
+    ["is refused as busy", { response: { status: 409, code: "InvalidState", message: "busy" } }],
   ] as const
 ) {
   Deno.test(`an adoption completes exactly once if its tag write ${label}`, () =>
@@ -175,7 +175,7 @@ Deno.test("changing spec.providerId during an adoption releases the first databa
       verbs: ["get"],
       skip: 1,
       id: one,
-      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "later" } },
     });
     world.cluster.create("default", "orders", { providerId: one });
     await world.waitFor(() => world.cloud.get(one)?.tags[TAG.uid] !== undefined, 30_000, 10);
@@ -229,7 +229,7 @@ Deno.test("unsetting spec.providerId resolves the conflict with the created data
 for (const effect of ["done", "late", "none"] as const) {
   Deno.test(`a create with a lost response (effect: ${effect}) is resolved before an adoption starts`, () =>
     inWorld({ latencyMs: 2_000 }, async (world) => {
-      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
       world.start({ allowAdoption: effect === "none" });
       const { other } = await setProviderIdDuringCreate(world);
       await world.waitFor(() => {
@@ -243,7 +243,7 @@ for (const effect of ["done", "late", "none"] as const) {
 
   Deno.test(`deletion cleans up a create with a lost response (effect: ${effect}) even if spec.providerId is set`, () =>
     inWorld({ latencyMs: 2_000 }, async (world) => {
-      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
       world.start();
       const { other } = await setProviderIdDuringCreate(world);
       await world.delete("orders", 4 * POLL_INTERVAL);
@@ -277,10 +277,10 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
         const db = world.cloud.insert({ state: "Available", tags: {}, endpoint: "db.example:5432" });
         world.start({ allowAdoption: true });
         await world.run(1_000);
-        if (lost === "tag write") world.cloud.faults.loseAnswer("modify", 1);
+        if (lost === "tag write") world.cloud.faults.loseResponse("modify", 1);
         world.cluster.create("default", "orders", { providerId: db.id, deletionPolicy });
         await world.waitFor(() => world.cloud.get(db.id)?.tags[TAG.uid] !== undefined, 5_000, 5);
-        if (lost === "verifying read") world.cloud.faults.loseAnswer("get", 1);
+        if (lost === "verifying read") world.cloud.faults.loseResponse("get", 1);
         await world.delete("orders", 200_000);
         const left = world.cloud.get(db.id);
         if (deletionPolicy === "Delete") assertEquals(left, undefined, "S2");

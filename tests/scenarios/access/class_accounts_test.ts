@@ -16,21 +16,25 @@ Deno.test("rotated class credentials are used immediately, even during backoff",
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     accounts.tokens.set("gold", "first");
-    classes.write(OWN_NAMESPACE, "gold-token", { token: "first" });
+    classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "first" });
     classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold-token" } });
     accounts.start();
     await provision(world, "a", { className: "gold" });
-    assertEquals(classes.followed, [`${OWN_NAMESPACE}/gold-token`], "only the referenced Secret is watched");
+    assertEquals(
+      classes.watchedSecrets,
+      [`${OWN_NAMESPACE}/gold-token`],
+      "only the referenced Secret is watched",
+    );
     accounts.tokens.set("gold", "second");
     world.cluster.create("default", "b", { className: "gold" });
     await world.waitFor(() => world.condition("b", "Synced").startsWith("False"), 200_000);
     await world.waitFor(() => classes.condition("gold", "Ready") === "False/Unauthorized", 200_000);
     await world.run(60_000); // Let the backoff grow.
-    classes.write(OWN_NAMESPACE, "gold-token", { token: "second" });
+    classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "second" });
     await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 10_000);
     await world.waitFor(() => accounts.names("gold").length === 2, 5_000);
     await world.available("a", "b");
-    classes.erase(OWN_NAMESPACE, "gold-token");
+    classes.deleteSecret(OWN_NAMESPACE, "gold-token");
     await world.waitFor(() => classes.condition("gold", "Ready") === "False/CredentialsMissing", 10_000);
     await world.run(20_000);
     assertEquals(accounts.names("gold"), ["a", "b"], "missing credentials must not affect databases");

@@ -116,7 +116,7 @@ Deno.test("the password works after the create response is lost", () =>
   inWorld({ clientTokens: false }, async (world) => {
     world.start();
     world.cloud.faults.add(
-      { verbs: ["create"], times: 1, fault: { answer: "lost", effect: "done" } },
+      { verbs: ["create"], times: 1, fault: { response: "lost", effect: "done" } },
     );
     await provisionWithSecret(world);
     assert(logsIn(world));
@@ -335,7 +335,7 @@ Deno.test("a password change with a lost response is retried only after it can n
     await provisionWithSecret(world);
     const sent: number[] = [];
     world.cloud.faults.add(
-      { verbs: ["modify"], times: 2, fault: { answer: "lost", effect: "done" } },
+      { verbs: ["modify"], times: 2, fault: { response: "lost", effect: "done" } },
     );
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.available("orders");
@@ -454,7 +454,7 @@ for (const paused of [false, true]) {
         world.cluster.setStatus("default", "orders", status);
         if (paused) world.cluster.edit("default", "orders", { paused: true });
         const denied = { status: 403, code: "Forbidden", message: "no" };
-        const end = world.cloud.faults.add({ verbs: ["info"], fault: { answer: denied, effect: "none" } });
+        const end = world.cloud.faults.add({ verbs: ["info"], fault: { response: denied, effect: "none" } });
         world.start();
         for (let i = 0; i < 100; i++) {
           await world.run(POLL_INTERVAL / 50);

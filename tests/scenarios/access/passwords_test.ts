@@ -46,8 +46,8 @@ function rotate(world: World): void {
 }
 
 test("a refused rotation leaves the old password published", async (world, { id, password }) => {
-  const answer = { status: 400, code: "InvalidParameter", message: "refused" };
-  world.cloud.faults.add({ verbs: ["modify"], fault: { answer, effect: "none" } });
+  const response = { status: 400, code: "InvalidParameter", message: "refused" };
+  world.cloud.faults.add({ verbs: ["modify"], fault: { response, effect: "none" } });
   rotate(world);
   await world.run(5 * MINUTE);
   assertEquals(published(world), password);

@@ -81,7 +81,7 @@ Deno.test("nothing is recreated or finalized while the account cannot be verifie
     world.start();
     await fleet(world, 2, { pollInterval: "10s" });
     const mark = world.cloud.ledger.mark();
-    const endFault = world.cloud.faults.add({ verbs: ["info"], fault: { answer: "lost", effect: "none" } });
+    const endFault = world.cloud.faults.add({ verbs: ["info"], fault: { response: "lost", effect: "none" } });
     world.cloud.configure({ account: "another" });
     await world.run(60_000);
     world.cluster.delete("default", "db-001");
@@ -117,7 +117,7 @@ Deno.test("a copy in another account is not recorded if the account changes betw
     await world.run(30);
     world.cloud.configure({ account });
     const down = { status: 503, code: "Unavailable", message: "down" };
-    world.cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: { answer: down, effect: "none" } });
+    world.cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: { response: down, effect: "none" } });
     await world.run(POLL_INTERVAL);
     assert(
       ledger.calls({ since: mark }).filter((c) => c.verb === "get").length > 1,
@@ -183,7 +183,7 @@ Deno.test("a wiped status during a brief account change does not cause a duplica
     first.crash();
     const down = world.cloud.faults.add({
       verbs: ["list"],
-      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "later" } },
     });
     world.start();
     await world.run(70_000);
@@ -209,7 +209,7 @@ Deno.test("a wiped status during a brief account change does not skip the retain
     first.crash();
     const down = world.cloud.faults.add({
       verbs: ["list"],
-      fault: { answer: { status: 503, code: "Unavailable", message: "later" } },
+      fault: { response: { status: 503, code: "Unavailable", message: "later" } },
     });
     world.start();
     await world.run(71_000);

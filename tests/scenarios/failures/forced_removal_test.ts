@@ -177,7 +177,7 @@ for (const { label, settings } of CLOUDS) {
     for (const lost of [false, true]) {
       for (let ms = 0; ms < 120; ms += 3) {
         await inWorld({ ...settings, latencyMs: 40 }, async (world) => {
-          if (lost) world.cloud.faults.loseAnswer("create");
+          if (lost) world.cloud.faults.loseResponse("create");
           const { process, recorded } = await vanishAfter(world, ms);
           if (recorded !== undefined) return;
           await world.run(180_000);
@@ -363,7 +363,7 @@ Deno.test("a database is not deleted because a stale list omitted its resource",
 Deno.test("cleanup after a vanished resource stops if the database loses its UID tag", () =>
   inWorld({ latencyMs: 40 }, async (world) => {
     const unavailable = { status: 503, code: "Unavailable", message: "Service unavailable" };
-    world.cloud.faults.add({ verbs: ["delete"], forMs: 60_000, fault: { answer: unavailable } });
+    world.cloud.faults.add({ verbs: ["delete"], forMs: 60_000, fault: { response: unavailable } });
     const { process, recorded } = await vanishAfter(world, 30);
     assertEquals(recorded, undefined);
     await world.run(20_000);
@@ -422,10 +422,10 @@ for (const vanishes of [true, false]) {
     () =>
       inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
         const down = { status: 503, code: "Unavailable", message: "down" };
-        world.cloud.faults.loseAnswer("create");
+        world.cloud.faults.loseResponse("create");
         const process = world.start({ pollIntervalMs: 30_000 });
         await world.run(1_000);
-        const end = world.cloud.faults.add({ verbs: ["list"], fault: { answer: down, effect: "none" } });
+        const end = world.cloud.faults.add({ verbs: ["list"], fault: { response: down, effect: "none" } });
         world.cluster.create("default", "orders");
         await world.waitFor(() => world.cloud.databases().length > 0, 60_000, 1);
         await world.run(1_000);

@@ -6,7 +6,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -37,15 +37,15 @@ function hideDatabases(world: World, byId: boolean): () => void {
 /** Faults that make an account look empty. Each returns a function that ends the fault. */
 const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void>> = {
   "404 for every database": (world) =>
-    world.cloud.faults.add({ verbs: ["get", "modify", "delete"], fault: { answer: REFUSALS.notFound } }),
+    world.cloud.faults.add({ verbs: ["get", "modify", "delete"], fault: { response: API_ERRORS.notFound } }),
   "404 for every database while lists fail": (world) => {
-    const gets = world.cloud.faults.add({ verbs: ["get"], fault: { answer: REFUSALS.notFound } });
+    const gets = world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
     // Lookups by UID succeed and find nothing. The bulk list fails, so it cannot count the missing databases.
     for (const { metadata: { uid }, status } of world.cluster.all()) {
       world.cloud.edit(status!.providerId!, { tags: {} });
       world.cloud.faults.add({ verbs: ["list"], uid, fault: {} });
     }
-    world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.unavailable } });
+    world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
     return () => {
       gets();
       world.cloud.faults.clear();
@@ -234,7 +234,7 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
     await world.available(...Array.from({ length: 10 }, (_, n) => `db-${n}`));
     world.cloud.settings.provisionFailures = 1;
     // The delete request has no effect and its response is lost.
-    world.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { answer: "lost", effect: "none" } });
+    world.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { response: "lost", effect: "none" } });
     world.cluster.create("default", "orders");
     await world.waitFor(() => world.cloud.ledger.calls({ verb: "delete" }).length > 0, 60_000, 10);
     world.cloud.settings.provisionFailures = 0;
@@ -246,7 +246,7 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
     // Temporarily hide every database in the account.
     const blind = world.cloud.faults.add({
       verbs: ["get"],
-      fault: { answer: { status: 404, code: "NotFound", message: "no such database" } },
+      fault: { response: { status: 404, code: "NotFound", message: "no such database" } },
     });
     const moved = world.cloud.databases();
     for (const d of moved) Object.assign(d, { account: "elsewhere" });

@@ -5,18 +5,18 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
-import { type Fault, REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
-  "401": { fault: { answer: REFUSALS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
-  "403": { fault: { answer: REFUSALS.forbidden, effect: "none" }, reason: "Unauthorized" },
-  "500": { fault: { answer: REFUSALS.internalError, effect: "none" }, reason: "ObserveFailed" },
-  "503": { fault: { answer: REFUSALS.unavailable, effect: "none" }, reason: "ObserveFailed" },
-  "timeouts": { fault: { answer: "stall", effect: "none" }, reason: "ObserveFailed" },
-  "broken connections": { fault: { answer: "lost", effect: "none" }, reason: "ObserveFailed" },
+  "401": { fault: { response: API_ERRORS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
+  "403": { fault: { response: API_ERRORS.forbidden, effect: "none" }, reason: "Unauthorized" },
+  "500": { fault: { response: API_ERRORS.internalError, effect: "none" }, reason: "ObserveFailed" },
+  "503": { fault: { response: API_ERRORS.unavailable, effect: "none" }, reason: "ObserveFailed" },
+  "timeouts": { fault: { response: "stall", effect: "none" }, reason: "ObserveFailed" },
+  "broken connections": { fault: { response: "lost", effect: "none" }, reason: "ObserveFailed" },
 };
 
 for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
@@ -58,7 +58,7 @@ Deno.test("both conditions become Unknown when throttling blocks three polls", (
   inWorld({}, async (world) => {
     world.start({ pollIntervalMs: 60_000 });
     await provision(world, "orders");
-    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 290 }, 1);
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 290 }, 1);
     const before = world.cluster.writes.length;
     const reported = () => (["Ready", "Synced"] as const).map((type) => world.condition("orders", type));
     await world.waitFor(() => reported()[0] === "Unknown/ProviderUnavailable", 5 * MINUTE);
@@ -71,7 +71,7 @@ Deno.test("Ready stays True for three of the resource's own poll intervals", () 
   inWorld({}, async (world) => {
     world.start({ pollIntervalMs: 60_000 });
     await provision(world, "orders", { pollInterval: "10m" });
-    const endFault = world.cloud.faults.outage(REFUSALS.unavailable);
+    const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     await world.run(25 * MINUTE);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
     assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
@@ -99,7 +99,7 @@ Deno.test("a restart during an outage keeps Synced Unknown and preserves the end
     const first = world.start({ pollIntervalMs: 60_000 });
     await provision(world);
     const { endpoint } = world.get("orders")!.status!;
-    const endFault = world.cloud.faults.outage(REFUSALS.forbidden);
+    const endFault = world.cloud.faults.outage(API_ERRORS.forbidden);
     await world.reaches("orders", "Synced", "Unknown/Unauthorized", 5 * MINUTE);
     first.crash();
     const events = world.events.length;
@@ -124,7 +124,7 @@ Deno.test("a single failed list causes no status write", () =>
     await provision(world);
     const { resourceVersion } = world.get("orders")!.metadata;
     for (let n = 0; n < 5; n++) {
-      world.cloud.faults.refuse("list", REFUSALS.unavailable, 1);
+      world.cloud.faults.refuse("list", API_ERRORS.unavailable, 1);
       await world.run(1.2 * POLL_INTERVAL);
     }
     assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
@@ -135,7 +135,7 @@ Deno.test("a 429 with Retry-After pauses the whole account, and work resumes aft
     world.start();
     await fleet(world, 20);
     await world.run(MINUTE);
-    world.cloud.faults.refuse("modify", { ...REFUSALS.throttled, retryAfterSeconds: 40 }, 1);
+    world.cloud.faults.refuse("modify", { ...API_ERRORS.throttled, retryAfterSeconds: 40 }, 1);
     const names = world.cluster.all().map((o) => o.metadata.name);
     world.cluster.edit("default", names[0]!, { sizeGb: 50 });
     await world.run(1_000);
@@ -267,7 +267,7 @@ Deno.test("no database is treated as missing while a list contains an item witho
 Deno.test("a lookup that finds an unreadable database is retried and creates nothing", () =>
   inWorld({}, async (world) => {
     const bad = new Map<string, UnreadableDatabase>();
-    const endFault = world.cloud.faults.add({ verbs: ["create"], fault: { answer: "lost" } });
+    const endFault = world.cloud.faults.add({ verbs: ["create"], fault: { response: "lost" } });
     const first = world.start({ provider: withUnreadable(world, bad) });
     world.cluster.create("default", "orders");
     await world.waitFor(() => world.cloud.databases().length === 1);

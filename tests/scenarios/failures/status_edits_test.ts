@@ -123,7 +123,7 @@ for (const lost of [false, true]) {
     `ownership is checked again before a delayed write of the ID (create response lost: ${lost})`,
     () =>
       inWorld({}, async (world) => {
-        if (lost) world.cloud.faults.loseAnswer("create");
+        if (lost) world.cloud.faults.loseResponse("create");
         world.start();
         await world.run(1_000);
         let refused = 0;
@@ -481,7 +481,7 @@ for (const how of ["lost", "console"] as const) {
       await world.run(1_000);
       await provision(world);
       const id = world.get("orders")!.status!.providerId!;
-      if (how === "lost") world.cloud.faults.loseAnswer("delete");
+      if (how === "lost") world.cloud.faults.loseResponse("delete");
       else world.cloud.edit(id, { state: "Deleting" });
       world.cluster.delete("default", "orders");
       await world.waitFor(() => world.cloud.get(id)?.state === "Deleting", 20_000);
@@ -504,7 +504,7 @@ for (const clientTokens of [true, false]) {
       await world.run(1_000);
       world.cluster.create("default", "orders");
       await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { answer: NOT_FOUND } });
+      const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
       await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
       endFault();
       world.cluster.setStatus("default", "orders", {});
@@ -520,7 +520,7 @@ Deno.test("a status wipe after a stale 404 during deletion leaves no database", 
     await world.run(1_000);
     world.cluster.create("default", "orders");
     await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-    const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { answer: NOT_FOUND } });
+    const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
     world.cluster.delete("default", "orders");
     await world.run(1_500);
     endFault();

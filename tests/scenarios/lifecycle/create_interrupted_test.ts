@@ -45,7 +45,7 @@ for (const clientTokens of [true, false]) {
 async function callsOfOneCreate(settings: Partial<CloudSettings>, recovering = false): Promise<number> {
   let length = 0;
   await inWorld(settings, async (world) => {
-    if (recovering) world.cloud.faults.loseAnswer("create");
+    if (recovering) world.cloud.faults.loseResponse("create");
     let process = startWithCrashPoint(world);
     world.cluster.create("default", "orders");
     if (recovering) {
@@ -114,7 +114,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
     assert(length > 5, `only ${length} calls`);
     for (let at = 0; at < length; at++) {
       await inWorld(settings, async (world) => {
-        world.cloud.faults.loseAnswer("create");
+        world.cloud.faults.loseResponse("create");
         const probe = startWithCrashPoint(world);
         world.cluster.create("default", "orders");
         await world.waitFor(() => probe.calls.includes("cloud.create"));
@@ -137,7 +137,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
       await inWorld(settings, async (world) => {
         world.start();
         const { faults } = world.cloud;
-        if (first === "done") faults.loseAnswer("create");
+        if (first === "done") faults.loseResponse("create");
         else faults.lateEffect("create", 1, first as number);
         faults.lateEffect("create", 3, second as number);
         world.cluster.create("default", "orders");
@@ -170,8 +170,8 @@ for (const clientTokens of [true, false]) {
   const label = `${clientTokens ? "with" : "without"} client tokens`;
   Deno.test(`fifty creates interrupted by a crash result in fifty databases (${label})`, () =>
     inWorld({ clientTokens, readLagMs: 5_000, tokenMemoryMs: 1 }, async (world) => {
-      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { answer: "lost", effect: "done" } });
-      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { answer: "lost", effect: "none" } });
+      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { response: "lost", effect: "done" } });
+      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { response: "lost", effect: "none" } });
       const first = world.start();
       const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
       for (const name of names) world.cluster.create("default", name);
@@ -219,7 +219,7 @@ Deno.test("a spec edit after a lost create response causes an update, not a seco
   for (const clientTokens of [true, false]) {
     await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {
       world.start();
-      world.cloud.faults.loseAnswer("create");
+      world.cloud.faults.loseResponse("create");
       world.cluster.create("default", "orders");
       await world.run(300);
       world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -234,7 +234,7 @@ Deno.test("a spec edit after a lost create response causes an update, not a seco
 Deno.test("a client token whose database was deleted is replaced by starting a new incarnation", () =>
   inWorld({ readLagMs: 5_000 }, async (world) => {
     const first = world.start();
-    world.cloud.faults.loseAnswer("create");
+    world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(200);
     first.crash();
@@ -249,7 +249,7 @@ Deno.test("a client token whose database was deleted is replaced by starting a n
 Deno.test("a discovered database that is being deleted is not recorded", () =>
   inWorld({ deleteMs: 60_000, clientTokens: true }, async (world) => {
     const first = world.start();
-    world.cloud.faults.loseAnswer("create");
+    world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(200);
     first.crash();
@@ -289,7 +289,7 @@ Deno.test("two operators without leader election create one database per resourc
 Deno.test("an edited resource gets a new database if its unrecorded database was deleted", () =>
   inWorld({ readLagMs: 5_000 }, async (world) => {
     const first = world.start();
-    world.cloud.faults.loseAnswer("create");
+    world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(200);
     first.crash();
@@ -326,7 +326,7 @@ Deno.test("a standby starts its consistency window when it becomes the leader", 
     });
     await world.run(600_000);
     const first = world.start();
-    cloud.faults.loseAnswer("create");
+    cloud.faults.loseResponse("create");
     cluster.create("default", "orders");
     await world.waitFor(() => cloud.ledger.createEffects().length === 1, 10_000);
     first.crash();

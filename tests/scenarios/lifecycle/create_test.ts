@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
@@ -132,7 +132,7 @@ Deno.test("permission, quota and availability errors are reported and retried un
   ) {
     await inWorld({}, async (world) => {
       world.start();
-      world.cloud.faults.add({ verbs: ["create"], forMs: 120_000, fault: { answer: refusal } });
+      world.cloud.faults.add({ verbs: ["create"], forMs: 120_000, fault: { response: refusal } });
       world.cluster.create("default", "orders");
       await world.run(60_000);
       assertEquals(world.condition("orders", "Synced"), `False/${reason}`);
@@ -220,7 +220,7 @@ Deno.test("the ID is recorded within seconds even if the account is throttled", 
     world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 4_000 } });
     world.cluster.create("default", "orders", {});
     await world.run(1_000);
-    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 240 }, 1);
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
     operator.poller.requestPoll();
     await world.run(2_000);
     assert(operator.limiter.pauses > 0, "the account must be paused during the create");
@@ -233,7 +233,7 @@ Deno.test("the ID is recorded within seconds even if the account identity check 
   inWorld({ latencyMs: 500 }, async (world) => {
     world.start({ pollIntervalMs: 60_000 });
     await world.run(10_000);
-    world.cloud.faults.add({ verbs: ["info"], fault: { answer: "stall", effect: "none" } });
+    world.cloud.faults.add({ verbs: ["info"], fault: { response: "stall", effect: "none" } });
     world.cluster.create("default", "orders", {});
     await recorded(world, "orders", 12_000);
   }));
@@ -245,7 +245,7 @@ Deno.test("graceful shutdown records the ID even if the account is throttled", (
     world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 2_500 } });
     world.cluster.create("default", "orders", {});
     await world.run(1_000);
-    world.cloud.faults.refuse("list", { ...REFUSALS.throttled, retryAfterSeconds: 240 }, 1);
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
     process.operator.poller.requestPoll();
     await world.run(1_000);
     await process.stop();
@@ -313,8 +313,8 @@ function tries(world: World): number {
 Deno.test("every create attempt uses the same client token, across failures, edits and restarts", () =>
   inWorld({ effectBoundMs: 2_000, readLagMs: 1_000 }, async (world) => {
     const first = world.start();
-    world.cloud.faults.refuse("create", REFUSALS.unavailable, 2);
-    world.cloud.faults.add({ verbs: ["create"], times: 2, fault: { answer: "lost", effect: "none" } });
+    world.cloud.faults.refuse("create", API_ERRORS.unavailable, 2);
+    world.cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
     world.cluster.create("default", "orders");
     await world.run(1_000);
     world.cluster.edit("default", "orders", { sizeGb: 50 });

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin, startWithCrashPoint } from "../../support/crash_points.ts";
 import { message, provision } from "../../support/fleet.ts";
@@ -16,9 +16,9 @@ import { inWorld } from "../../support/world.ts";
 for (
   const [label, refusal] of [
     ["rejected", { status: 400, code: "InvalidParameter", message: "bad version" }],
-    ["forbidden", REFUSALS.forbidden],
-    ["revoked", REFUSALS.unauthenticated],
-    ["throttled", REFUSALS.throttled],
+    ["forbidden", API_ERRORS.forbidden],
+    ["revoked", API_ERRORS.unauthenticated],
+    ["throttled", API_ERRORS.throttled],
   ] as const
 ) {
   Deno.test(`the finalizer is removed immediately if every create was refused (${label})`, () =>
@@ -41,7 +41,7 @@ Deno.test("after a restart, deletion waits until a lookup confirms that no datab
     await world.run(500);
     const endFault = world.cloud.faults.add({
       verbs: ["create", "list", "get"],
-      fault: { answer: REFUSALS.forbidden },
+      fault: { response: API_ERRORS.forbidden },
     });
     world.cluster.create("default", "orders");
     await world.run(5_000);
@@ -79,7 +79,7 @@ for (const clientTokens of [true, false]) {
         await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
           world.start();
           await world.run(60_000);
-          world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+          world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
           world.cluster.create("default", "orders");
           await world.run(100);
           const sent = world.cloud.ledger.calls({ verb: "create" })[0]!.answeredAt!;
@@ -102,7 +102,7 @@ for (const clientTokens of [true, false]) {
             world.cloud.faults.add({
               verbs: ["create"],
               times: 1,
-              fault: { answer: "lost", effect: "late", delayMs },
+              fault: { response: "lost", effect: "late", delayMs },
             });
             world.cluster.create("default", "orders");
             await world.run(100);
@@ -202,7 +202,7 @@ Deno.test("a failing delete keeps the finalizer and reports the error", () =>
   withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
     world.start();
     await provision(world);
-    world.cloud.faults.refuse("delete", REFUSALS.internalError, 5);
+    world.cloud.faults.refuse("delete", API_ERRORS.internalError, 5);
     world.cluster.delete("default", "orders");
     await world.run(3_000);
     assertEquals(world.condition("orders", "Synced"), "False/DeleteFailed");
@@ -219,7 +219,7 @@ Deno.test("deletion finishes despite repeated lost responses", async () => {
     await withFinalizerCheck({}, async (world) => {
       world.start();
       await provision(world);
-      world.cloud.faults.add({ verbs: ["delete"], times: 3, fault: { answer: "lost", effect } });
+      world.cloud.faults.add({ verbs: ["delete"], times: 3, fault: { response: "lost", effect } });
       await world.delete("orders", 90_000);
       await assertNothingLeft(world, effect);
       assertWithin(world, { writes: 14, calls: 80, mutations: 6 }, effect);
@@ -230,7 +230,7 @@ Deno.test("deletion finishes despite repeated lost responses", async () => {
 Deno.test("deletion polls an unrecorded, provisioning database with backoff", () =>
   withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
     const first = world.start();
-    world.cloud.faults.loseAnswer("create");
+    world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(100);
     first.crash();
@@ -250,7 +250,7 @@ Deno.test("deletion survives outages of the provider and the API server", async 
         world.cluster.delete("default", "orders");
         await world.run(beforeMs);
         const until = world.clock.monotonic() + 600_000;
-        if (cloud) world.cloud.faults.outage(REFUSALS.unavailable, 600_000);
+        if (cloud) world.cloud.faults.outage(API_ERRORS.unavailable, 600_000);
         if (kube) {
           world.cluster.fault = ({ verb, phase }) => {
             if (verb !== "watch" && phase === "before" && world.clock.monotonic() < until) {

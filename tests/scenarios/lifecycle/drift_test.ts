@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
@@ -217,7 +217,7 @@ Deno.test("a short pollInterval works after a restart even if lists fail", () =>
     const first = world.start();
     await provision(world, "orders", { pollInterval: "10s" });
     await first.stop();
-    world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.forbidden } });
+    world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.forbidden } });
     world.start();
     await world.run(60_000);
     world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 35 });

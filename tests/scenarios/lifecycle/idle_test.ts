@@ -9,7 +9,7 @@ import { ANNOTATION, FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { Operator } from "../../../src/controller/manager.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -175,12 +175,12 @@ const WAKE_TRIGGERS: Readonly<
     1.5 * POLL_INTERVAL,
   ],
   "an outage": [
-    (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+    (w) => void w.cloud.faults.outage(API_ERRORS.forbidden),
     (w) => w.condition("orders", "Synced") === "Unknown/Unauthorized",
     1.5 * POLL_INTERVAL,
   ],
   "a long outage": [
-    (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+    (w) => void w.cloud.faults.outage(API_ERRORS.forbidden),
     (w) => w.condition("orders", "Ready") === "Unknown/ProviderUnavailable",
     3.5 * POLL_INTERVAL,
   ],
@@ -223,7 +223,7 @@ const HIBERNATION_BLOCKERS: Readonly<Record<string, (world: World) => void>> = {
   "a custom poll interval": (w) => w.cluster.edit("default", "orders", { pollInterval: "1m" }),
   "a pause": (w) => w.cluster.edit("default", "orders", { paused: true }),
   "reported drift": (w) => w.cluster.edit("default", "orders", { driftPolicy: "Report", sizeGb: 50 }),
-  "an outage": (w) => void w.cloud.faults.outage(REFUSALS.forbidden),
+  "an outage": (w) => void w.cloud.faults.outage(API_ERRORS.forbidden),
 };
 
 for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
@@ -290,7 +290,7 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 30);
     await world.available("orders");
     // Pause the account for five minutes. No call fails during the pause.
-    world.cloud.faults.refuse("get", { ...REFUSALS.throttled, retryAfterSeconds: 600 });
+    world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
   }));

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
@@ -49,7 +49,7 @@ Deno.test("deleting the CRD retains databases that are being created or updated"
     world.cluster.create("default", "provisioning");
     await world.run(2_000);
     world.cluster.edit("default", "changed", { sizeGb: 60 });
-    world.cloud.faults.loseAnswer("create");
+    world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "lost");
     await world.run(150);
     world.cluster.create("default", "creating");
@@ -129,7 +129,7 @@ Deno.test("Retain waits for a create with a lost response and tags the resulting
       await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {
         world.start();
         await world.run(60_000);
-        world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { answer: "lost", effect } });
+        world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
         world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
         await world.run(100);
         const { uid } = world.get("orders")!.metadata;
@@ -158,7 +158,7 @@ Deno.test("the abandon annotation removes the finalizer immediately in any state
         world.cluster.delete("default", "orders");
         await world.run(10_000);
       }
-      if (state === "cloud down" || state === "never read") world.cloud.faults.outage(REFUSALS.unavailable);
+      if (state === "cloud down" || state === "never read") world.cloud.faults.outage(API_ERRORS.unavailable);
       if (state === "never read") {
         first.crash();
         world.start();

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
@@ -216,7 +216,7 @@ Deno.test("an edit that is reverted before it is sent causes no update", () =>
   inWorld({}, async (world) => {
     world.start();
     await provision(world);
-    world.cloud.faults.outage(REFUSALS.unavailable, 20_000);
+    world.cloud.faults.outage(API_ERRORS.unavailable, 20_000);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(10_000);
     world.cluster.edit("default", "orders", { sizeGb: 20 });
@@ -227,11 +227,11 @@ Deno.test("an edit that is reverted before it is sent causes no update", () =>
 
 for (
   const [label, fault] of [
-    ["whose response is lost", { answer: "lost", effect: "done" }],
-    ["that fails with 500 after its effect", { answer: REFUSALS.internalError, effect: "done" }],
-    ["that takes effect late", { answer: "lost", effect: "late" }],
+    ["whose response is lost", { response: "lost", effect: "done" }],
+    ["that fails with 500 after its effect", { response: API_ERRORS.internalError, effect: "done" }],
+    ["that takes effect late", { response: "lost", effect: "late" }],
     ["with a slow response", { delayMs: 9_000 }],
-    ["that times out", { answer: "stall", effect: "done" }],
+    ["that times out", { response: "stall", effect: "done" }],
   ] as const
 ) {
   Deno.test(`an update ${label} is not repeated after it takes effect`, () =>
@@ -253,7 +253,7 @@ Deno.test("a lost update is retried once it can no longer take effect", () =>
   inWorld({ effectBoundMs: 30_000 }, async (world) => {
     world.start();
     await provision(world);
-    world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { answer: "lost", effect: "none" } });
+    world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { response: "lost", effect: "none" } });
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
     const [first, second, ...more] = world.cloud.ledger.calls({ verb: "modify" });
@@ -270,7 +270,7 @@ Deno.test("a rejected update reports the provider's error, backs off, and is ret
     await provision(world);
     const endFault = world.cloud.faults.add({
       verbs: ["modify"],
-      fault: { answer: { status: 400, code: "InvalidParameter", message: "There is no version 15.99" } },
+      fault: { response: { status: 400, code: "InvalidParameter", message: "There is no version 15.99" } },
     });
     world.cluster.edit("default", "orders", { version: "15.99" });
     await world.reaches("orders", "Synced", "False/UpdateFailed");

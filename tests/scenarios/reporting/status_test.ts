@@ -7,7 +7,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -37,7 +37,7 @@ const refused =
   (verbs: readonly ("create" | "modify" | "delete" | "get" | "list")[], text: string) => (world: World) =>
     world.cloud.faults.add({
       verbs,
-      fault: { answer: { status: 400, code: "InvalidParameter", message: text } },
+      fault: { response: { status: 400, code: "InvalidParameter", message: text } },
     });
 
 const FAILURES: Readonly<Record<string, Failure>> = {
@@ -85,25 +85,25 @@ const FAILURES: Readonly<Record<string, Failure>> = {
   "throttling of a new resource": {
     fresh: true,
     inject: (w) => {
-      const answer = { ...REFUSALS.throttled, retryAfterSeconds: 20 };
-      return w.cloud.faults.add({ verbs: ["create"], fault: { answer } });
+      const response = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
+      return w.cloud.faults.add({ verbs: ["create"], fault: { response } });
     },
     shows: ["Ready", "False/Throttled"],
-    mentions: new RegExp(REFUSALS.throttled.message),
+    mentions: new RegExp(API_ERRORS.throttled.message),
     within: [2_000, 50_000],
   },
   "revoked credentials for a new resource": {
     fresh: true,
-    inject: (w) => w.cloud.faults.add({ verbs: ["create"], fault: { answer: REFUSALS.forbidden } }),
+    inject: (w) => w.cloud.faults.add({ verbs: ["create"], fault: { response: API_ERRORS.forbidden } }),
     shows: ["Ready", "False/Unauthorized"],
-    mentions: new RegExp(REFUSALS.forbidden.message),
+    mentions: new RegExp(API_ERRORS.forbidden.message),
     within: [2_000, 70_000],
   },
   "an outage during creation": {
     fresh: true,
-    inject: (w) => w.cloud.faults.outage(REFUSALS.unavailable),
+    inject: (w) => w.cloud.faults.outage(API_ERRORS.unavailable),
     shows: ["Ready", "Unknown/ProviderUnavailable"],
-    mentions: new RegExp(REFUSALS.unavailable.message),
+    mentions: new RegExp(API_ERRORS.unavailable.message),
     within: [10_000, 70_000],
   },
   "a failed database": {
@@ -247,7 +247,7 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
   inWorld({}, async (world) => {
     const first = world.start();
     await provision(world);
-    const endFault = world.cloud.faults.outage(REFUSALS.unavailable);
+    const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
     await world.run(MINUTE);
     assertEquals(world.get("orders")?.status?.lastHandledReconcile, undefined);
@@ -352,7 +352,7 @@ Deno.test("the quota condition survives an outage and is removed when the databa
     const since = () =>
       world.get("orders")?.status?.conditions?.find(({ type }) => type === "WithinQuota")?.lastTransitionTime;
     const first = since();
-    world.cloud.faults.add({ fault: { answer: { status: 500, code: "InternalError", message: "" } } });
+    world.cloud.faults.add({ fault: { response: { status: 500, code: "InternalError", message: "" } } });
     await world.waitFor(() => world.condition("orders", "Ready").startsWith("Unknown/"), 6 * POLL_INTERVAL);
     assertEquals([quota(world), since()], ["False/QuotaExceeded", first]);
     world.cloud.faults.clear();

@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { TAG } from "../../../src/api/constants.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { OpenSpan, SpanAttributes, Tracing } from "../../../src/telemetry/tracing.ts";
 import { provision } from "../../support/fleet.ts";
@@ -207,7 +207,7 @@ Deno.test("a failed provider call records the error on its span and the parent s
     const tracing = new RecordingTracer();
     world.start({ tracing });
     await world.run(1_000);
-    world.cloud.faults.add({ verbs: ["create"], fault: { answer: REFUSALS.throttled }, times: 1 });
+    world.cloud.faults.add({ verbs: ["create"], fault: { response: API_ERRORS.throttled }, times: 1 });
     await provision(world);
     const [first] = tracing.spans.filter((s) => s.name === "cloud create");
     assertEquals(first?.facts["externaldatabase.outcome"], "throttled");

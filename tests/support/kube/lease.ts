@@ -1,17 +1,17 @@
 /**
- * The Lease object that simulated processes share; the elector that takes and keeps it is the operator's own.
+ * The Lease that simulated processes use for leader election.
  *
  * @module
  */
 import type { LeaseRecord, LeaseWrite } from "../../../src/kube/client/lease.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 
-/** The object as the API server holds it. Everything happens at once here, as in `kube_store.ts`. */
+/** Stores one Lease with optimistic concurrency. */
 export class SimulatedLease {
   #record: LeaseRecord | undefined;
   #rv = 0;
 
-  /** Who holds it by the API server's own books, whether or not it still lives. */
+  /** The recorded holder, which may have crashed. */
   get holder(): string | undefined {
     return this.#record?.holderIdentity || undefined;
   }
@@ -20,13 +20,13 @@ export class SimulatedLease {
     return this.#record;
   }
 
-  /** Throws `conflict` where there is one. */
+  /** Throws `conflict` if the Lease exists. */
   create(write: LeaseWrite): LeaseRecord {
     if (this.#record !== undefined) throw new KubeError("conflict", "the Lease exists", { status: 409 });
     return this.#store(write);
   }
 
-  /** Throws `notFound` where there is none, `conflict` where it is at another version. */
+  /** Throws `notFound` if the Lease is missing, or `conflict` if the version differs. */
   update(resourceVersion: string, write: LeaseWrite): LeaseRecord {
     if (this.#record === undefined) {
       throw new KubeError("notFound", "the Lease was not found", { status: 404 });

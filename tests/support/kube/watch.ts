@@ -1,75 +1,47 @@
 /**
- * One watch of the simulated Kubernetes API: events come in order, some time after they happened, with bookmarks; it
- * can break, or go on in silence for ever as a half-open connection does.
+ * A watch on the fake Kubernetes API. It delivers events in order, and can lag, fail or hang like a half-open
+ * connection.
  *
  * @module
  */
+import type { Watched, WatchEvent } from "../../../src/kube/port.ts";
 import type { Clock, TimerId } from "../../../src/util/clock.ts";
-import type { WatchEvent } from "../../../src/kube/port.ts";
-import type { ExternalDatabase, ObjectKey } from "../../../src/api/schema.ts";
-
-/** One change of one object, as a watch tells it. */
-export interface ShelfChange<T> {
-  readonly rv: number;
-  readonly type: "ADDED" | "MODIFIED" | "DELETED";
-  readonly object: T;
-}
-
-/** The objects of one kind, as lists and watches see them. */
-export interface Shelf<T> {
-  /** Version of the newest change. */
-  readonly rv: number;
-  /** Versions below this are forgotten. */
-  readonly compactedTo: number;
-  all(): readonly T[];
-  /** The objects as they were at version `rv`. */
-  asOf(rv: number): readonly T[];
-  /** The newest version at monotonic time `at`. */
-  versionAt(at: number): number;
-  /** Changes after version `rv`, oldest first. */
-  since(rv: number): readonly ShelfChange<T>[];
-  /** Calls `listener` at every change; the result ends that. */
-  listen(listener: (change: ShelfChange<T>) => void): () => void;
-}
-
-/** Anything with a name. */
-export interface Named {
-  readonly metadata: ObjectKey;
-}
+import { type ObjectChange, type ObjectStore, selectChange } from "./object_store.ts";
 
 /** API servers send a bookmark about once a minute. */
 const BOOKMARK_MS = 60_000;
 
-/** What a {@linkcode Watch} takes. */
-export interface WatchOptions<T extends Named = ExternalDatabase> {
-  readonly store: Shelf<T>;
+/** Options for {@linkcode Watch}. */
+export interface WatchOptions<T extends Watched> {
+  readonly store: ObjectStore<T>;
+  readonly selects: (object: T) => boolean;
   readonly clock: Clock;
   readonly namespace: string | undefined;
   readonly from: number;
   readonly timeoutMs: number;
-  /** Drawn for each event: how late it is, in milliseconds. */
-  readonly lag: () => number;
+  /** Returns the delay of the next event in milliseconds. If omitted, events are delivered immediately. */
+  readonly lag?: (() => number) | undefined;
 }
 
 type Item<T> = { readonly event: WatchEvent<T> } | { readonly error: unknown } | { readonly end: true };
 
 /** An open watch. */
-export class Watch<T extends Named = ExternalDatabase> implements AsyncIterator<WatchEvent<T>> {
-  readonly #o: WatchOptions<T>;
+export class Watch<T extends Watched> implements AsyncIterator<WatchEvent<T>> {
+  readonly #options: WatchOptions<T>;
   readonly #queue: Item<T>[] = [];
   #waiting: { resolve: (r: IteratorResult<WatchEvent<T>>) => void; reject: (e: unknown) => void } | undefined;
   #lastDue = 0;
   #sent: number;
   #silent = false;
-  #over = false;
+  #closed = false;
   readonly #timers = new Set<TimerId>();
   readonly #unlisten: () => void;
 
   constructor(options: WatchOptions<T>) {
-    this.#o = options;
+    this.#options = options;
     this.#sent = options.from;
-    for (const change of options.store.since(options.from)) this.#later(change);
-    this.#unlisten = options.store.listen((change) => this.#later(change));
+    for (const change of options.store.since(options.from)) this.#schedule(change);
+    this.#unlisten = options.store.listen((change) => this.#schedule(change));
     this.#after(options.timeoutMs, () => this.#push({ end: true }));
     this.#bookmark();
   }
@@ -77,7 +49,7 @@ export class Watch<T extends Named = ExternalDatabase> implements AsyncIterator<
   next(): Promise<IteratorResult<WatchEvent<T>>> {
     const item = this.#queue.shift();
     if (item === undefined) {
-      if (this.#over) return Promise.resolve({ done: true, value: undefined });
+      if (this.#closed) return Promise.resolve({ done: true, value: undefined });
       return new Promise((resolve, reject) => this.#waiting = { resolve, reject });
     }
     if ("event" in item) return Promise.resolve({ done: false, value: item.event });
@@ -95,17 +67,17 @@ export class Watch<T extends Named = ExternalDatabase> implements AsyncIterator<
     if (!this.#silent) this.#push({ error });
   }
 
-  /** Nothing comes any more, and nobody says so. */
+  /** Stops delivering events without closing the connection. */
   silence(): void {
     this.#silent = true;
   }
 
-  /** Ends it from the client's side. */
+  /** Closes the watch from the client side. */
   close(error?: unknown): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#closed) return;
+    this.#closed = true;
     this.#unlisten();
-    for (const timer of this.#timers) this.#o.clock.clearTimeout(timer);
+    for (const timer of this.#timers) this.#options.clock.clearTimeout(timer);
     this.#timers.clear();
     const waiting = this.#waiting;
     this.#waiting = undefined;
@@ -113,22 +85,30 @@ export class Watch<T extends Named = ExternalDatabase> implements AsyncIterator<
     else waiting?.reject(error);
   }
 
-  #later(change: ShelfChange<T>): void {
-    const now = this.#o.clock.monotonic();
-    this.#lastDue = Math.max(this.#lastDue, now + this.#o.lag()); // in order, whatever each is late
-    this.#after(this.#lastDue - now, () => {
-      if (change.rv <= this.#sent) return; // a restored cluster that has not caught up with this watch yet
-      this.#sent = change.rv;
-      const { namespace } = this.#o;
-      if (namespace !== undefined && change.object.metadata.namespace !== namespace) return;
-      this.#push({ event: { type: change.type, object: change.object } });
-    });
+  #schedule(unfiltered: ObjectChange<T>): void {
+    const { clock, lag, selects } = this.#options;
+    const change = selectChange(unfiltered, selects);
+    if (change === undefined) return;
+    if (lag === undefined) return this.#deliver(change);
+    const now = clock.monotonic();
+    this.#lastDue = Math.max(this.#lastDue, now + lag()); // Preserves the order of events.
+    this.#after(this.#lastDue - now, () => this.#deliver(change));
+  }
+
+  #deliver({ rv, type, object }: ObjectChange<T>): void {
+    // After a restore, the cluster's versions can be behind this watch.
+    if (this.#silent || rv <= this.#sent) return;
+    this.#sent = rv;
+    const { namespace } = this.#options;
+    if (namespace === undefined || object.metadata.namespace === namespace) {
+      this.#push({ event: { type, object } });
+    }
   }
 
   #bookmark(): void {
     this.#after(BOOKMARK_MS, () => {
-      // Silence too, where the watch is ahead of a restored cluster.
-      if (this.#o.store.rv >= this.#sent) {
+      // A watch that is ahead of a restored cluster receives no bookmarks either.
+      if (this.#options.store.rv >= this.#sent) {
         this.#push({ event: { type: "BOOKMARK", resourceVersion: String(this.#sent) } });
       }
       this.#bookmark();
@@ -136,9 +116,9 @@ export class Watch<T extends Named = ExternalDatabase> implements AsyncIterator<
   }
 
   #after(ms: number, fn: () => void): void {
-    const timer = this.#o.clock.setTimeout(() => {
+    const timer = this.#options.clock.setTimeout(() => {
       this.#timers.delete(timer);
-      if (!this.#over && !this.#silent) fn();
+      if (!this.#closed && !this.#silent) fn();
     }, ms);
     this.#timers.add(timer);
   }

@@ -4,9 +4,9 @@
  *
  * @module
  */
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { startLoopMonitor } from "../../../src/telemetry/event_loop.ts";
-import { readOperator } from "../../../src/cli/readings.ts";
+import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import type { Phase } from "../../../src/controller/leader_runner.ts";
 import { createMetrics, type PrometheusMetrics } from "../../../src/telemetry/prometheus.ts";
 import type { OperatorDeps } from "../../../src/controller/manager.ts";
@@ -99,9 +99,11 @@ export const SCENARIOS: readonly Scenario[] = [
       if (minute === 20) world.cluster.edit("default", "db-1", { sizeGb: 40 });
       if (minute === 30) world.cloud.edit(world.cloud.databases()[3]!.id, { sizeGb: 5 });
       if (minute === 50) {
-        world.cloud.faults.add({ fault: { answer: REFUSALS.unavailable }, forMs: 4 * MINUTE });
+        world.cloud.faults.add({ fault: { response: API_ERRORS.unavailable }, forMs: 4 * MINUTE });
       }
-      if (minute === 80) world.cloud.faults.add({ fault: { answer: REFUSALS.throttled }, forMs: 2 * MINUTE });
+      if (minute === 80) {
+        world.cloud.faults.add({ fault: { response: API_ERRORS.throttled }, forMs: 2 * MINUTE });
+      }
       if (minute === 110) { for (const i of [7, 8]) world.cluster.delete("default", `db-${i}`); }
       if (minute % 25 === 0) world.cluster.create("default", `late-${minute}`);
     },
@@ -144,7 +146,9 @@ export const SCENARIOS: readonly Scenario[] = [
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(3);
-      if (minute === 10) world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.unavailable } });
+      if (minute === 10) {
+        world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
+      }
     },
   },
   {
@@ -152,7 +156,7 @@ export const SCENARIOS: readonly Scenario[] = [
     fires: ["ExternalDatabasePollStale"],
     minutes: 40,
     minute: at(0, ({ world }) => {
-      world.cloud.faults.add({ verbs: ["list"], fault: { answer: REFUSALS.unavailable } });
+      world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
     }),
   },
   {
@@ -162,8 +166,8 @@ export const SCENARIOS: readonly Scenario[] = [
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(5);
       if (minute < 5) return;
-      const answer = { ...REFUSALS.throttled, retryAfterSeconds: 45 };
-      world.cloud.faults.add({ fault: { answer }, times: 1 });
+      const answer = { ...API_ERRORS.throttled, retryAfterSeconds: 45 };
+      world.cloud.faults.add({ fault: { response: answer }, times: 1 });
     },
   },
   {
@@ -187,7 +191,7 @@ export const SCENARIOS: readonly Scenario[] = [
       if (minute === 1) await fleet(30);
       if (minute !== 5) return;
       const answer = { status: 422, code: "Invalid", message: "No such version" };
-      world.cloud.faults.add({ verbs: ["create"], fault: { answer } });
+      world.cloud.faults.add({ verbs: ["create"], fault: { response: answer } });
       for (const name of ["new-1", "new-2"]) world.cluster.create("default", name);
     },
   },
