@@ -20,7 +20,7 @@ import {
   type ProviderErrorClass,
   type ProviderInfo,
 } from "../providers/provider.ts";
-import { eachPage, refuseUnreadable } from "../providers/paging.ts";
+import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
 import { RETRY_AFTER_CAP_MS } from "../statechart/operation_error.ts";
 import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
@@ -202,7 +202,7 @@ export class ProviderClient {
         }`,
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
-      refuseUnreadable(page.value);
+      throwIfUnreadable(page.value);
       const { items, nextPageToken } = page.value;
       sentAt = Math.min(sentAt, page.sentAt);
       receivedAt = page.receivedAt;
@@ -404,12 +404,16 @@ function classify(error: unknown, mutating: boolean): unknown {
   });
 }
 
+/** How Deno reports a host outside `--allow-net`, from `fetch` and from `node:net`. */
+const DENIED_HOST =
+  /Requires net access to "([^"]+)", run again with the --allow-net flag|getaddrinfo EPERM ([\w.-]+)/g;
+
 /** Replaces Deno's advice to pass `--allow-net`, which users of the Helm chart cannot follow. */
 function explainDeniedHost(error: unknown): unknown {
   if (!(error instanceof ProviderError)) return error;
   const message = error.message.replace(
-    /Requires net access to ("[^"]+"), run again with the --allow-net flag/g,
-    "The operator is not allowed to connect to $1. Add it to the Helm value allowNet " +
+    DENIED_HOST,
+    "The operator is not allowed to connect to $1$2. Add its host:port to the Helm value allowNet " +
       "(or to ALLOWED_HOSTS in install.yaml)",
   );
   return message === error.message ? error : new ProviderError(error.errorClass, message, { cause: error });

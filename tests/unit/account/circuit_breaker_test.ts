@@ -5,97 +5,97 @@ import { LONG } from "../../support/long.ts";
 
 const PERIOD = 300_000;
 
-function bench(known: number) {
+function setUp(known: number) {
   const clock = new ManualClock();
   const changes: string[] = [];
-  const ledger = new CircuitBreaker({
+  const breaker = new CircuitBreaker({
     clock,
     periodMs: PERIOD,
-    known: () => known,
+    expectedCount: () => known,
     onChange: (active, held) => void changes.push(`${active ? "begins" : "ends"} ${held}`),
   });
-  return { clock, changes, ledger };
+  return { clock, changes, breaker };
 }
 
 const uids = (n: number, from = 0) => Array.from({ length: n }, (_, i) => `uid-${from + i}`);
 
 for (const [known, most] of [[1, 3], [4, 3], [60, 3], [80, 4], [100, 5], [1_000, 50]] as const) {
-  Deno.test(`rule 12: of ${known} known, ${most} absences together are acted on, one more holds all`, () => {
-    const { ledger, changes } = bench(known);
-    ledger.absentAll(uids(most));
-    assertEquals([ledger.active, changes.length], [false, 0]);
-    ledger.absent("one-more");
-    assert(ledger.active);
-    for (const uid of [...uids(most), "one-more"]) assert(ledger.isHeld(uid), uid);
-    assert(!ledger.isHeld("another"));
+  Deno.test(`with ${known} databases, the breaker opens when more than ${most} go missing`, () => {
+    const { breaker, changes } = setUp(known);
+    breaker.recordUnlisted(uids(most));
+    assertEquals([breaker.isOpen, changes.length], [false, 0]);
+    breaker.recordMissing("one-more");
+    assert(breaker.isOpen);
+    for (const uid of [...uids(most), "one-more"]) assert(breaker.isBlocked(uid), uid);
+    assert(!breaker.isBlocked("another"));
     assertEquals(changes, [`begins ${most + 1}`]);
   });
 }
 
-Deno.test("rule 12: absences of different periods do not count together", () => {
-  const { ledger, clock } = bench(10);
+Deno.test("databases that go missing in different periods do not open the breaker", () => {
+  const { breaker, clock } = setUp(10);
   for (let n = 0; n < 20; n++) {
-    ledger.absentAll(uids(3, n * 3));
+    breaker.recordUnlisted(uids(3, n * 3));
     clock.freeze(PERIOD + 1);
   }
-  assert(!ledger.active);
+  assert(!breaker.isOpen);
 });
 
-Deno.test("rule 12: the same absence told again and again counts once", () => {
-  const { ledger } = bench(10);
+Deno.test("the breaker counts each missing database once", () => {
+  const { breaker } = setUp(10);
   for (let n = 0; n < 100; n++) {
-    ledger.absentAll(uids(3));
-    ledger.absent("uid-0");
+    breaker.recordUnlisted(uids(3));
+    breaker.recordMissing("uid-0");
   }
-  assert(!ledger.active);
+  assert(!breaker.isOpen);
 });
 
-Deno.test("rule 12: while it goes on every new absence is held, and it ends when the last is back", () => {
-  const { ledger, changes, clock } = bench(10);
-  ledger.absentAll(uids(5));
-  for (const uid of uids(5)) ledger.absent(uid); // read by id
+Deno.test("an open breaker blocks newly missing databases and closes when all have returned", () => {
+  const { breaker, changes, clock } = setUp(10);
+  breaker.recordUnlisted(uids(5));
+  for (const uid of uids(5)) breaker.recordMissing(uid); // read by id
   clock.freeze(10 * PERIOD);
-  ledger.absent("late");
-  assert(ledger.isHeld("late"));
+  breaker.recordMissing("late");
+  assert(breaker.isBlocked("late"));
   for (const uid of uids(5)) {
-    ledger.present(uid);
-    assert(ledger.active, "all must come back");
+    breaker.recordPresent(uid);
+    assert(breaker.isOpen, "all must come back");
   }
-  assertEquals(ledger.overAt, Number.NEGATIVE_INFINITY);
-  ledger.settled("late");
-  assertEquals([ledger.active, ledger.overAt], [false, clock.monotonic()]);
+  assertEquals(breaker.closedAt, Number.NEGATIVE_INFINITY);
+  breaker.forget("late");
+  assertEquals([breaker.isOpen, breaker.closedAt], [false, clock.monotonic()]);
   assertEquals(changes, ["begins 5", "ends 0"]);
 });
 
-Deno.test("rule 10: what a list alone had missed and a read by id shows was never absent", () => {
-  const { ledger, changes } = bench(10);
-  ledger.absentAll(uids(6));
-  assert(ledger.active);
-  ledger.present("uid-0");
-  ledger.present("uid-1");
-  assert(ledger.active, "four are still more than may be");
-  ledger.present("uid-2");
-  assertEquals([ledger.active, ledger.isHeld("uid-3")], [false, false]);
+Deno.test("the breaker closes when reads show that a list was stale", () => {
+  const { breaker, changes } = setUp(10);
+  breaker.recordUnlisted(uids(6));
+  assert(breaker.isOpen);
+  breaker.recordPresent("uid-0");
+  breaker.recordPresent("uid-1");
+  assert(breaker.isOpen, "four missing databases still exceed the threshold");
+  breaker.recordPresent("uid-2");
+  assertEquals([breaker.isOpen, breaker.isBlocked("uid-3")], [false, false]);
   assertEquals(changes, ["begins 6", "ends 0"]);
 });
 
-Deno.test("rule 12: a presence or an end that nobody missed changes nothing", () => {
-  const { ledger, changes } = bench(10);
-  ledger.present("uid-0");
-  ledger.settled("uid-0");
-  ledger.absentAll([]);
-  assertEquals([ledger.active, changes], [false, []]);
+Deno.test("the breaker ignores resources whose database was never missing", () => {
+  const { breaker, changes } = setUp(10);
+  breaker.recordPresent("uid-0");
+  breaker.forget("uid-0");
+  breaker.recordUnlisted([]);
+  assertEquals([breaker.isOpen, changes], [false, []]);
 });
 
-Deno.test("rule 12: twenty thousand absences at once cost about as much as twenty times a thousand", {
+Deno.test("the breaker counts missing databases in linear time", {
   ignore: !LONG,
 }, () => {
   const count = (n: number) => {
-    const { ledger } = bench(n);
+    const { breaker } = setUp(n);
     const all = uids(n);
     const began = performance.now();
-    ledger.absentAll(all);
-    assert(ledger.active);
+    breaker.recordUnlisted(all);
+    assert(breaker.isOpen);
     return performance.now() - began;
   };
   count(1_000); // warms up

@@ -1,11 +1,8 @@
-/**
- * The way to the provider: fence, time-outs and pauses (rule 21, H1, L3, S6).
- */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import type { Clock } from "../../../src/util/clock.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
-import { type EffectEnv, readById } from "../../../src/actor/operations/env.ts";
+import { type OperationEnv, readById } from "../../../src/actor/operations/env.ts";
 import { fencedCluster } from "../../../src/controller/fenced_cluster.ts";
 import { NotSentError, ProviderClient } from "../../../src/account/client.ts";
 import { RateLimiter } from "../../../src/account/rate_limiter.ts";
@@ -16,35 +13,39 @@ import {
   ProviderError,
 } from "../../../src/providers/provider.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
-import { database } from "../../support/provider_bench.ts";
+import { database } from "./support.ts";
 import { inWorld } from "../../support/world.ts";
+import { createClassProvider } from "../../../src/providers/from_class.ts";
+import { seededRandom } from "../../../src/util/random.ts";
 
 const signal = new AbortController().signal;
 const request = { name: "a", engine: "postgres", version: "14.2", sizeGb: 20, tags: {}, clientToken: "t" };
 
-/** A gateway to a provider of which only `answer` is known; `sent` counts what got out. */
-function gatewayTo(
+/**
+ * Creates a client whose provider handles every call with `respond`. `sent` lists the calls that were sent.
+ */
+function createClient(
   clock: Clock,
   fence: () => void,
-  answer: (o: CallOptions) => Promise<never>,
+  respond: (o: CallOptions) => Promise<never>,
   concurrency?: number,
 ) {
   const sent: string[] = [];
   const call = (verb: string) => async (...args: readonly unknown[]) => {
     const options = args.at(-1) as CallOptions;
-    await Promise.resolve(); // a connection is made
+    await Promise.resolve(); // simulates connecting
     options.beforeSend?.();
     sent.push(verb);
-    return await answer(options);
+    return await respond(options);
   };
   const verbs = ["info", "get", "list", "create", "modify", "delete"];
   const provider = Object.fromEntries(verbs.map((v) => [v, call(v)])) as unknown as DatabaseProvider;
-  const scheduler = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
-  const gateway = new ProviderClient({
+  const limiter = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
+  const client = new ProviderClient({
     provider: { ...provider, name: "test" },
-    ...{ scheduler, clock, metrics: noMetrics, callTimeoutMs: 30_000, fence },
+    ...{ limiter, clock, metrics: noMetrics, callTimeoutMs: 30_000, fence },
   });
-  return { gateway, sent };
+  return { client, sent };
 }
 
 const fenced = () => {
@@ -52,64 +53,64 @@ const fenced = () => {
 };
 const silent = () => new Promise<never>(() => {});
 
-Deno.test("rule 21: without the lease nothing is sent to the provider, not even a read (H1)", async () => {
-  const { gateway, sent } = gatewayTo(new ManualClock(), fenced, silent);
-  await assertRejects(() => gateway.get("db-1", "poll", signal), NotSentError);
-  await assertRejects(() => gateway.create(request, "create", signal, () => {}), NotSentError);
-  await assertRejects(() => gateway.delete("db-1", "urgent", signal, () => {}), NotSentError);
+Deno.test("a process that is not the leader sends no provider calls, including reads", async () => {
+  const { client, sent } = createClient(new ManualClock(), fenced, silent);
+  await assertRejects(() => client.get("db-1", "poll", signal), NotSentError);
+  await assertRejects(() => client.create(request, "create", signal, () => {}), NotSentError);
+  await assertRejects(() => client.delete("db-1", "urgent", signal, () => {}), NotSentError);
   assertEquals(sent, []);
 });
 
-Deno.test("rule 21: a lease that is lost while the connection is made keeps the mutation from being sent", async () => {
-  let asked = 0;
-  const { gateway, sent } = gatewayTo(new ManualClock(), () => asked++ > 0 ? fenced() : undefined, silent);
-  await assertRejects(() => gateway.create(request, "create", signal, () => {}), NotSentError);
-  assertEquals([sent, gateway.mutationsInFlight], [[], 0]);
+Deno.test("a mutation is not sent if the lease is lost while connecting", async () => {
+  let count = 0;
+  const { client, sent } = createClient(new ManualClock(), () => count++ > 0 ? fenced() : undefined, silent);
+  await assertRejects(() => client.create(request, "create", signal, () => {}), NotSentError);
+  assertEquals([sent, client.mutationsInFlight], [[], 0]);
 });
 
-Deno.test("rule 14: a database takes one change at a time, whoever asks; the other is refused and not sent", async () => {
+Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
   const clock = new ManualClock();
-  const { gateway, sent } = gatewayTo(clock, () => {}, silent);
-  const first = gateway.modify("db-1", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
-  const other = gateway.modify("db-2", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
+  const { client, sent } = createClient(clock, () => {}, silent);
+  const first = client.modify("db-1", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
+  const other = client.modify("db-2", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
   await settle();
-  const second = await gateway.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
+  const second = await client.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
   assertEquals([(second as ProviderError).errorClass, sent], ["retryable", ["modify", "modify"]]);
   await clock.advance(30_001);
   await Promise.all([first, other]);
-  const third = gateway.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
+  const third = client.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
   await settle();
   assertEquals(sent, ["modify", "modify", "delete"]);
   await clock.advance(30_001);
   await third;
 });
 
-Deno.test("rule 21: a mutation is in flight until its answer or time-out; then its outcome is unknown, a read's is nothing", async () => {
+Deno.test("a timeout gives a mutation an unknown outcome and makes a read retryable", async () => {
   const clock = new ManualClock();
-  const { gateway, sent } = gatewayTo(clock, () => {}, silent);
-  const create = gateway.create(request, "create", signal, () => {}).catch((e: unknown) => e);
-  const get = gateway.get("db-1", "poll", signal).catch((e: unknown) => e);
+  const { client, sent } = createClient(clock, () => {}, silent);
+  const create = client.create(request, "create", signal, () => {}).catch((e: unknown) => e);
+  const get = client.get("db-1", "poll", signal).catch((e: unknown) => e);
   await settle();
-  assertEquals([sent.toSorted(), gateway.mutationsInFlight], [["create", "get"], 1]);
+  assertEquals([sent.toSorted(), client.mutationsInFlight], [["create", "get"], 1]);
   await clock.advance(30_001);
   const classes = [await create, await get].map((e) => (e as ProviderError).errorClass);
-  assertEquals([classes, gateway.mutationsInFlight], [["unknown", "retryable"], 0]);
+  assertEquals([classes, client.mutationsInFlight], [["unknown", "retryable"], 0]);
 });
 
-Deno.test("L3: a Retry-After of an hour pauses the account for five minutes", async () => {
+Deno.test("Retry-After is capped at five minutes", async () => {
   const clock = new ManualClock();
   const throttled = () =>
     Promise.reject(new ProviderError("throttled", "slow down", { retryAfterMs: 3_600_000 }));
-  const { gateway, sent } = gatewayTo(clock, () => {}, throttled);
-  await assertRejects(() => gateway.get("db-1", "poll", signal), ProviderError);
-  gateway.get("db-2", "poll", signal).catch(() => {}); // throttled too
+  const { client, sent } = createClient(clock, () => {}, throttled);
+  await assertRejects(() => client.get("db-1", "poll", signal), ProviderError);
+  client.get("db-2", "poll", signal).catch(() => {}); // throttled too
   await clock.advance(299_000);
   assertEquals(sent.length, 1);
   await clock.advance(2_000);
   assertEquals(sent.length, 2);
 });
 
-Deno.test("rule 21: without the lease the cluster is read and not written", async () => {
+Deno.test("a process that is not the leader can read but not write Kubernetes objects", async () => {
   const written: string[] = [];
   const write = (what: string) => () => Promise.resolve(written.push(what));
   const inner = {
@@ -128,65 +129,94 @@ Deno.test("rule 21: without the lease the cluster is read and not written", asyn
   assertEquals([written, await cluster.clusterId({ signal })], [[], "c"]);
 });
 
-Deno.test("design 7: a process that is asked to end sends nothing new", () =>
+Deno.test("a stopping operator sends no new provider calls", () =>
   inWorld({}, async (world) => {
     const process = world.start();
     world.cluster.create("default", "orders");
     await world.available("orders");
     const ended = process.stop();
-    const { gateway } = process.operator.site;
-    await assertRejects(() => gateway.get("db-1", "poll", signal), NotSentError, "stopping");
+    const { client } = process.operator.flagAccount;
+    await assertRejects(() => client.get("db-1", "poll", signal), NotSentError);
     await ended;
   }));
 
-/** A gateway to lists that `page` answers by the number of the page; how many were asked for. */
+/** Creates a client whose provider returns `page(n)` for the nth list request. */
 function listing(page: (n: number) => DatabasePage) {
-  const asked = { pages: 0 };
+  const count = { pages: 0 };
   const clock = new ManualClock();
-  const gateway = new ProviderClient({
+  const client = new ProviderClient({
     provider: {
       name: "test",
-      list: () => Promise.resolve(page(asked.pages++)),
+      list: () => Promise.resolve(page(count.pages++)),
     } as unknown as DatabaseProvider,
     ...{
-      scheduler: new RateLimiter({ clock }),
+      limiter: new RateLimiter({ clock }),
       clock,
       metrics: noMetrics,
       callTimeoutMs: 30_000,
       fence: () => {},
     },
   });
-  return { lookUp: () => gateway.lookup({}, "create", signal), asked };
+  return { lookUp: () => client.lookup({}, "create", signal), count };
 }
 
-Deno.test("L2: a cloud that filters page by page answers with many empty ones: a lookup goes on to what the last holds", async () => {
+Deno.test("a lookup continues past many empty pages", async () => {
   const { lookUp } = listing((n) =>
     n === 400 ? { items: [database("db-1", "u")] } : { items: [], nextPageToken: `${n}` }
   );
   assertEquals((await lookUp()).value.map((d) => d.id), ["db-1"]);
 });
 
-Deno.test("S6: a lookup whose pages go in a circle, or do not end, finds nothing out", async () => {
+Deno.test("a lookup fails if page tokens repeat or pages never end", async () => {
   const circle = listing((n) => ({ items: [], nextPageToken: `${n % 3}` }));
-  await assertRejects(circle.lookUp, ProviderError, "circle");
-  assertEquals(circle.asked.pages, 4);
+  await assertRejects(circle.lookUp, ProviderError);
+  assertEquals(circle.count.pages, 4);
   const endless = listing((n) => ({ items: [database(`db-${n}`, "u")], nextPageToken: `${n}` }));
-  await assertRejects(endless.lookUp, ProviderError, "too many");
-  assertEquals(endless.asked.pages, 50);
+  await assertRejects(endless.lookUp, ProviderError);
+  assertEquals(endless.count.pages, 50);
 });
 
-Deno.test("rule 10, A2: an absence bears the time at which its read was sent, not that at which it was asked for (found by simulation, seed 36922)", async () => {
+Deno.test("a not-found result has the time at which the read was sent, not queued", async () => {
   const clock = new ManualClock();
   const absent = () => Promise.reject(new ProviderError("absent", "NotFound"));
   let calls = 0;
-  const { gateway } = gatewayTo(clock, () => {}, () => calls++ === 0 ? silent() : absent(), 1);
-  gateway.get("db-1", "poll", signal).catch(() => {});
+  const { client } = createClient(clock, () => {}, () => calls++ === 0 ? silent() : absent(), 1);
+  client.get("db-1", "poll", signal).catch(() => {});
   const from = clock.monotonic();
-  const env = { clock, gateway } as unknown as EffectEnv;
+  const env = { clock, client } as unknown as OperationEnv;
   const read = readById(env, "db-2", "poll", signal);
   await settle();
-  await clock.advance(30_001); // the first gives up, and it is the second's turn
+  await clock.advance(30_001); // the first read times out and frees the slot
   const observation = await read;
   assertEquals(observation.kind, "absent");
-  assert(observation.sentAt >= from + 30_000, `${observation.sentAt - from} ms after it was asked for`);
+  assert(observation.sentAt >= from + 30_000, `sent after ${observation.sentAt - from} ms`);
 });
+
+const REMOTE_CLASSES = [
+  { host: "db.example", provider: "http", parameters: { url: "https://db.example" } },
+  { host: "db.example", provider: "postgres", parameters: {} },
+  { host: "192.0.2.1", provider: "postgres", parameters: {} },
+  { host: "amazonaws.com", provider: "aws-rds", parameters: { region: "eu-west-1" } },
+] as const;
+
+for (const { host, ...spec } of REMOTE_CLASSES) {
+  Deno.test(`the denied ${spec.provider} host ${host} is reported with the Helm value that allows it`, {
+    permissions: { net: false, env: "inherit", read: "inherit", sys: "inherit" },
+  }, async () => {
+    const clock = new ManualClock();
+    const credentials = () =>
+      Promise.resolve({
+        token: "test-token",
+        servers: `postgres://admin:test-password@${host}/postgres`,
+        AWS_ACCESS_KEY_ID: "test-id",
+        AWS_SECRET_ACCESS_KEY: "test-key",
+      });
+    const provider = createClassProvider({ ...spec, credentials }, { clock, random: seededRandom(1) });
+    const { client } = createClient(clock, () => {}, silent);
+    client.setProvider(provider);
+    const { message } = await assertRejects(() => client.info(signal), ProviderError);
+    await provider.close?.();
+    assertMatch(message, new RegExp(`${host}.*allowNet`));
+    assert(!message.includes("--allow-net"), message);
+  });
+}

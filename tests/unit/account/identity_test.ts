@@ -2,168 +2,187 @@ import { assert, assertEquals } from "@std/assert";
 import { UNKNOWN_ACCOUNT } from "../../../src/providers/info.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 
-import { onBench } from "../../support/provider_bench.ts";
+import { withFixture } from "./support.ts";
 
-Deno.test("A2: the account is looked at once a minute, at once on request, and a change is told once", () =>
-  onBench("account", async (bench) => {
-    bench.run();
-    await bench.clock.advance(0);
-    assertEquals([bench.account.info?.account, bench.changes], ["acct", 1]);
-    await bench.clock.advance(10 * 60_000);
-    assert(bench.infos.length >= 9 && bench.infos.length <= 13, `${bench.infos.length}`);
-    assertEquals(bench.changes, 1);
-    const n = bench.infos.length;
-    for (let i = 0; i < 50; i++) bench.account.requestRefresh();
-    await bench.clock.advance(1_100);
-    assertEquals(bench.infos.length, n + 1);
-    const seen = bench.account.infoAt;
-    assertEquals(seen, bench.infos.at(-1));
-    bench.info = () => ({ account: "other", clientTokens: true, readLagSeconds: 1, effectBoundSeconds: 10 });
-    bench.account.requestRefresh();
-    await bench.clock.advance(1_100);
-    assertEquals([bench.account.info?.account, bench.changes], ["other", 2]);
+Deno.test("the account is checked every minute and on request, and a change is reported once", () =>
+  withFixture("account", async (fixture) => {
+    fixture.run();
+    await fixture.clock.advance(0);
+    assertEquals([fixture.account.info?.account, fixture.changes], ["acct", 1]);
+    await fixture.clock.advance(10 * 60_000);
+    assert(fixture.infos.length >= 9 && fixture.infos.length <= 13, `${fixture.infos.length}`);
+    assertEquals(fixture.changes, 1);
+    const n = fixture.infos.length;
+    for (let i = 0; i < 50; i++) fixture.account.requestRefresh();
+    await fixture.clock.advance(1_100);
+    assertEquals(fixture.infos.length, n + 1);
+    const seen = fixture.account.infoAt;
+    assertEquals(seen, fixture.infos.at(-1));
+    fixture.info = () => ({
+      account: "other",
+      clientTokens: true,
+      readLagSeconds: 1,
+      effectBoundSeconds: 10,
+    });
+    fixture.account.requestRefresh();
+    await fixture.clock.advance(1_100);
+    assertEquals([fixture.account.info?.account, fixture.changes], ["other", 2]);
   }));
 
-Deno.test("A2: an account that does not answer keeps its last word, says why, backs off, and is not hastened", () =>
-  onBench("account", async (bench) => {
-    bench.run();
-    await bench.clock.advance(0);
-    bench.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
-    await bench.clock.advance(70_000);
-    assertEquals([bench.account.info?.account, bench.account.error, bench.changes], ["acct", "Forbidden", 1]);
-    const at = bench.account.infoAt;
-    await bench.clock.advance(5 * 60_000);
-    const before = bench.infos.length;
+Deno.test("failed checks keep the last response and back off despite requests", () =>
+  withFixture("account", async (fixture) => {
+    fixture.run();
+    await fixture.clock.advance(0);
+    fixture.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
+    await fixture.clock.advance(70_000);
+    assertEquals([fixture.account.info?.account, fixture.account.error, fixture.changes], [
+      "acct",
+      "Forbidden",
+      1,
+    ]);
+    const at = fixture.account.infoAt;
+    await fixture.clock.advance(5 * 60_000);
+    const before = fixture.infos.length;
     for (let i = 0; i < 300; i++) {
-      bench.account.requestRefresh();
-      await bench.clock.advance(1_000);
+      fixture.account.requestRefresh();
+      await fixture.clock.advance(1_000);
     }
-    assert(bench.infos.length - before <= 21, `${bench.infos.length - before} in five minutes`);
-    assertEquals(bench.account.infoAt, at, "a failed look confirms nothing");
-    assertEquals(bench.lines.filter((l) => /does not answer/.test(l)).length, 1);
-    assertEquals(bench.fields.at(-1), { provider: "test", error: "Forbidden" }, "the log says who and why");
+    assert(fixture.infos.length - before <= 21, `${fixture.infos.length - before} in five minutes`);
+    assertEquals(fixture.account.infoAt, at, "a failed check confirms nothing");
+    assertEquals(fixture.fields.filter((f) => f["code"] === "ProviderUnreachable").length, 1);
+    assertEquals(
+      fixture.fields.at(-1),
+      { code: "ProviderUnreachable", provider: "test", error: "Forbidden" },
+      "the log names the provider and the error",
+    );
   }));
 
-Deno.test("an account that never answered is told once for each new reason", () =>
-  onBench("account", async (bench) => {
+Deno.test("before the first response, each new error is reported once", () =>
+  withFixture("account", async (fixture) => {
     let text = "refused";
-    bench.info = () => Promise.reject(new ProviderError("retryable", text));
-    bench.run();
-    await bench.clock.advance(60_000);
-    assertEquals([bench.account.info, bench.account.error, bench.changes], [undefined, "refused", 1]);
+    fixture.info = () => Promise.reject(new ProviderError("retryable", text));
+    fixture.run();
+    await fixture.clock.advance(60_000);
+    assertEquals([fixture.account.info, fixture.account.error, fixture.changes], [undefined, "refused", 1]);
     text = "no such host";
-    await bench.clock.advance(60_000);
-    assertEquals(bench.changes, 2);
+    await fixture.clock.advance(60_000);
+    assertEquals(fixture.changes, 2);
   }));
 
-Deno.test("A2: the words of the account of now are its answer times; a change begins them anew, and tells what was left", () =>
-  onBench("account", async (bench) => {
-    const { account, clock } = bench;
-    assertEquals([account.infoAt, account.since, account.words, account.left, account.errorClass], [
+Deno.test("a change of account resets the confirmations and records the previous account", () =>
+  withFixture("account", async (fixture) => {
+    const { account, clock } = fixture;
+    assertEquals([
+      account.infoAt,
+      account.changedAt,
+      account.confirmations,
+      account.previous,
+      account.errorClass,
+    ], [
       -Infinity,
       -Infinity,
       [],
       undefined,
       undefined,
     ]);
-    const answer = await bench.info();
-    /** Answers 30 ms after it was asked. */
+    const response = await fixture.info();
     const after30 = (name: string) => () =>
-      new Promise<typeof answer>((resolve) =>
-        clock.setTimeout(() => resolve({ ...answer, account: name }), 30)
+      new Promise<typeof response>((resolve) =>
+        clock.setTimeout(() => resolve({ ...response, account: name }), 30)
       );
-    bench.info = after30("acct");
+    fixture.info = after30("acct");
     const { signal } = new AbortController();
-    const ask = async () => {
+    const check = async () => {
       const sentAt = clock.monotonic();
-      const asked = account.refresh(signal);
+      const checks = account.refresh(signal);
       await clock.advance(100);
-      assertEquals(await asked, true);
+      assertEquals(await checks, true);
       return sentAt;
     };
-    const first = await ask();
-    const second = await ask();
-    assertEquals([account.infoAt, account.words, account.since, account.left], [
+    const first = await check();
+    const second = await check();
+    assertEquals([account.infoAt, account.confirmations, account.changedAt, account.previous], [
       second,
       [first + 30, second + 30],
       -Infinity,
       undefined,
     ]);
-    bench.info = after30("other");
-    const third = await ask();
-    assertEquals([account.words, account.since], [[third + 30], third + 30]);
-    assertEquals(account.left, { account: "acct", sentAt: second });
-    for (let n = 0; n < 70; n++) await ask();
-    assertEquals(account.words.length, 64, "the oldest are forgotten");
-    assertEquals(account.since, third + 30);
-    assertEquals(bench.fields[0], {
+    fixture.info = after30("other");
+    const third = await check();
+    assertEquals([account.confirmations, account.changedAt], [[third + 30], third + 30]);
+    assertEquals(account.previous, { account: "acct", sentAt: second });
+    for (let n = 0; n < 70; n++) await check();
+    assertEquals(account.confirmations.length, 64, "the oldest are forgotten");
+    assertEquals(account.changedAt, third + 30);
+    assertEquals(fixture.fields[0], {
+      code: "ProviderConnected",
       provider: "test",
       account: "acct",
       clientTokens: true,
       readLagSeconds: 1,
       effectBoundSeconds: 10,
     });
-    assertEquals(bench.lines.length, 2, "an answer that says the same is not logged again");
+    assertEquals(fixture.lines.length, 2, "an unchanged response is not logged again");
   }));
 
-Deno.test("A2: whoever waits for a word of now shares the question with others, and leaves it to them when it goes", () =>
-  onBench("account", async (bench) => {
-    const { account, clock } = bench;
-    const answer = await bench.info();
-    bench.info = () => new Promise((resolve) => clock.setTimeout(() => resolve(answer), 500));
-    const heard: string[] = [];
+Deno.test("concurrent callers share a check, which continues if one of them aborts", () =>
+  withFixture("account", async (fixture) => {
+    const { account, clock } = fixture;
+    const response = await fixture.info();
+    fixture.info = () => new Promise((resolve) => clock.setTimeout(() => resolve(response), 500));
+    const resumed: string[] = [];
     const wait = (name: string, since = clock.monotonic()) => {
-      const going = new AbortController();
-      void account.heard(since, going.signal).then(() => heard.push(name));
-      return going;
+      const abort = new AbortController();
+      void account.confirmSince(since, abort.signal).then(() => resumed.push(name));
+      return abort;
     };
-    bench.run(); // the look that it begins with counts too
+    fixture.run(); // sends its own initial check
     wait("a");
     const b = wait("b");
     await clock.advance(100);
-    assertEquals([heard, bench.infos.length], [[], 1 + 1]);
+    assertEquals([resumed, fixture.infos.length], [[], 1 + 1]);
     b.abort();
     await clock.advance(0);
-    assertEquals(heard, ["b"]);
+    assertEquals(resumed, ["b"]);
     await clock.advance(400);
-    assertEquals(heard, ["b", "a"]);
-    const asked = bench.infos.length;
+    assertEquals(resumed, ["b", "a"]);
+    const checks = fixture.infos.length;
     wait("c", account.infoAt);
     await clock.advance(0);
-    assertEquals([heard.at(-1), bench.infos.length], ["c", asked], "it was said already");
+    assertEquals([resumed.at(-1), fixture.infos.length], ["c", checks], "the last response is recent enough");
     wait("d");
     wait("e");
     await clock.advance(500);
-    assertEquals([heard.slice(-2), bench.infos.length], [["d", "e"], asked + 1]);
+    assertEquals([resumed.slice(-2), fixture.infos.length], [["d", "e"], checks + 1]);
   }));
 
-Deno.test("A2: whoever waits for a word is let go when the account does not answer, or was not to wait at all", () =>
-  onBench("account", async (bench) => {
-    const { account, clock } = bench;
-    bench.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
+Deno.test("confirmSince resolves when the check fails or the signal aborts", () =>
+  withFixture("account", async (fixture) => {
+    const { account, clock } = fixture;
+    fixture.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     const { signal } = new AbortController();
-    await account.heard(clock.monotonic(), signal);
-    assertEquals([bench.infos.length, account.error, account.errorClass, account.infoAt], [
+    await account.confirmSince(clock.monotonic(), signal);
+    assertEquals([fixture.infos.length, account.error, account.errorClass, account.infoAt], [
       1,
       "Forbidden",
       "unauthorized",
       -Infinity,
     ]);
-    await account.heard(clock.monotonic(), AbortSignal.abort());
-    assertEquals(bench.infos.length, 1);
-    bench.info = () => Promise.reject(new Error("no such thing"));
+    await account.confirmSince(clock.monotonic(), AbortSignal.abort());
+    assertEquals(fixture.infos.length, 1);
+    fixture.info = () => Promise.reject(new Error("no such thing"));
     assertEquals(await account.refresh(signal), false);
     assertEquals([account.error, account.errorClass], ["Error: no such thing", undefined]);
     assertEquals(await account.refresh(AbortSignal.abort()), false);
-    assertEquals(bench.lines.length, 2, "an end that was asked for is no failure");
+    assertEquals(fixture.lines.length, 2, "an abort is not logged as a failure");
   }));
 
-Deno.test("S5: the account is asked again after one second, then after two and four and so on to thirty", () =>
-  onBench("account", async (bench) => {
-    bench.info = () => Promise.reject(new ProviderError("retryable", "no"));
-    bench.run();
-    await bench.clock.advance(200_000);
-    const waits = bench.infos.slice(1).map((at, n) => at - bench.infos[n]!);
+Deno.test("failed checks back off exponentially from 1 to 30 seconds", () =>
+  withFixture("account", async (fixture) => {
+    fixture.info = () => Promise.reject(new ProviderError("retryable", "no"));
+    fixture.run();
+    await fixture.clock.advance(200_000);
+    const waits = fixture.infos.slice(1).map((at, n) => at - fixture.infos[n]!);
     for (const [n, wait] of waits.entries()) {
       const bound = Math.min(30_000, 1_000 * 2 ** n);
       assert(wait >= bound / 2 && wait <= bound, `wait ${n}: ${wait}`);
@@ -171,45 +190,81 @@ Deno.test("S5: the account is asked again after one second, then after two and f
     assert(waits.length > 7);
   }));
 
-Deno.test("S5: many that wait for a word of an account that does not answer make no more looks than its back-off", () =>
-  onBench("account", async (bench) => {
-    bench.info = () => Promise.reject(new ProviderError("retryable", "no"));
-    bench.run();
-    await bench.clock.advance(120_000);
-    const before = bench.infos.length;
+Deno.test("waiting callers do not shorten the backoff", () =>
+  withFixture("account", async (fixture) => {
+    fixture.info = () => Promise.reject(new ProviderError("retryable", "no"));
+    fixture.run();
+    await fixture.clock.advance(120_000);
+    const before = fixture.infos.length;
     let left = 0;
     for (let i = 0; i < 300; i++) {
-      void bench.account.heard(bench.clock.monotonic(), new AbortController().signal).then(() => left++);
-      await bench.clock.advance(1_000);
+      void fixture.account.confirmSince(fixture.clock.monotonic(), new AbortController().signal).then(() =>
+        left++
+      );
+      await fixture.clock.advance(1_000);
     }
-    await bench.clock.advance(30_000);
-    assert(bench.infos.length - before <= 23, `${bench.infos.length - before} in five minutes`);
-    assertEquals(left, 300, "each is let go with the look that failed");
+    await fixture.clock.advance(30_000);
+    assert(fixture.infos.length - before <= 23, `${fixture.infos.length - before} in five minutes`);
+    assertEquals(left, 300, "every caller resumes after a failed check");
   }));
 
-Deno.test("S1: who described itself is not unsaid by silence, until the provider is replaced", () =>
-  onBench("account", async (bench) => {
-    const { account, clock } = bench;
+Deno.test("an empty response does not erase known capabilities until the provider is replaced", () =>
+  withFixture("account", async (fixture) => {
+    const { account, clock } = fixture;
     const { signal } = new AbortController();
-    const ask = async () => {
+    const check = async () => {
       await clock.advance(1_000);
       return await account.refresh(signal);
     };
-    bench.info = () => UNKNOWN_ACCOUNT;
-    assertEquals([await ask(), account.info?.effectBoundSeconds], [true, 30], "it never said anything");
-    const said = { account: "acct", clientTokens: true, readLagSeconds: 60, effectBoundSeconds: 600 };
-    bench.info = () => said;
-    assertEquals([await ask(), account.info], [true, said]);
+    fixture.info = () => UNKNOWN_ACCOUNT;
+    assertEquals([await check(), account.info?.effectBoundSeconds], [true, 30], "defaults apply at first");
+    const reported = { account: "acct", clientTokens: true, readLagSeconds: 60, effectBoundSeconds: 600 };
+    fixture.info = () => reported;
+    assertEquals([await check(), account.info], [true, reported]);
     const at = account.infoAt;
-    bench.info = () => UNKNOWN_ACCOUNT;
-    assertEquals([await ask(), account.info, account.infoAt], [false, said, at]);
-    bench.info = () => ({ ...UNKNOWN_ACCOUNT, account: "acct", unsaid: UNKNOWN_ACCOUNT.unsaid?.slice(1) });
-    assertEquals(await ask(), true);
+    fixture.info = () => UNKNOWN_ACCOUNT;
+    assertEquals([await check(), account.info, account.infoAt], [false, reported, at]);
+    fixture.info = () => ({
+      ...UNKNOWN_ACCOUNT,
+      account: "acct",
+      unreported: UNKNOWN_ACCOUNT.unreported?.slice(1),
+    });
+    assertEquals(await check(), true);
     assertEquals([account.info?.effectBoundSeconds, account.info?.readLagSeconds], [600, 60]);
-    bench.info = () => ({ ...said, effectBoundSeconds: 5 });
-    assertEquals([await ask(), account.info?.effectBoundSeconds], [true, 5], "its own word");
-    bench.info = () => UNKNOWN_ACCOUNT;
+    fixture.info = () => ({ ...reported, effectBoundSeconds: 5 });
+    assertEquals(
+      [await check(), account.info?.effectBoundSeconds],
+      [true, 5],
+      "an explicit value replaces the old one",
+    );
+    fixture.info = () => UNKNOWN_ACCOUNT;
     await clock.advance(1_000);
     account.replaced();
-    assertEquals([await ask(), account.info], [true, UNKNOWN_ACCOUNT]);
+    assertEquals([await check(), account.info], [true, UNKNOWN_ACCOUNT]);
+  }));
+
+Deno.test("concurrent identity checks share one request, which survives the first caller's cancellation", () =>
+  withFixture("account", async (fixture) => {
+    fixture.run();
+    await fixture.clock.advance(5_000);
+    const checks = fixture.infos.length;
+    const response = Promise.withResolvers<void>();
+    const { info } = fixture;
+    fixture.info = async () => {
+      await response.promise;
+      return await info();
+    };
+    const since = fixture.clock.monotonic();
+    const first = new AbortController();
+    let canceled = false;
+    let confirmed = false;
+    fixture.account.confirmSince(since, first.signal).then(() => canceled = true);
+    fixture.account.confirmSince(since, new AbortController().signal).then(() => confirmed = true);
+    await fixture.clock.advance(100);
+    first.abort(new Error("canceled"));
+    await fixture.clock.advance(100);
+    assertEquals([canceled, confirmed, fixture.infos.length - checks], [true, false, 1]);
+    response.resolve();
+    await fixture.clock.advance(0);
+    assertEquals([confirmed, fixture.account.infoAt >= since], [true, true]);
   }));

@@ -1,64 +1,59 @@
-/**
- * One change of a database at a time, whoever asks (rules 8 and 14).
- *
- * @module
- */
 import { assertEquals, assertThrows } from "@std/assert";
-import { type ChangeKind, MutationLock } from "../../../src/account/mutation_lock.ts";
+import { type MutationKind, MutationLock } from "../../../src/account/mutation_lock.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 const BOUND_MS = 30_000;
-const lost = new ProviderError("unknown", "no answer");
+const lost = new ProviderError("unknown", "timed out");
 
-function onClock() {
+function setUp() {
   const clock = new ManualClock();
-  const changes = new MutationLock(clock, () => BOUND_MS);
-  const may = (id: string, kind: ChangeKind) => {
-    const turn = changes.turn(id, kind);
+  const lock = new MutationLock(clock, () => BOUND_MS);
+  const canAcquire = (id: string, kind: MutationKind) => {
+    const permit = lock.permit(id, kind);
     try {
-      turn.take();
+      permit.acquire();
     } catch {
       return false;
     }
-    turn.end();
+    permit.release();
     return true;
   };
-  return { clock, changes, may };
+  return { clock, lock, canAcquire };
 }
 
-Deno.test("rule 14: a change waits for the one that is under way, of its own database alone", () => {
-  const { changes, may } = onClock();
-  const first = changes.turn("db-1", "marks");
-  first.take();
-  first.take(); // asked again as it is sent
-  const error = assertThrows(() => changes.turn("db-1", "delete").take(), ProviderError);
-  assertEquals([error.errorClass, may("db-2", "values")], ["retryable", true]);
-  first.end();
-  assertEquals(may("db-1", "delete"), true);
+Deno.test("a mutation in flight locks only its own database", () => {
+  const { lock, canAcquire } = setUp();
+  const first = lock.permit("db-1", "metadata");
+  first.acquire();
+  first.acquire(); // acquiring twice is allowed
+  const error = assertThrows(() => lock.permit("db-1", "delete").acquire(), ProviderError);
+  assertEquals([error.errorClass, canAcquire("db-2", "values")], ["retryable", true]);
+  first.release();
+  assertEquals(canAcquire("db-1", "delete"), true);
 });
 
-Deno.test("rule 8: after values of unknown outcome no values are sent within the effect bound; tags and a delete are", async () => {
-  const { clock, changes, may } = onClock();
-  const first = changes.turn("db-1", "values");
-  first.take();
-  first.end(lost);
-  const now = () => ["values", "marks", "delete"].map((kind) => may("db-1", kind as ChangeKind));
-  assertEquals([now(), may("db-2", "values")], [[false, true, true], true]);
+Deno.test("an update with an unknown outcome temporarily blocks updates, but not tags or deletes", async () => {
+  const { clock, lock, canAcquire } = setUp();
+  const first = lock.permit("db-1", "values");
+  first.acquire();
+  first.release(lost);
+  const now = () => ["values", "metadata", "delete"].map((kind) => canAcquire("db-1", kind as MutationKind));
+  assertEquals([now(), canAcquire("db-2", "values")], [[false, true, true], true]);
   await clock.advance(BOUND_MS - 1);
   assertEquals(now(), [false, true, true]);
   await clock.advance(1);
   assertEquals(now(), [true, true, true]);
 });
 
-Deno.test("S3: after tags of unknown outcome neither values nor a delete are sent within the effect bound: it may be another's", async () => {
-  const { clock, changes, may } = onClock();
-  const first = changes.turn("db-1", "marks", { tags: true });
-  first.take();
-  first.end(lost);
-  await clock.advance(1); // whoever asks now read it after that
-  const now = () => ["values", "marks", "delete"].map((kind) => may("db-1", kind as ChangeKind));
-  assertEquals([now(), may("db-2", "delete")], [[false, true, false], true]);
+Deno.test("a tag write with an unknown outcome temporarily blocks updates and deletes", async () => {
+  const { clock, lock, canAcquire } = setUp();
+  const first = lock.permit("db-1", "metadata", { tags: true });
+  first.acquire();
+  first.release(lost);
+  await clock.advance(1); // later permits are based on reads after the tag write
+  const now = () => ["values", "metadata", "delete"].map((kind) => canAcquire("db-1", kind as MutationKind));
+  assertEquals([now(), canAcquire("db-2", "delete")], [[false, true, false], true]);
   await clock.advance(BOUND_MS - 2);
   assertEquals(now(), [false, true, false]);
   await clock.advance(1);
@@ -67,26 +62,26 @@ Deno.test("S3: after tags of unknown outcome neither values nor a delete are sen
 
 for (
   const [what, kind, error] of [
-    ["an answer", "values", undefined],
-    ["a definite refusal", "values", new ProviderError("rejected", "no")],
-    ["protection of unknown outcome", "marks", lost],
+    ["a success", "values", undefined],
+    ["a rejection", "values", new ProviderError("rejected", "no")],
+    ["a deletion protection change with an unknown outcome", "metadata", lost],
   ] as const
 ) {
-  Deno.test(`rule 8: nothing waits after ${what}`, () => {
-    const { changes, may } = onClock();
-    const first = changes.turn("db-1", kind);
-    first.take();
-    first.end(error);
-    assertEquals(may("db-1", "values"), true);
+  Deno.test(`the lock is free after ${what}`, () => {
+    const { lock, canAcquire } = setUp();
+    const first = lock.permit("db-1", kind);
+    first.acquire();
+    first.release(error);
+    assertEquals(canAcquire("db-1", "values"), true);
   });
 }
 
-Deno.test("rule 8: what was sent and ended otherwise than by an answer is of unknown outcome; what was not sent is nothing", () => {
-  const { changes, may } = onClock();
-  changes.turn("db-1", "values").end(new Error("aborted while it waited"));
-  assertEquals(may("db-1", "values"), true);
-  const sent = changes.turn("db-1", "values");
-  sent.take();
-  sent.end(new Error("aborted"));
-  assertEquals(may("db-1", "values"), false);
+Deno.test("an aborted mutation has an unknown outcome only if it was sent", () => {
+  const { lock, canAcquire } = setUp();
+  lock.permit("db-1", "values").release(new Error("aborted while it waited"));
+  assertEquals(canAcquire("db-1", "values"), true);
+  const sent = lock.permit("db-1", "values");
+  sent.acquire();
+  sent.release(new Error("aborted"));
+  assertEquals(canAcquire("db-1", "values"), false);
 });

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { sleep } from "../../../src/util/wait.ts";
 import {
-  LANES,
+  PRIORITIES,
   type Priority,
   QueueFullError,
   RateLimiter,
@@ -11,46 +11,48 @@ import { ManualClock, settle } from "../../support/manual_clock.ts";
 
 const never = new AbortController().signal;
 
-/** A scheduler whose calls take `ms`, and the lanes in the order in which their calls started. */
+/** Creates a limiter whose calls take `ms` and are recorded in `started`. */
 function busy(ms: number, options: Partial<RateLimiterOptions> = {}) {
   const clock = new ManualClock();
-  const scheduler = new RateLimiter({ clock, concurrency: 1, ...options });
-  const started: { lane: Priority; at: number }[] = [];
+  const limiter = new RateLimiter({ clock, concurrency: 1, ...options });
+  const started: { priority: Priority; at: number }[] = [];
   const origin = clock.monotonic();
-  const add = (lane: Priority, signal = never) =>
-    scheduler.run(lane, signal, async () => {
-      started.push({ lane, at: clock.monotonic() - origin });
+  const add = (priority: Priority, signal = never) =>
+    limiter.run(priority, signal, async () => {
+      started.push({ priority, at: clock.monotonic() - origin });
       if (ms > 0) await sleep(clock, ms);
     });
-  return { clock, scheduler, started, add };
+  return { clock, limiter, started, add };
 }
 
-Deno.test("L3: while a more urgent lane has work, every other lane with work gets one start in any ten", async () => {
+Deno.test("every priority gets at least one start in ten", async () => {
   const { clock, started, add } = busy(10);
-  for (let i = 0; i < 400; i++) for (const lane of LANES) add(lane);
+  for (let i = 0; i < 400; i++) for (const priority of PRIORITIES) add(priority);
   await clock.advance(1_995);
-  const order = started.map((s) => s.lane);
+  const order = started.map((s) => s.priority);
   assert(order.length >= 199, `${order.length} calls started`);
   for (let at = 0; at + 10 <= order.length; at++) {
     const ten = order.slice(at, at + 10);
-    for (const lane of LANES) assert(ten.includes(lane), `no ${lane} in starts ${at}–${at + 9}: ${ten}`);
+    for (const priority of PRIORITIES) {
+      assert(ten.includes(priority), `no ${priority} in starts ${at}–${at + 9}: ${ten}`);
+    }
   }
   const urgent = order.filter((l) => l === "urgent").length;
   assert(urgent >= order.length / 2, `only ${urgent} of ${order.length} starts were urgent`);
 });
 
 for (const lower of ["create", "followUp", "poll"] as const) {
-  Deno.test(`L3: an edit goes ahead of a thousand waiting ${lower} calls`, async () => {
+  Deno.test(`an urgent call overtakes 1,000 queued ${lower} calls`, async () => {
     const { clock, started, add } = busy(10);
     for (let i = 0; i < 1_000; i++) add(lower);
     await clock.advance(100);
     const before = started.length;
     add("urgent");
     await clock.advance(20);
-    assertEquals(started[before]?.lane, "urgent");
+    assertEquals(started[before]?.priority, "urgent");
   });
 
-  Deno.test(`L3: ${lower} calls alone are not slowed by the fairness`, async () => {
+  Deno.test(`${lower} calls run at full speed when nothing else is queued`, async () => {
     const { clock, started, add } = busy(10);
     for (let i = 0; i < 50; i++) add(lower);
     await clock.advance(495);
@@ -58,23 +60,23 @@ for (const lower of ["create", "followUp", "poll"] as const) {
   });
 }
 
-Deno.test("A lane that had no work for long has no claim to go first", async () => {
+Deno.test("an idle queue does not count as starved", async () => {
   const { clock, started, add } = busy(10);
   for (let i = 0; i < 40; i++) add("urgent");
   await clock.advance(200);
   const at = started.length;
   add("poll");
   await clock.advance(30);
-  assertEquals(started.slice(at, at + 2).map((s) => s.lane), ["urgent", "urgent"]);
+  assertEquals(started.slice(at, at + 2).map((s) => s.priority), ["urgent", "urgent"]);
 });
 
-Deno.test("Q2: after a pause no call of any lane starts before its time, and all start after it", async () => {
-  const { clock, scheduler, started, add } = busy(10, { concurrency: 8 });
+Deno.test("a pause delays calls of every priority", async () => {
+  const { clock, limiter, started, add } = busy(10, { concurrency: 8 });
   add("poll");
   await clock.advance(20);
-  scheduler.pause(40_000);
-  scheduler.pause(5); // a shorter one does not shorten it
-  const calls = LANES.flatMap((lane) => [add(lane), add(lane), add(lane)]);
+  limiter.pause(40_000);
+  limiter.pause(5); // must not shorten the pause
+  const calls = PRIORITIES.flatMap((priority) => [add(priority), add(priority), add(priority)]);
   await clock.advance(39_900);
   assertEquals(started.length, 1);
   await clock.advance(200);
@@ -84,19 +86,19 @@ Deno.test("Q2: after a pause no call of any lane starts before its time, and all
   assertEquals(clock.pending, 0, "no timer is left");
 });
 
-Deno.test("Q2: after a pause few calls go at once, and more with each that succeeds", async () => {
+Deno.test("concurrency drops after a pause and recovers with each success", async () => {
   const clock = new ManualClock();
-  const scheduler = new RateLimiter({ clock, concurrency: 64 });
+  const limiter = new RateLimiter({ clock, concurrency: 64 });
   let running = 0, most = 0;
   const call = () =>
-    scheduler.run("poll", never, async () => {
+    limiter.run("poll", never, async () => {
       most = Math.max(most, ++running);
       await sleep(clock, 10);
       running--;
     });
   const calls = Array.from({ length: 64 }, call);
-  scheduler.pause(1_000);
-  for (let i = 0; i < 20; i++) scheduler.pause(1_000); // those under way are throttled too: one cut, not twenty
+  limiter.pause(1_000);
+  for (let i = 0; i < 20; i++) limiter.pause(1_000); // overlapping pauses reduce the concurrency once
   await clock.advance(999);
   assertEquals([most, running], [64, 0]);
   most = 0;
@@ -109,23 +111,23 @@ Deno.test("Q2: after a pause few calls go at once, and more with each that succe
   await Promise.all(calls);
   assertEquals(most, 64);
   for (let i = 0; i < 9; i++) {
-    scheduler.pause(1_000);
+    limiter.pause(1_000);
     await clock.advance(1_000);
   }
   most = 0;
   call();
   call();
   await clock.advance(5);
-  assertEquals(most, 1, "never none");
+  assertEquals(most, 1, "concurrency never drops to zero");
   await clock.advance(100);
 });
 
-Deno.test("No more than the given number of calls run at once, whoever fails", async () => {
+Deno.test("the concurrency limit holds when calls fail", async () => {
   const clock = new ManualClock();
-  const scheduler = new RateLimiter({ clock, concurrency: 4 });
+  const limiter = new RateLimiter({ clock, concurrency: 4 });
   let running = 0, most = 0;
   const results = Array.from({ length: 40 }, (_, i) =>
-    scheduler.run("poll", never, async () => {
+    limiter.run("poll", never, async () => {
       most = Math.max(most, ++running);
       await sleep(clock, 10);
       running--;
@@ -137,12 +139,12 @@ Deno.test("No more than the given number of calls run at once, whoever fails", a
   const outcomes = await settled;
   assertEquals(most, 4);
   assertEquals(outcomes.filter((o) => o.status === "rejected").length, 14);
-  assertEquals([scheduler.depth, scheduler.running, clock.pending], [0, 0, 0]);
+  assertEquals([limiter.depth, limiter.running, clock.pending], [0, 0, 0]);
 });
 
-Deno.test("The rate holds over any second beyond the first burst, in every lane", async () => {
+Deno.test("the rate limit holds after the initial burst", async () => {
   const { clock, started, add } = busy(0, { concurrency: 64, ratePerSecond: 20 });
-  for (let i = 0; i < 300; i++) add(LANES[i % 4]!);
+  for (let i = 0; i < 300; i++) add(PRIORITIES[i % 4]!);
   await clock.advance(10_000);
   assert(started.length >= 219 && started.length <= 221, `${started.length} starts in 10 s`);
   for (let second = 1; second < 10; second++) {
@@ -151,7 +153,7 @@ Deno.test("The rate holds over any second beyond the first burst, in every lane"
   }
 });
 
-Deno.test("A rate below one a second is kept, and the queue drains without a spinning timer", async () => {
+Deno.test("a rate below one call per second works without busy waiting", async () => {
   const { clock, started, add } = busy(0, { ratePerSecond: 0.5 });
   for (let i = 0; i < 4; i++) add("poll");
   let fired = 0;
@@ -159,108 +161,108 @@ Deno.test("A rate below one a second is kept, and the queue drains without a spi
   assertEquals(started.map((s) => Math.round(s.at / 1_000)), [0, 2, 4, 6]);
 });
 
-Deno.test("A call whose signal aborts leaves the queue at once and never starts", async () => {
-  const { clock, scheduler, started, add } = busy(100);
+Deno.test("an aborted call leaves the queue and never starts", async () => {
+  const { clock, limiter, started, add } = busy(100);
   add("poll");
   const abort = new AbortController();
   const waiting = add("urgent", abort.signal);
   const after = add("poll");
-  assertEquals(scheduler.depth, 2);
+  assertEquals(limiter.depth, 2);
   abort.abort(new Error("no longer wanted"));
   await assertRejects(() => waiting, Error, "no longer wanted");
-  assertEquals(scheduler.depth, 1);
+  assertEquals(limiter.depth, 1);
   await assertRejects(() => add("urgent", abort.signal), Error, "no longer wanted");
   await clock.advance(300);
   await after;
-  assertEquals(started.map((s) => s.lane), ["poll", "poll"]);
+  assertEquals(started.map((s) => s.priority), ["poll", "poll"]);
 });
 
-Deno.test("An abort after the start changes nothing for the queue: the slot comes back when the call ends", async () => {
+Deno.test("a running call keeps its slot after its signal aborts", async () => {
   const clock = new ManualClock();
-  const scheduler = new RateLimiter({ clock, concurrency: 1 });
+  const limiter = new RateLimiter({ clock, concurrency: 1 });
   const abort = new AbortController();
-  const running = scheduler.run("poll", abort.signal, () => sleep(clock, 100));
+  const running = limiter.run("poll", abort.signal, () => sleep(clock, 100));
   abort.abort(new Error("too late"));
-  assertEquals([scheduler.running, scheduler.depth], [1, 0]);
+  assertEquals([limiter.running, limiter.depth], [1, 0]);
   await clock.advance(100);
   await running;
-  assertEquals([scheduler.running, scheduler.depth], [0, 0]);
+  assertEquals([limiter.running, limiter.depth], [0, 0]);
 });
 
-Deno.test("The queue is bounded, and says so; cancelled calls do not count", async () => {
-  const { clock, scheduler, add } = busy(10, { limit: 3 });
+Deno.test("a full queue rejects calls, and canceled calls free their place", async () => {
+  const { clock, limiter, add } = busy(10, { limit: 3 });
   const abort = new AbortController();
   const calls = [add("poll"), add("poll"), add("poll"), add("poll", abort.signal)];
-  await assertRejects(() => add("urgent"), QueueFullError, "3 calls wait");
-  assertEquals([scheduler.depth, scheduler.queue.poll], [3, 3]);
-  calls.pop()?.catch(() => {}); // its abort
+  await assertRejects(() => add("urgent"), QueueFullError, "3");
+  assertEquals([limiter.depth, limiter.queue.poll], [3, 3]);
+  calls.pop()?.catch(() => {});
   abort.abort(new Error("gone"));
   calls.push(add("urgent"));
   await clock.advance(100);
   await Promise.all(calls);
-  assertEquals(scheduler.depth, 0);
+  assertEquals(limiter.depth, 0);
 });
 
-Deno.test("Calls that come and are cancelled while the account is paused are let go", async () => {
-  const { clock, scheduler, add } = busy(0);
-  scheduler.pause(300_000);
+Deno.test("calls that are canceled during a pause do not accumulate in memory", async () => {
+  const { clock, limiter, add } = busy(0);
+  limiter.pause(300_000);
   const kept = add("poll");
   let rejected = 0;
   for (let i = 0; i < 20_000; i++) {
     const abort = new AbortController();
     add("poll", abort.signal).catch(() => rejected++);
-    abort.abort(new Error("cancelled"));
+    abort.abort(new Error("canceled"));
   }
   await settle();
-  assertEquals([scheduler.depth, rejected], [1, 20_000]);
-  assert(scheduler.held < 2_000, `${scheduler.held} calls are held`);
+  assertEquals([limiter.depth, rejected], [1, 20_000]);
+  assert(limiter.retained < 2_000, `${limiter.retained} calls are held`);
   await clock.advance(300_000);
   await kept;
-  assert(scheduler.held < 2_000, `${scheduler.held} calls are held`);
+  assert(limiter.retained < 2_000, `${limiter.retained} calls are held`);
 });
 
-Deno.test("A call that throws before it returns a promise rejects and gives its slot back", async () => {
-  const { scheduler } = busy(0);
+Deno.test("a call that throws synchronously rejects and frees its slot", async () => {
+  const { limiter } = busy(0);
   await assertRejects(
     () =>
-      scheduler.run("poll", never, () => {
+      limiter.run("poll", never, () => {
         throw new Error("no promise at all");
       }),
     Error,
     "no promise at all",
   );
-  assertEquals(scheduler.running, 0);
+  assertEquals(limiter.running, 0);
 });
 
-Deno.test("Seed 303: no timer is left when the last call that waited for a pause to end is cancelled", async () => {
-  const { clock, scheduler, add } = busy(0);
-  scheduler.pause(60_000);
+Deno.test("canceling the last queued call during a pause clears the timer", async () => {
+  const { clock, limiter, add } = busy(0);
+  limiter.pause(60_000);
   const abort = new AbortController();
   const waiting = add("poll", abort.signal);
   await settle();
   assertEquals(clock.pending, 1);
-  abort.abort(new Error("cancelled"));
-  await assertRejects(() => waiting, Error, "cancelled");
+  abort.abort(new Error("canceled"));
+  await assertRejects(() => waiting, Error, "canceled");
   assertEquals(clock.pending, 0);
 });
 
-Deno.test("Each start tells how long its call has waited, and in which lane", async () => {
+Deno.test("onStart receives each call's priority and time in the queue", async () => {
   const started: string[] = [];
-  const { clock, add } = busy(100, { onStart: (lane, ms) => started.push(`${lane} ${ms}`) });
+  const { clock, add } = busy(100, { onStart: (priority, ms) => started.push(`${priority} ${ms}`) });
   const calls = [add("poll"), add("urgent"), add("poll")];
   await clock.advance(1_000);
   await Promise.all(calls);
   assertEquals(started, ["poll 0", "urgent 100", "poll 200"]);
 });
 
-Deno.test("The time for which an account was throttled is counted once, however often it is told, and as it passes", async () => {
-  const { clock, scheduler } = busy(0);
-  scheduler.pause(10_000);
-  scheduler.pause(4_000); // shorter than what goes on
-  assertEquals(scheduler.pausedMs, 0);
+Deno.test("pausedMs counts elapsed time, and overlapping pauses only once", async () => {
+  const { clock, limiter } = busy(0);
+  limiter.pause(10_000);
+  limiter.pause(4_000);
+  assertEquals(limiter.pausedMs, 0);
   await clock.advance(6_000);
-  assertEquals(scheduler.pausedMs, 6_000);
-  scheduler.pause(10_000);
+  assertEquals(limiter.pausedMs, 6_000);
+  limiter.pause(10_000);
   await clock.advance(60_000);
-  assertEquals(scheduler.pausedMs, 16_000);
+  assertEquals(limiter.pausedMs, 16_000);
 });

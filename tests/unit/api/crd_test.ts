@@ -1,12 +1,16 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { z } from "zod";
 import { classResourceDefinition, customResourceDefinition, structuralSchema } from "../../../src/api/crd.ts";
 import { RULES, SPEC_RULES } from "../../../src/api/rules.ts";
 import { CRD_FILES } from "../../../tools/crds.ts";
+import { API_VERSION, CLASS_KIND, CLASS_PLURAL, KIND, PLURAL } from "../../../src/api/constants.ts";
+import { createEmbeddedApi } from "../../../src/demo/kube_api/api.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
 
-Deno.test("The CRDs in crds/ and in the Helm chart are those that the schemas make", async () => {
+Deno.test("the generated CRD files are up to date", async () => {
   for (const { file, yaml } of CRD_FILES) {
-    assertEquals(await Deno.readTextFile(file), yaml(), 'run "deno task crds"');
+    assertEquals(await Deno.readTextFile(file), yaml(), 'run "deno task generate"');
   }
 });
 
@@ -31,12 +35,12 @@ for (
     ["a tuple", z.object({ a: z.tuple([z.string()]) }), ".a"],
   ] as const
 ) {
-  Deno.test(`The generator refuses ${what}, which an API server would refuse`, () => {
+  Deno.test(`the CRD generator rejects ${what}`, () => {
     assertThrows(() => structuralSchema(schema), Error, message);
   });
 }
 
-Deno.test("The generator drops bounds that every integer keeps, and keeps the others", () => {
+Deno.test("the CRD generator drops only the implicit integer bounds", () => {
   assertEquals(structuralSchema(z.object({ a: z.int(), b: z.int32(), c: z.int32().min(1).max(9) })), {
     type: "object",
     properties: {
@@ -48,7 +52,7 @@ Deno.test("The generator drops bounds that every integer keeps, and keeps the ot
   });
 });
 
-Deno.test("A map of strings passes, and what is Kubernetes' own passes through", () => {
+Deno.test("the CRD generator keeps string maps and Kubernetes extensions", () => {
   assertEquals(
     structuralSchema(
       z.object({ m: z.record(z.string(), z.string()).meta({ "x-kubernetes-map-type": "atomic" }) }),
@@ -63,30 +67,30 @@ Deno.test("A map of strings passes, and what is Kubernetes' own passes through",
   );
 });
 
-Deno.test("Every rule names its field in the message and at its path", () => {
+Deno.test("every CEL rule's message starts with its field path", () => {
   for (const rule of [...RULES, ...SPEC_RULES.map((r) => ({ ...r, fieldPath: `.spec${r.fieldPath}` }))]) {
     assertEquals(rule.message.startsWith(`${rule.fieldPath.slice(1)} `), true, rule.message);
   }
 });
 
-Deno.test("every field of both kinds is described in a sentence, so that kubectl explain has something to say of each", () => {
+Deno.test("every field has a description for kubectl explain", () => {
   interface Schema {
     readonly description?: string;
     readonly properties?: Readonly<Record<string, Schema>>;
     readonly items?: Schema;
     readonly additionalProperties?: Schema | boolean;
   }
-  const wrong: string[] = [];
+  const undescribed: string[] = [];
   let fields = 0;
-  const look = (path: string, schema: Schema) => {
+  const visit = (path: string, schema: Schema) => {
     for (const [name, field] of Object.entries(schema.properties ?? {})) {
       const at = `${path}.${name}`;
       if (/^\w+\.(apiVersion|kind|metadata)$/.test(at)) continue; // described by the API server
       fields++;
-      if (!/^[A-Zh].{8,}[.]$/s.test(field.description ?? "")) wrong.push(`${at}: ${field.description}`);
-      look(at, field);
-      if (field.items !== undefined) look(at, field.items);
-      if (typeof field.additionalProperties === "object") look(at, field.additionalProperties);
+      if (!/^[A-Z].{8,}[.]$/s.test(field.description ?? "")) undescribed.push(`${at}: ${field.description}`);
+      visit(at, field);
+      if (field.items !== undefined) visit(at, field.items);
+      if (typeof field.additionalProperties === "object") visit(at, field.additionalProperties);
     }
   };
   for (const crd of [customResourceDefinition(), classResourceDefinition()]) {
@@ -94,8 +98,82 @@ Deno.test("every field of both kinds is described in a sentence, so that kubectl
       readonly names: { readonly kind: string };
       readonly versions: readonly { readonly schema: { readonly openAPIV3Schema: Schema } }[];
     };
-    for (const { schema } of versions) look(names.kind, schema.openAPIV3Schema);
+    for (const { schema } of versions) visit(names.kind, schema.openAPIV3Schema);
   }
   assert(fields > 50, `${fields} fields`);
-  assertEquals(wrong, []);
+  assertEquals(undescribed, []);
+});
+
+const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
+
+/** Installs one CRD in the embedded API. Requests assert their HTTP status and return the response body. */
+async function install(kind: typeof KIND | typeof CLASS_KIND) {
+  const api = createEmbeddedApi({ clock: new ManualClock(), random: seededRandom(1) });
+  const send = async (method: string, path: string, object: unknown, status: number) => {
+    const headers = {
+      "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
+    };
+    const body = JSON.stringify(object);
+    const response = await api.fetch(new Request(`http://embedded/apis/${path}`, { method, headers, body }));
+    assertEquals(response.status, status, body);
+    return await response.text();
+  };
+  const crd = kind === KIND ? customResourceDefinition() : classResourceDefinition();
+  await send("POST", "apiextensions.k8s.io/v1/customresourcedefinitions", crd, 201);
+  const path = `${API_VERSION}/${kind === KIND ? `namespaces/default/${PLURAL}` : CLASS_PLURAL}`;
+  return {
+    create: (name: string, spec: object, status = 201) =>
+      send("POST", path, { apiVersion: API_VERSION, kind, metadata: { name }, spec }, status),
+    patch: (name: string, patch: object, status = 200) => send("PATCH", `${path}/${name}`, patch, status),
+  };
+}
+
+Deno.test("the class CRD rejects invalid specs and a change of provider", async () => {
+  const { create, patch } = await install(CLASS_KIND);
+  const http = { provider: "http", parameters: { url: "https://db.example" } };
+  await create("gold", http);
+  assertStringIncludes(await patch("gold", { spec: { provider: "postgres" } }, 422), "spec.provider");
+  await patch("gold", { spec: { parameters: { url: "https://other.example" } } });
+  const invalid = [
+    {},
+    { provider: "azure" },
+    { ...http, parameters: { url: 1 } },
+    { ...http, credentialsSecretRef: {} },
+    { ...http, credentialsSecretRef: { name: "Not_a_name" } },
+    { ...http, allowed: { sizeGb: { max: 0 } } },
+    { ...http, defaults: { pollInterval: "9s" } },
+    { ...http, rateLimit: { perSecond: 0 } },
+  ];
+  for (const spec of invalid) await create("invalid", spec, 422);
+});
+
+Deno.test("the CRD validates policies when a resource is created", async () => {
+  const { create } = await install(KIND);
+  for (const deletionPolicy of ["Delete", "Retain", "Snapshot"]) {
+    await create(deletionPolicy.toLowerCase(), { ...SPEC, deletionPolicy });
+  }
+  await create("a", { ...SPEC, deletionPolicy: "Archive" }, 422);
+  await create("a", { ...SPEC, managementPolicy: "Look" }, 422);
+  await create("a", { ...SPEC, deletionProtection: "yes" }, 422);
+  assertStringIncludes(
+    await create("a", { ...SPEC, managementPolicy: "ObserveOnly" }, 422),
+    "spec.providerId",
+  );
+  await create("a", { ...SPEC, managementPolicy: "ObserveOnly", providerId: "db-1" });
+});
+
+Deno.test("the CRD accepts unsupported edits, so that a forced apply does not delete the resource", async () => {
+  const { create, patch } = await install(KIND);
+  await create("a", { ...SPEC, className: "gold" });
+  const edits = [
+    ...["silver", "", "gold", null].map((className) => ({ className })),
+    ...["PostgreSQL", "pgsql", "mysql", "mssql"].map((engine) => ({ engine })),
+    { managementPolicy: "ObserveOnly" },
+    ...["db-9", "db-1", null].map((providerId) => ({ providerId })),
+    { managementPolicy: "Full" },
+  ];
+  for (const spec of edits) await patch("a", { spec });
+  await patch("a/status", { status: { providerId: "db-1", className: "gold", observed: SPEC } });
+  for (const spec of edits) await patch("a", { spec });
+  await patch("a/status", { status: { endpoint: "db-1.example:5432" } });
 });

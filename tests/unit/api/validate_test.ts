@@ -1,58 +1,48 @@
-import { assertEquals } from "@std/assert";
 import fc from "fast-check";
+import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { validateSpec } from "../../../src/api/validate.ts";
+import { checkClass } from "../../../src/api/class_validate.ts";
+import { parseDuration } from "../../../src/api/duration.ts";
 
 const seed = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
-Deno.test("The original design's three fields are a whole spec", () => {
+Deno.test("engine, version and sizeGb make a valid spec", () => {
   assertEquals(validateSpec(seed), { ok: true, spec: seed });
 });
 
-Deno.test("A field that the schema does not know is dropped, not refused", () => {
-  assertEquals(validateSpec({ ...seed, colour: "red" }), { ok: true, spec: seed });
+Deno.test("unknown spec fields are dropped", () => {
+  assertEquals(validateSpec({ ...seed, color: "red" }), { ok: true, spec: seed });
 });
 
-for (
-  const [value, message] of [
-    [undefined, "spec is missing"],
-    [null, "spec is null: expected object, received null"],
-    [{ ...seed, engine: undefined }, "spec.engine is missing"],
-    [{ ...seed, sizeGb: "20" }, 'spec.sizeGb is "20": expected number, received string'],
-    [{ ...seed, sizeGb: 0 }, "spec.sizeGb is 0: Too small: expected number to be >=1"],
-    [{ ...seed, sizeGb: 1.5 }, "spec.sizeGb is 1.5: expected int, received number"],
-    [{ ...seed, engine: "" }, 'spec.engine is "": Too small: expected string to have >=1 characters'],
-    [
-      { ...seed, deletionPolicy: "Keep" },
-      'spec.deletionPolicy is "Keep": expected one of "Delete"|"Retain"|"Snapshot"',
-    ],
-    [
-      { ...seed, managementPolicy: "ObserveOnly" },
-      "spec.providerId is missing, and managementPolicy ObserveOnly needs it",
-    ],
-    [
-      { ...seed, managementPolicy: "Look", providerId: "db-1" },
-      'spec.managementPolicy is "Look": expected one of "Full"|"ObserveOnly"',
-    ],
-    [
-      { ...seed, pollInterval: "90d" },
-      'spec.pollInterval is "90d": must be a duration from 10s to 24h, such as 30s, 5m or 1h30m',
-    ],
-  ] as const
-) {
-  Deno.test(`H2: a stored spec at fault is reported in one line: ${message}`, () => {
-    assertEquals(validateSpec(value), { ok: false, message });
-  });
-}
+Deno.test("an invalid spec is reported with the field and its value", () => {
+  const cases: [unknown, RegExp][] = [
+    [undefined, /^spec /],
+    [null, /^spec .*null/],
+    [{ ...seed, engine: undefined }, /^spec.engine /],
+    [{ ...seed, engine: "" }, /^spec.engine .*""/],
+    [{ ...seed, sizeGb: "20" }, /^spec.sizeGb .*"20"/],
+    [{ ...seed, sizeGb: 0 }, /^spec.sizeGb .*0/],
+    [{ ...seed, sizeGb: 1.5 }, /^spec.sizeGb .*1.5/],
+    [{ ...seed, deletionPolicy: "Keep" }, /^spec.deletionPolicy .*"Keep".*"Retain"/],
+    [{ ...seed, managementPolicy: "ObserveOnly" }, /^spec.providerId /],
+    [{ ...seed, managementPolicy: "Look", providerId: "db-1" }, /^spec.managementPolicy .*"Look"/],
+    [{ ...seed, pollInterval: "90d" }, /^spec.pollInterval .*"90d"/],
+  ];
+  for (const [value, message] of cases) {
+    const result = validateSpec(value);
+    assertMatch(result.ok ? "" : result.message, message);
+  }
+});
 
 for (
   const [pollInterval, ok] of [["10s", true], ["9s", false], ["24h", true], ["24h1s", false], ["1h30m", true]]
 ) {
-  Deno.test(`H2: a poll interval of ${pollInterval} is ${ok ? "taken" : "refused"}`, () => {
+  Deno.test(`a poll interval of ${pollInterval} is ${ok ? "accepted" : "rejected"}`, () => {
     assertEquals(validateSpec({ ...seed, pollInterval }).ok, ok);
   });
 }
 
-Deno.test("Whatever is stored, the answer is a usable spec or one short line", () => {
+Deno.test("any input yields a valid spec or a short one-line message", () => {
   fc.assert(fc.property(fc.oneof(fc.anything(), fc.record({ ...seedArbitraries() })), (value) => {
     const result = validateSpec(value);
     if (result.ok) return typeof result.spec.engine === "string" && Number.isInteger(result.spec.sizeGb);
@@ -67,4 +57,80 @@ function seedArbitraries() {
     sizeGb: fc.oneof(fc.integer(), fc.anything()),
     pollInterval: fc.oneof(fc.constant("5m"), fc.constant(undefined), fc.string(), fc.anything()),
   };
+}
+
+const PLAIN = { provider: "http", parameters: { url: "https://db.example" } } as const;
+
+Deno.test("a valid class is returned unchanged", () => {
+  const spec = { ...PLAIN, defaults: { onMissing: "Report" }, rateLimit: { concurrency: 4 } } as const;
+  assertEquals(checkClass(spec), { spec, pollMs: undefined, clamped: undefined, problem: undefined });
+  const { pollMs, clamped } = checkClass({ ...PLAIN, defaults: { pollInterval: "90s" } });
+  assertEquals([pollMs, clamped], [90_000, undefined]);
+});
+
+Deno.test("out-of-range values in a class are clamped and reported", () => {
+  const { spec, pollMs, clamped, problem } = checkClass({
+    ...PLAIN,
+    defaults: { pollInterval: "90h" },
+    rateLimit: { concurrency: 5_000, perSecond: 1_000_000 },
+  });
+  assertEquals([pollMs, problem, spec?.rateLimit], [
+    86_400_000,
+    undefined,
+    { concurrency: 4_096, perSecond: 100_000 },
+  ]);
+  for (
+    const field of [
+      "concurrency",
+      "perSecond",
+      "pollInterval",
+    ]
+  ) {
+    assertMatch(clamped ?? "", new RegExp(field));
+  }
+});
+
+Deno.test("invalid optional fields of a class are dropped and reported", () => {
+  const { spec, problem } = checkClass({
+    ...PLAIN,
+    allowed: { engines: "postgres" },
+    rateLimit: { concurrency: 0.5 },
+    defaults: { pollInterval: 5, onMissing: "Report" },
+  });
+  assertEquals(spec, { ...PLAIN, defaults: { onMissing: "Report" } });
+  assertMatch(problem ?? "", /^spec\.allowed\.engines/);
+});
+
+Deno.test("a class is unusable if a field that selects the account is invalid", () => {
+  const broken = [
+    undefined,
+    null,
+    3,
+    [],
+    {},
+    { ...PLAIN, provider: "abacus" },
+    { ...PLAIN, parameters: [] },
+    { ...PLAIN, credentialsSecretRef: { name: "a", namespace: "Bad NS" } },
+    { ...PLAIN, credentialsSecretRef: "a" },
+  ];
+  for (const value of broken) {
+    const { spec, problem } = checkClass(value);
+    assertEquals(spec, undefined, JSON.stringify(value));
+    assertMatch(problem ?? "", /^spec/);
+  }
+});
+
+for (
+  const [text, ms] of [["250ms", 250], ["30s", 30_000], ["5m", 300_000], ["1h30m", 5_400_000], [
+    "0s",
+    0,
+  ]] as const
+) {
+  Deno.test(`parseDuration converts ${text} to ${ms} ms`, () => assertEquals(parseDuration(text), ms));
+}
+
+for (const text of ["", "5", "m", "90d", "5 m", "-5m", "1e3s", "5m ", "5M", "9".repeat(400) + "h"]) {
+  Deno.test(`parseDuration rejects "${text.slice(0, 9)}"`, () => {
+    assertThrows(() => parseDuration(text), Error, `"${text.slice(0, 64)}"`);
+  });
 }

@@ -1,9 +1,13 @@
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import { classStatusOf, classStatusPatch } from "../../../src/controller/classes/status.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { type Accounts, GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
 
-const facts = (message: string) => ({
-  refused: undefined,
+const failingState = (message: string) => ({
+  specError: undefined,
   isDefault: false,
   newerDefault: undefined,
   credentials: undefined,
@@ -11,14 +15,177 @@ const facts = (message: string) => ({
   error: { message, errorClass: "retryable" },
 });
 
-Deno.test("L4: a class's status is not written for another trace in its account's words, and is for other words", () => {
+Deno.test("a class's status is rewritten for a new error, but not for a new trace ID", () => {
   const bare = {
     metadata: { name: "standard", uid: "u", generation: 1 },
   } as unknown as ExternalDatabaseClass;
-  const first = classStatusOf(bare, facts("InternalError: trace 0af7651916cd43dd"), "2026-01-01T00:00:00Z");
-  const told = { ...bare, status: first };
+  const first = classStatusOf(
+    bare,
+    failingState("InternalError: trace 0af7651916cd43dd"),
+    "2026-01-01T00:00:00Z",
+  );
+  const reported = { ...bare, status: first };
   const patch = (message: string) =>
-    classStatusPatch(told, classStatusOf(told, facts(message), "2026-01-01T00:05:00Z"));
+    classStatusPatch(reported, classStatusOf(reported, failingState(message), "2026-01-01T00:05:00Z"));
   assertEquals(patch("InternalError: trace b7ad6b7169203331"), undefined);
   assertEquals(patch("Unavailable: trace b7ad6b7169203331")?.length, 2);
 });
+
+/** Runs for `ms` milliseconds and returns the number of class status writes. */
+async function writesWithin({ world, classes }: Accounts, ms: number): Promise<number> {
+  const before = classes.writes.length;
+  await world.run(ms);
+  return classes.writes.length - before;
+}
+
+/** Simulates an outdated CRD that prunes `status.account`. */
+function pruneAccount({ classes }: Accounts): void {
+  const patch = classes.patchStatus.bind(classes);
+  classes.patchStatus = (name, operations) =>
+    patch(
+      name,
+      operations.map((op) => {
+        if (op.op !== "add" || op.path !== "/status") return op;
+        const { account: _, ...value } = op.value as Record<string, unknown>;
+        return { ...op, value };
+      }),
+    );
+}
+
+/** Starts a second operator whose namespace lacks the class's Secret. */
+function startWithoutSecret({ world, classes, cloud }: Accounts): void {
+  world.start({
+    namespaces: ["b"],
+    classes: {
+      port: classes,
+      ownNamespace: "team-b",
+      createProvider: ({ credentials }) => {
+        const inner = createSimulatedProvider(cloud("gold"), { clock: world.clock });
+        return {
+          ...inner,
+          info: async (options) => {
+            await credentials?.().catch((error) => {
+              throw new ProviderError("unauthorized", String(error));
+            });
+            return await inner.info(options);
+          },
+        };
+      },
+    },
+  });
+}
+
+for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
+  Deno.test(`two operators that disagree about a class write its status at most ${most} times in ${where}`, () =>
+    withAccounts(async (accounts) => {
+      const { world, classes } = accounts;
+      accounts.cloud = accounts.cloud.bind(accounts);
+      classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold" } });
+      classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
+      accounts.start({ namespaces: ["a"] });
+      startWithoutSecret(accounts);
+      await world.run(60_000);
+      const writes = await writesWithin(accounts, where === "two minutes" ? 120_000 : 7_200_000);
+      assert(writes <= most, `${writes} status writes`);
+    }));
+}
+
+Deno.test("two operators agree about a class that sets its Secret's namespace", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    accounts.cloud = accounts.cloud.bind(accounts);
+    classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold", namespace: OWN_NAMESPACE } });
+    classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
+    accounts.start({ namespaces: ["a"] });
+    startWithoutSecret(accounts);
+    await world.run(60_000);
+    assertEquals([await writesWithin(accounts, 600_000), classes.condition("gold", "Ready")], [
+      0,
+      "True/Available",
+    ]);
+  }));
+
+Deno.test("a pruned class status is rewritten with increasing backoff", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    pruneAccount(accounts);
+    classes.apply("gold", GOLD);
+    accounts.start();
+    await world.run(30_000);
+    const first = await writesWithin(accounts, 60_000);
+    const hours = await writesWithin(accounts, 4 * 3_600_000);
+    assert(first <= 1 && hours >= 6 && hours <= 16, `${first} in a minute, ${hours} in four hours`);
+  }));
+
+Deno.test("a new spec or condition is written despite the backoff", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    pruneAccount(accounts);
+    classes.apply("gold", GOLD);
+    accounts.start();
+    await world.run(1_800_000);
+    accounts.tokens.set("gold", "another token");
+    classes.apply("gold", { ...GOLD, allowed: { engines: ["postgres"] } });
+    await world.run(6_000);
+    assertEquals(classes.get("gold")?.status?.observedGeneration, 2);
+    await world.until("reported", () => classes.condition("gold", "Ready") === "False/Unauthorized", 120_000);
+  }));
+
+Deno.test("a repeated error with changing request IDs is written once", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    accounts.tokens.get = () => {
+      throw new ProviderError(
+        "unauthorized",
+        `AccessDenied: not authorized (request id: ${crypto.randomUUID()})`,
+      );
+    };
+    classes.apply("gold", GOLD);
+    accounts.start();
+    await world.run(60_000);
+    assertEquals(classes.condition("gold", "Ready"), "False/Unauthorized");
+    assertEquals(await writesWithin(accounts, 600_000), 0);
+  }));
+
+Deno.test("a forbidden class status write is retried", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    let tries = 0;
+    const patch = classes.patchStatus.bind(classes);
+    classes.patchStatus = () => {
+      tries++;
+      return Promise.reject(new KubeError("forbidden", "no"));
+    };
+    classes.apply("gold", GOLD);
+    accounts.start();
+    await world.run(300_000);
+    assert(tries >= 5 && tries <= 12, `${tries}`);
+    classes.patchStatus = patch;
+    await world.until("reported", () => classes.condition("gold", "Ready") === "True/Available", 60_000);
+  }));
+
+Deno.test("a class status change does not wake hibernating actors", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    const process = await ordersInGold(accounts);
+    const [runner] = [...process.operator.supervisor.runners];
+    await world.until("asleep", () => runner?.hibernating === true, 1_200_000, 1_000);
+    const other = { type: "Seen", status: "True", reason: "Seen", message: "" } as const;
+    const { status } = classes.get("gold")!;
+    const conditions = [...status?.conditions ?? [], {
+      ...other,
+      lastTransitionTime: "2026-01-01T00:00:00Z",
+    }];
+    const patched = classes.patchStatus("gold", [{
+      op: "add",
+      path: "/status",
+      value: { ...status, conditions },
+    }]);
+    let woken = 0;
+    for (let n = 0; n < 100; n++) {
+      await world.run(10);
+      if (runner?.hibernating !== true) woken++;
+    }
+    await patched;
+    assertEquals(woken, 0);
+  }));

@@ -1,31 +1,32 @@
-/** The supervisor: what it counts, tells and takes, in virtual time. */
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { inStep } from "../../support/fleet.ts";
+import { provision } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
+import { Tombstones } from "../../../src/controller/tombstones.ts";
 
-Deno.test("rule 11: a change that is judged by what was observed before counts as a hit of the cache", () =>
+Deno.test("reconciling a label change counts as a cache hit", () =>
   inWorld({}, async (world) => {
-    const asked: boolean[] = [];
-    world.start({ metrics: { ...noMetrics, cache: (hit) => void asked.push(hit) } });
-    await inStep(world);
-    const before = asked.length;
+    const hits: boolean[] = [];
+    world.start({ metrics: { ...noMetrics, cache: (hit) => void hits.push(hit) } });
+    await provision(world);
+    const before = hits.length;
     world.cluster.meta("default", "orders", { labels: { team: "a" } });
-    await world.until("it is judged", () => asked.length > before, 5_000);
-    assertEquals(asked.slice(before), [true]);
+    await world.until("the reconcile", () => hits.length > before, 5_000);
+    assertEquals(hits.slice(before), [true]);
   }));
 
-Deno.test("F2: a transition is logged with whose it is, from where, to where, by what, why and after how long", () =>
+Deno.test("each transition is logged with its resource, states, event, reason and duration", () =>
   inWorld({}, async (world) => {
     world.start();
-    await inStep(world);
-    const lines = world.lines.filter((l) => l.message === "Transition").map((l) => l.fields);
+    await provision(world);
+    const lines = world.lines.filter((l) => l.fields["code"] === "Transition").map((l) => l.fields);
     assertEquals(lines.length, world.transitions.length);
     for (const [n, t] of world.transitions.entries()) {
       const { namespace, name, uid } = t.object.metadata;
       const { event, reason, durationMs } = t;
       assertEquals(lines[n], {
+        code: "Transition",
         namespace,
         name,
         uid,
@@ -38,30 +39,30 @@ Deno.test("F2: a transition is logged with whose it is, from where, to where, by
     }
   }));
 
-Deno.test("rule 12: every list says who is there and who is not", () =>
+Deno.test("each poll reports present and missing databases to the circuit breaker", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start();
-    await inStep(world);
+    await provision(world);
     const uid = world.get("orders")!.metadata.uid;
-    const told: string[] = [];
-    const { absences } = operator;
-    const [present, absentAll] = [absences.present.bind(absences), absences.absentAll.bind(absences)];
-    absences.present = (u) => (told.push(`present ${u}`), present(u));
-    absences.absentAll = (us) => (told.push(`absent ${us}`), absentAll(us));
-    operator.observer.requestRound();
-    await world.until("a list", () => told.length === 2, 5_000);
-    assertEquals(told, [`present ${uid}`, "absent "]);
+    const reported: string[] = [];
+    const { breaker } = operator;
+    const [present, absentAll] = [breaker.recordPresent.bind(breaker), breaker.recordUnlisted.bind(breaker)];
+    breaker.recordPresent = (u) => (reported.push(`present ${u}`), present(u));
+    breaker.recordUnlisted = (us) => (reported.push(`absent ${us}`), absentAll(us));
+    operator.poller.requestPoll();
+    await world.until("a list", () => reported.length === 2, 5_000);
+    assertEquals(reported, [`present ${uid}`, "absent "]);
     world.cloud.remove(world.get("orders")!.status!.providerId!);
-    told.length = 0;
-    operator.observer.requestRound();
-    await world.until("another list", () => told.some((t) => t.startsWith("absent")), 5_000);
-    assertEquals(told[0], `absent ${uid}`);
+    reported.length = 0;
+    operator.poller.requestPoll();
+    await world.until("another list", () => reported.some((t) => t.startsWith("absent")), 5_000);
+    assertEquals(reported[0], `absent ${uid}`);
   }));
 
-Deno.test("design 7: a supervisor that has drained takes nothing in any more", () =>
+Deno.test("a drained supervisor ignores new resources", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start();
-    await inStep(world);
+    await provision(world);
     const { supervisor } = operator;
     const drained = supervisor.drain(0);
     await world.run(1_000);
@@ -71,24 +72,25 @@ Deno.test("design 7: a supervisor that has drained takes nothing in any more", (
     assertEquals([supervisor.size, supervisor.backlog], [0, 0]);
   }));
 
-Deno.test("rule 12: a resource without any status is none that ought to have a database", () =>
+Deno.test("a resource without a status is not expected to have a database", () =>
   inWorld({}, async (world) => {
     const counted: number[] = [];
     const process = world.start({
       onTransition: (t) =>
-        void (t.object.metadata.uid === "bare" && counted.push(supervisor.known(operator.siteOf(t.object)))),
+        void (t.object.metadata.uid === "bare" &&
+          counted.push(supervisor.expectedCount(operator.accountOf(t.object)))),
     });
     const { operator } = process;
     const { supervisor } = operator;
-    await inStep(world);
+    await provision(world);
     const { metadata, status: _, ...rest } = world.get("orders")!;
     const bare = { ...rest, metadata: { ...metadata, uid: "bare", name: "bare", finalizers: [] } };
     supervisor.onUpsert(bare as unknown as ExternalDatabase);
-    await world.until("it is taken in", () => counted.length > 0, 5_000);
+    await world.until("its actor starts", () => counted.length > 0, 5_000);
     assertEquals(counted[0], 1);
   }));
 
-Deno.test("rule 14: what is gone and shown again by a watch that goes on from an old version is read, and left alone (found by simulation, seed 10916)", () =>
+Deno.test("a stale watch event for a deleted resource causes no provider calls", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start();
     world.cluster.create("default", "orders");
@@ -106,3 +108,94 @@ Deno.test("rule 14: what is gone and shown again by a watch that goes on from an
       [],
     );
   }));
+
+Deno.test("a stale watch event for a finalized resource is not reported as a possible orphan", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await world.run(1_000);
+    world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
+    await world.available("orders");
+    world.cluster.delete("default", "orders");
+    const before = world.get("orders")!;
+    await world.until("orders is gone", () => world.get("orders") === undefined);
+    await world.run(1_000);
+    for (let i = 0; i < 2; i++) {
+      operator.supervisor.onUpsert(before);
+      await world.run(10_000);
+    }
+    assertEquals(world.lines.filter((line) => line.level === "error"), []);
+    assertEquals(operator.supervisor.size, 0);
+    world.cloud.databases().forEach((d) => world.cloud.remove(d.id));
+  }));
+
+Deno.test("a force-deleted resource is reported as a possible orphan", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await world.run(1_000);
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    world.cluster.vanish("default", "orders");
+    await world.run(10_000);
+    const reported = world.lines.filter((line) => line.fields["code"] === "PossibleOrphan");
+    assertEquals(reported.length, 1);
+  }));
+
+Deno.test("a relist removes the actor of a finalized resource whose delete event was missed", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    const { supervisor, reflector } = operator;
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    // Drop the delete event, as can happen after a cluster restore.
+    Object.assign(supervisor, { onGone: () => {} });
+    world.cluster.delete("default", "orders");
+    await world.until("orders is gone", () => world.get("orders") === undefined);
+    await world.run(10_000);
+    assertEquals([supervisor.size, reflector.size], [1, 0]);
+    reflector.relist();
+    await world.run(10_000);
+    assertEquals(supervisor.size, 0);
+  }));
+
+Deno.test("a relist detects a resource that was force-deleted during tombstone verification", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start({ pollIntervalMs: 60_000 });
+    const { supervisor, reflector } = operator;
+    await provision(world);
+    const shown = world.get("orders")!;
+    // Simulate a stale list that omits the resource.
+    supervisor.onGone(shown);
+    await world.run(2_000);
+    assertEquals(supervisor.size, 0);
+    let respond: (() => void) | undefined;
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "get" || phase !== "after" || respond !== undefined) return;
+      return new Promise<void>((resolve) => respond = resolve);
+    };
+    supervisor.onUpsert(shown);
+    await world.until("the verification read", () => respond !== undefined, 5_000);
+    world.cluster.vanish("default", "orders");
+    await world.run(2_000);
+    respond!();
+    await world.run(5_000);
+    reflector.relist();
+    await world.run(40 * 60_000);
+    assertEquals(
+      [supervisor.size, operator.orphans.orphans.length],
+      [0, 1],
+      world.describe(),
+    );
+  }));
+
+Deno.test("tombstones keep the 10,000 most recent UIDs", () => {
+  const tombstones = new Tombstones();
+  for (let n = 0; n < 10_002; n++) tombstones.add(`u${n}`);
+  assertEquals(["u0", "u1", "u2", "u10001", "u10001", "new"].map((uid) => tombstones.delete(uid)), [
+    false,
+    false,
+    true,
+    true,
+    false,
+    false,
+  ]);
+});

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { type Delivery, WorkQueue } from "../../../src/controller/work_queue.ts";
+import { type WorkItem, WorkQueue } from "../../../src/controller/work_queue.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { cr } from "../statechart/support.ts";
 
@@ -8,11 +8,11 @@ function object(uid: string, resourceVersion: string): ExternalDatabase {
   return cr({ meta: { uid, name: uid, resourceVersion } });
 }
 
-function bench(deliver: (d: Delivery) => void = () => {}) {
+function setUp(deliver: (d: WorkItem) => void = () => {}) {
   const clock = new ManualClock();
   const got: string[] = [];
   const errors: string[] = [];
-  const inbox = new WorkQueue(
+  const queue = new WorkQueue(
     clock,
     (d) => {
       got.push(`${d.kind} ${d.object.metadata.uid} ${d.object.metadata.resourceVersion}`);
@@ -20,26 +20,26 @@ function bench(deliver: (d: Delivery) => void = () => {}) {
     },
     (d, error) => void errors.push(`${d.object.metadata.uid}: ${error}`),
   );
-  const push = (kind: Delivery["kind"], uid: string, version: string) =>
-    inbox.push({ kind, object: object(uid, version) });
-  return { clock, got, errors, inbox, push };
+  const push = (kind: WorkItem["kind"], uid: string, version: string) =>
+    queue.push({ kind, object: object(uid, version) });
+  return { clock, got, errors, queue, push };
 }
 
-Deno.test("the inbox hands on the newest of each UID, once, in the order in which they came", async () => {
-  const { clock, got, inbox, push } = bench();
+Deno.test("the queue delivers the latest item for each UID, in arrival order", async () => {
+  const { clock, got, queue, push } = setUp();
   push("upsert", "a", "1");
   push("upsert", "b", "2");
   push("upsert", "a", "3");
   push("gone", "b", "4");
-  assertEquals([got.length, inbox.size], [0, 2]);
+  assertEquals([got.length, queue.size], [0, 2]);
   await clock.advance(0);
   assertEquals(got, ["upsert a 3", "gone b 4"]);
-  assertEquals([inbox.size, clock.pending], [0, 0]);
+  assertEquals([queue.size, clock.pending], [0, 0]);
 });
 
-Deno.test("the inbox yields between slices, and what comes meanwhile replaces what waits", async () => {
+Deno.test("the queue yields between batches and replaces items that are still queued", async () => {
   let before = 0;
-  const { clock, got, push } = bench((d) => {
+  const { clock, got, push } = setUp((d) => {
     if (d.object.metadata.uid !== "u0") return;
     clock.setTimeout(() => {
       before = got.length;
@@ -48,12 +48,12 @@ Deno.test("the inbox yields between slices, and what comes meanwhile replaces wh
   });
   for (let i = 0; i < 1_000; i++) push("upsert", `u${i}`, "1");
   await clock.advance(0);
-  assert(before > 0 && before <= 200, `${before} before others had their turn`);
+  assert(before > 0 && before <= 200, `${before} items were delivered before yielding`);
   assertEquals([got.length, got.at(-1)], [1_000, "upsert u999 2"]);
 });
 
-Deno.test("F4: a delivery that throws is told and stops no other", async () => {
-  const { clock, got, errors, push } = bench((d) => {
+Deno.test("a failed delivery is reported and does not block other items", async () => {
+  const { clock, got, errors, push } = setUp((d) => {
     if (d.object.metadata.uid === "bad") throw new Error("a defect");
   });
   for (const uid of ["a", "bad", "b"]) push("upsert", uid, "1");
@@ -66,9 +66,9 @@ Deno.test("F4: a delivery that throws is told and stops no other", async () => {
   assertEquals(got.at(-1), "upsert c 1");
 });
 
-Deno.test("what a delivery pushes itself is delivered too", async () => {
+Deno.test("an item that is pushed during a delivery is delivered", async () => {
   let again = true;
-  const { clock, got, push } = bench(() => {
+  const { clock, got, push } = setUp(() => {
     if (again) push("upsert", "b", "1");
     again = false;
   });
@@ -77,11 +77,11 @@ Deno.test("what a delivery pushes itself is delivered too", async () => {
   assertEquals(got, ["upsert a 1", "upsert b 1"]);
 });
 
-Deno.test("a closed inbox drops what waits, takes nothing more, and leaves no timer", async () => {
-  const { clock, got, inbox, push } = bench();
+Deno.test("a closed queue drops all items and leaves no timer", async () => {
+  const { clock, got, queue, push } = setUp();
   push("upsert", "a", "1");
-  inbox.close();
+  queue.close();
   push("upsert", "b", "1");
   await clock.advance(10);
-  assertEquals([got, inbox.size, clock.pending], [[], 0, 0]);
+  assertEquals([got, queue.size, clock.pending], [[], 0, 0]);
 });

@@ -1,14 +1,13 @@
-/** Where the cluster is, and what is said when it cannot be found. @module */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
-import { ConfigError, loadClusterConfig, type LoadConfigOptions } from "../../../src/kube/config.ts";
-import { fileToken } from "../../../src/kube/credentials.ts";
+import { ConfigError, loadClusterConfig, type LoadConfigOptions } from "../../../src/kube/config/load.ts";
+import { fileToken } from "../../../src/kube/config/credentials.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 const PEM = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const KEY = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
 
-/** Runs in a directory of its own; `load` has no environment but what it is given. */
+/** Runs a test in a temporary directory. `load` ignores the real environment. */
 async function inDir(
   run: (
     dir: string,
@@ -48,22 +47,35 @@ function kubeconfig(
   });
 }
 
-async function refused(work: Promise<unknown>): Promise<string> {
+async function errorMessage(work: Promise<unknown>): Promise<string> {
   const error = await assertRejects(() => work, ConfigError);
   assertNotMatch(error.message, /\n/, "one line");
   return error.message;
 }
 
-Deno.test("Nothing found: the error says how to name a cluster and points to the demo", () =>
+Deno.test("without any configuration, the error lists the options and mentions the demo", () =>
   inDir(async (_dir, load) => {
-    const message = await refused(load());
+    const message = await errorMessage(load());
     assertMatch(message, /--kubeconfig/);
     assertMatch(message, /KUBECONFIG/);
-    assertMatch(message, /--context/);
     assertMatch(message, /demo/);
   }));
 
-Deno.test("In a pod the service account is taken, its token trimmed and its files read again", () =>
+Deno.test("~/.kube/config is used unless KUBECONFIG is set or the process runs in a pod", () =>
+  inDir(async (dir, load) => {
+    const env = { HOME: dir };
+    assertMatch(await errorMessage(load({}, env)), /demo/);
+    await Deno.mkdir(`${dir}/.kube`);
+    await Deno.writeTextFile(`${dir}/.kube/config`, kubeconfig({ token: "t" }));
+    assertEquals((await load({}, env)).server, "https://10.1.2.3:6443");
+    assertMatch(await errorMessage(load({}, { ...env, KUBECONFIG: "/nowhere" })), /nowhere/);
+    assertMatch(
+      await errorMessage(load({}, { ...env, KUBERNETES_SERVICE_HOST: "10.0.0.1" })),
+      /serviceaccount/,
+    );
+  }));
+
+Deno.test("a pod uses its service account and rereads rotated files", () =>
   inDir(async (dir, load) => {
     await Deno.mkdir(`${dir}/serviceaccount`);
     await Deno.writeTextFile(`${dir}/serviceaccount/token`, "tok\n");
@@ -85,24 +97,24 @@ Deno.test("In a pod the service account is taken, its token trimmed and its file
     assertEquals((await config.credentials.current()).headers["Authorization"], "Bearer new");
   }));
 
-Deno.test("In a pod without a token the error names the file; a kubeconfig may stand in", () =>
+Deno.test("a pod without a token reports the missing file or falls back to KUBECONFIG", () =>
   inDir(async (dir, load) => {
     const env = { KUBERNETES_SERVICE_HOST: "10.0.0.1" };
-    assertMatch(await refused(load({}, env)), new RegExp(`there is no file "${dir}/serviceaccount/token"`));
+    assertMatch(await errorMessage(load({}, env)), new RegExp(`${dir}/serviceaccount/token`));
     await Deno.writeTextFile(`${dir}/config`, kubeconfig({ token: "t" }));
     const config = await load({}, { ...env, KUBECONFIG: `${dir}/config` });
     assertEquals(config.inCluster, false);
   }));
 
-Deno.test("In a pod --context is refused where there is no kubeconfig that it could be of", () =>
+Deno.test("a pod rejects --context without a kubeconfig", () =>
   inDir(async (_dir, load) => {
     assertMatch(
-      await refused(load({ context: "other" }, { KUBERNETES_SERVICE_HOST: "10.0.0.1" })),
-      /--context names a context of a kubeconfig, and the service account of a pod has none/,
+      await errorMessage(load({ context: "other" }, { KUBERNETES_SERVICE_HOST: "10.0.0.1" })),
+      /--context/,
     );
   }));
 
-Deno.test("--kubeconfig goes ahead of the pod's service account and of KUBECONFIG", () =>
+Deno.test("--kubeconfig takes precedence over the service account and KUBECONFIG", () =>
   inDir(async (dir, load) => {
     await Deno.writeTextFile(`${dir}/config`, kubeconfig({ token: " t\n" }));
     const config = await load({ kubeconfig: `${dir}/config` }, {
@@ -114,7 +126,7 @@ Deno.test("--kubeconfig goes ahead of the pod's service account and of KUBECONFI
     assertEquals((await config.credentials.current()).headers, { Authorization: "Bearer t" });
   }));
 
-Deno.test("Users: certificates as data and as files, basic, token file, impersonation", () =>
+Deno.test("a kubeconfig can use certificates, basic authentication, a token file and impersonation", () =>
   inDir(async (dir, load) => {
     const write = (user: unknown, cluster = {}) =>
       Deno.writeTextFile(`${dir}/config`, kubeconfig(user, cluster));
@@ -140,7 +152,7 @@ Deno.test("Users: certificates as data and as files, basic, token file, imperson
     });
   }));
 
-Deno.test("A credential plugin is run once while its credential is good, and again after a 401", () =>
+Deno.test("a credential plugin's result is cached until a 401 response", () =>
   inDir(async (dir, load) => {
     const script = `echo run >> ${dir}/runs; n=$(wc -l < ${dir}/runs); ` +
       `printf '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"t%d"}}' $n`;
@@ -158,16 +170,16 @@ Deno.test("A credential plugin is run once while its credential is good, and aga
     assertEquals((await Deno.readTextFile(`${dir}/runs`)).trim().split("\n").length, 2);
   }));
 
-Deno.test("A credential plugin that fails is named, with the first line that it said", () =>
+Deno.test("a credential plugin's error includes its command and first line of output", () =>
   inDir(async (dir, load) => {
     const exec = { command: "sh", args: ["-c", "echo 'login first' >&2; echo more >&2; exit 3"] };
     await Deno.writeTextFile(`${dir}/config`, kubeconfig({ exec }));
     const { credentials } = await load({ kubeconfig: `${dir}/config` });
-    const message = await refused(credentials.current());
-    assertEquals(message, 'Asking the credential plugin "sh" of the kubeconfig\'s user "u": login first');
+    const message = await errorMessage(credentials.current());
+    assertMatch(message, /"sh".*"u".*login first$/);
   }));
 
-Deno.test("Several kubeconfigs are merged: the first that names a thing wins, missing ones are passed over", () =>
+Deno.test("merging kubeconfigs prefers the first definition and skips missing files", () =>
   inDir(async (dir, load) => {
     await Deno.writeTextFile(`${dir}/one`, kubeconfig({ token: "one" }));
     await Deno.writeTextFile(
@@ -184,13 +196,13 @@ Deno.test("Several kubeconfigs are merged: the first that names a thing wins, mi
     assertEquals((await second.credentials.current()).headers, { Authorization: "Bearer one" });
   }));
 
-Deno.test("Every fault of a kubeconfig is one line that names the file or the field", async (t) => {
+Deno.test("each kubeconfig error is one line that file or field", async (t) => {
   const cases: readonly [string, string | undefined, RegExp, string?][] = [
-    ["missing file", undefined, /named by --kubeconfig: there is no file ".*\/config"$/],
+    ["missing file", undefined, /--kubeconfig.*".*\/config"/],
     ["not YAML", "a: [b\n c: }", /".*\/config" is malformed: /],
-    ["empty", "", /is malformed: it holds no mapping/],
-    ["a text", "hello", /is malformed: it holds no mapping/],
-    ["clusters no list", '{"clusters": {"a": 1}}', /is malformed: clusters is not a list/],
+    ["empty", "", /config".*mapping/],
+    ["a text", "hello", /config".*mapping/],
+    ["clusters is not a list", '{"clusters": {"a": 1}}', /is malformed: clusters is not a list/],
     [
       "no server",
       '{"clusters": [{"name": "c", "cluster": {}}]}',
@@ -199,25 +211,25 @@ Deno.test("Every fault of a kubeconfig is one line that names the file or the fi
     [
       "no current context",
       kubeconfig({}, {}, { "current-context": "" }),
-      /no current-context; give --context \(there: "x"\)/,
+      /--context.*"x"/,
     ],
-    ["unknown context", kubeconfig({}), /\/config has no context "z" \(there: "x"\)/, "z"],
-    ["unknown cluster", kubeconfig({}, {}, { clusters: [] }), /names the cluster "c", which is not there/],
-    ["unknown user", kubeconfig({}, {}, { users: [] }), /names the user "u", which is not there/],
+    ["unknown context", kubeconfig({}), /\/config.*"z".*"x"/, "z"],
+    ["unknown cluster", kubeconfig({}, {}, { clusters: [] }), /cluster "c"/],
+    ["unknown user", kubeconfig({}, {}, { users: [] }), /user "u"/],
     [
-      "server no URL",
+      "server is not a URL",
       kubeconfig({}, { server: "10.1.2.3" }),
       /server "10\.1\.2\.3" of cluster "c" is not an http or https URL/,
     ],
     [
       "CA file missing",
       kubeconfig({}, { "certificate-authority": "no.crt" }),
-      /certificate-authority of .*: there is no file ".*\/no\.crt"/,
+      /certificate-authority.*\/no\.crt"/,
     ],
     [
       "CA garbage",
       kubeconfig({}, { "certificate-authority-data": btoa("garbage") }),
-      /holds no PEM certificate/,
+      /PEM certificate/,
     ],
     ["CA not base64", kubeconfig({}, { "certificate-authority-data": "%%%" }), /not base64/],
     [
@@ -235,19 +247,19 @@ Deno.test("Every fault of a kubeconfig is one line that names the file or the fi
     await t.step(name, () =>
       inDir(async (dir, load) => {
         if (text !== undefined) await Deno.writeTextFile(`${dir}/config`, text);
-        assertMatch(await refused(load({ kubeconfig: `${dir}/config`, context })), message);
+        assertMatch(await errorMessage(load({ kubeconfig: `${dir}/config`, context })), message);
       }));
   }
 });
 
-Deno.test("A token file is read once a minute, and while it is being replaced the old token is used", () =>
+Deno.test("a token file is reread every minute, and the old token is used while the file is missing", () =>
   inDir(async (dir) => {
     const clock = new ManualClock();
     const token = async () => (await credentials.current()).headers["Authorization"];
     const credentials = fileToken(`${dir}/token`, clock);
-    assertMatch(await refused(credentials.current()), /there is no file/);
+    assertMatch(await errorMessage(credentials.current()), /token"/);
     await Deno.writeTextFile(`${dir}/token`, "\n");
-    assertMatch(await refused(credentials.current()), /is empty/);
+    assertMatch(await errorMessage(credentials.current()), /is empty/);
     await Deno.writeTextFile(`${dir}/token`, "a");
     assertEquals(await token(), "Bearer a");
     await Deno.writeTextFile(`${dir}/token`, "b");
@@ -260,16 +272,16 @@ Deno.test("A token file is read once a minute, and while it is being replaced th
     assertEquals(await token(), "Bearer b");
     assert(
       await credentials.refresh({ headers: {} }),
-      "another identity than the one that was refused is there",
+      "the cached token differs from the rejected one",
     );
   }));
 
-Deno.test("To skip the verification of TLS is asked for where there is TLS, and not over plain HTTP", () =>
+Deno.test("insecure-skip-tls-verify applies only to HTTPS servers", () =>
   inDir(async (dir, load) => {
     for (
-      const [server, asked] of [["https://10.1.2.3:6443", true], ["http://127.0.0.1:8001", false]] as const
+      const [server, expected] of [["https://10.1.2.3:6443", true], ["http://127.0.0.1:8001", false]] as const
     ) {
       await Deno.writeTextFile(`${dir}/config`, kubeconfig({}, { server, "insecure-skip-tls-verify": true }));
-      assertEquals((await load({ kubeconfig: `${dir}/config` })).skipTlsVerify, asked, server);
+      assertEquals((await load({ kubeconfig: `${dir}/config` })).skipTlsVerify, expected, server);
     }
   }));

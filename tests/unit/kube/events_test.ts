@@ -1,10 +1,14 @@
-/** The recorder on a manual clock. @module */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { seededRandom } from "../../../src/util/random.ts";
-import { createEventRecorder, cutNote, type EventMeta, type EventsPort } from "../../../src/kube/events.ts";
+import {
+  createEventRecorder,
+  type EventMeta,
+  type EventsPort,
+  truncateNote,
+} from "../../../src/kube/events.ts";
 import { type EventRecord, KubeError } from "../../../src/kube/port.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { keepingLogger } from "./support.ts";
+import { recordingLogger } from "./support.ts";
 
 function event(reason: string, note = "n", uid = "u-1", name = "a"): EventRecord {
   return {
@@ -24,10 +28,10 @@ function event(reason: string, note = "n", uid = "u-1", name = "a"): EventRecord
 function setUp(
   options: { fail?: () => boolean; refusal?: string; hang?: boolean; queue?: number; rate?: number } = {},
 ) {
-  const clock = new ManualClock(), log = keepingLogger();
+  const clock = new ManualClock(), log = recordingLogger();
   const created: { event: EventRecord; meta: EventMeta; at: number }[] = [];
   const counted: { name: string; count: number }[] = [];
-  const there = new Set<string>();
+  const stored = new Set<string>();
   let aborted = 0;
   const request = (signal: AbortSignal) => {
     if (options.fail?.()) {
@@ -47,12 +51,12 @@ function setUp(
     create: async (event, meta, signal) => {
       created.push({ event, meta, at: clock.monotonic() });
       await request(signal);
-      there.add(meta.name);
+      stored.add(meta.name);
     },
     series: async (_namespace, name, count, _at, signal) => {
       counted.push({ name, count });
       await request(signal);
-      if (!there.has(name)) throw new KubeError("notFound", `events "${name}" not found`);
+      if (!stored.has(name)) throw new KubeError("notFound", `events "${name}" not found`);
     },
   };
   const recorder = createEventRecorder({
@@ -64,10 +68,10 @@ function setUp(
     ...(options.queue === undefined ? {} : { queue: options.queue }),
     ...(options.rate === undefined ? {} : { rate: options.rate }),
   });
-  return { clock, log, created, counted, recorder, aborted: () => aborted, lose: () => there.clear() };
+  return { clock, log, created, counted, recorder, aborted: () => aborted, lose: () => stored.clear() };
 }
 
-Deno.test("The same Event within six minutes is a series of the first; after a longer pause it is a new one", async () => {
+Deno.test("an Event that repeats within six minutes becomes a series", async () => {
   const { clock, created, counted, recorder } = setUp();
   recorder.record(event("A"));
   await clock.advance(1_000);
@@ -80,7 +84,7 @@ Deno.test("The same Event within six minutes is a series of the first; after a l
   assertEquals(created.length, 3);
   assertEquals(counted.map((c) => c.count), [2, 3]);
   assert(counted.every((c) => c.name === created[0]?.meta.name));
-  assertEquals(new Set(created.map((c) => c.meta.name)).size, 3, "each name is its own");
+  assertEquals(new Set(created.map((c) => c.meta.name)).size, 3, "names are unique");
   await clock.advance(360_000);
   recorder.record(event("A"));
   await clock.advance(1_000);
@@ -88,14 +92,14 @@ Deno.test("The same Event within six minutes is a series of the first; after a l
   assertEquals(clock.pending, 0);
 });
 
-Deno.test("Repetitions that come while an Event waits are counted in one request", async () => {
+Deno.test("repeats of a queued Event are counted in one request", async () => {
   const { clock, created, counted, recorder } = setUp();
   for (let i = 0; i < 50; i++) recorder.record(event("A"));
   await clock.advance(1_000);
   assertEquals([created.length, counted.length, counted[0]?.count], [1, 1, 50]);
 });
 
-Deno.test("A repetition whose Event was deleted makes another, and those that follow are counted on that one", async () => {
+Deno.test("a repeat of a deleted Event starts a new series", async () => {
   const { clock, created, counted, recorder, lose } = setUp();
   const repeat = async () => {
     recorder.record(event("A"));
@@ -114,13 +118,13 @@ Deno.test("A repetition whose Event was deleted makes another, and those that fo
   assertEquals(
     [created.length, counted.at(-1)?.count],
     [3, 2],
-    "the second came while the first was asked for",
+    "the second repeat arrived during the first request",
   );
   await repeat();
   assertEquals([created.length, counted.at(-1)?.count], [3, 3]);
 });
 
-Deno.test("The name of an Event is a DNS name, whatever the character that a long name is cut after", async () => {
+Deno.test("a truncated Event name is a valid DNS name", async () => {
   const { clock, created, recorder } = setUp();
   const cut = "a".repeat(238);
   for (const end of ["-b", "--b", ".b", "bb"]) {
@@ -135,7 +139,7 @@ Deno.test("The name of an Event is a DNS name, whatever the character that a lon
   }
 });
 
-Deno.test("Repetitions take one place in the queue, not one each", async () => {
+Deno.test("repeats of an Event share one place in the queue", async () => {
   const { clock, created, recorder } = setUp({ queue: 2 });
   recorder.record(event("first"));
   for (let i = 0; i < 50; i++) recorder.record(event("A"));
@@ -144,17 +148,17 @@ Deno.test("Repetitions take one place in the queue, not one each", async () => {
   assertEquals(created.map((c) => c.event.reason), ["first", "A", "B"]);
 });
 
-Deno.test("Requests are spread over time and what is too much is dropped", async () => {
+Deno.test("Events are rate limited and dropped when the queue is full", async () => {
   const { clock, created, log, recorder } = setUp({ queue: 10, rate: 5 });
   for (let i = 0; i < 100; i++) recorder.record(event(`R${i}`));
   await clock.advance(10_000);
-  assertEquals(created.length, 11, "one at work and ten waiting");
+  assertEquals(created.length, 11, "one in flight and ten queued");
   const gaps = created.slice(1).map((c, i) => c.at - (created[i]?.at ?? 0));
   assert(gaps.every((gap) => gap >= 200), String(gaps));
   assert(log.lines.some((line) => line.fields["count"] === 89));
 });
 
-Deno.test("D3: a refused Event is logged at debug and dropped, and the next is written", async () => {
+Deno.test("an Event in a terminating namespace is dropped with a debug log", async () => {
   let failing = true;
   const { clock, created, log, recorder } = setUp({ fail: () => failing });
   recorder.record(event("A"));
@@ -166,10 +170,10 @@ Deno.test("D3: a refused Event is logged at debug and dropped, and the next is w
   assertEquals(log.lines.map((line) => line.level), ["debug"]);
   recorder.record(event("A"));
   await clock.advance(1_000);
-  assertEquals(created.length, 3, "what was never written is created at its next occurrence, not counted");
+  assertEquals(created.length, 3, "a dropped Event is created when it next occurs");
 });
 
-Deno.test("that the right to write Events is missing is told once at warn", async () => {
+Deno.test("a missing permission for Events causes only one warning", async () => {
   const { clock, log, recorder } = setUp({ fail: () => true, refusal: "cannot create resource" });
   for (const reason of ["A", "B"]) {
     recorder.record(event(reason));
@@ -178,7 +182,7 @@ Deno.test("that the right to write Events is missing is told once at warn", asyn
   assertEquals(log.lines.map((line) => line.level), ["warn", "debug"]);
 });
 
-Deno.test("flush writes what waits and ends at its deadline whatever hangs; afterwards nothing is taken", async () => {
+Deno.test("flush writes queued Events, respects its deadline and closes the recorder", async () => {
   const quick = setUp();
   for (let i = 0; i < 5; i++) quick.recorder.record(event(`R${i}`));
   const flushed = quick.recorder.flush(10_000);
@@ -197,10 +201,10 @@ Deno.test("flush writes what waits and ends at its deadline whatever hangs; afte
   assertEquals([hanging.created.length, hanging.aborted(), hanging.clock.pending], [1, 1, 0]);
 });
 
-Deno.test("A note is cut to 1,024 bytes between characters", () => {
-  assertEquals(cutNote("x".repeat(1_024)).length, 1_024);
+Deno.test("a note is truncated to 1,024 bytes at a character boundary", () => {
+  assertEquals(truncateNote("x".repeat(1_024)).length, 1_024);
   for (const character of ["x", "é", "€", "😀"]) {
-    const cut = cutNote(character.repeat(1_025));
+    const cut = truncateNote(character.repeat(1_025));
     const bytes = new TextEncoder().encode(cut).length;
     assert(bytes <= 1_024 && bytes > 1_016, `${bytes}`);
     assert(cut.endsWith("…") && !cut.includes("�"));

@@ -1,17 +1,14 @@
-/** What the tests of src/kube share. @module */
-import { systemClock } from "../../../src/util/clock.ts";
-import type { Clock } from "../../../src/util/clock.ts";
+/** Helpers for testing the Kubernetes client. @module */
+import { abortable } from "@std/async";
 import type { LogFields, Logger } from "../../../src/telemetry/log.ts";
 import { type Metrics, noMetrics } from "../../../src/telemetry/metrics.ts";
-import { seededRandom } from "../../../src/util/random.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { createCluster } from "../../../src/kube/client.ts";
-import type { ClusterConfig } from "../../../src/kube/config.ts";
-import { type Credentials, staticCredentials } from "../../../src/kube/credentials.ts";
+import { createCluster } from "../../../src/kube/client/cluster.ts";
+import type { ClusterConfig } from "../../../src/kube/config/load.ts";
+import { type Credentials, staticCredentials } from "../../../src/kube/config/credentials.ts";
 import type { Cluster } from "../../../src/kube/port.ts";
-import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector.ts";
-import { Transport, type TransportOptions } from "../../../src/kube/transport.ts";
-import { LoopbackApi } from "./loopback_api.ts";
+import { Transport, type TransportOptions } from "../../../src/kube/transport/transport.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
 
 /** A configuration for a server on loopback. */
 export function loopbackConfig(
@@ -30,16 +27,16 @@ export function loopbackConfig(
   };
 }
 
-/** A logger that keeps its lines. */
-export function keepingLogger(): Logger & {
+/** Returns a logger that records its lines. */
+export function recordingLogger(): Logger & {
   readonly lines: { level: string; message: string; fields: LogFields }[];
 } {
   const lines: { level: string; message: string; fields: LogFields }[] = [];
   return { lines, log: (level, message, fields = {}) => lines.push({ level, message, fields }) };
 }
 
-/** Metrics that keep request codes and restarts. */
-export function keepingMetrics(): Metrics & { readonly codes: string[]; readonly restarts: string[] } {
+/** Returns metrics that record request codes and watch restarts. */
+export function recordingMetrics(): Metrics & { readonly codes: string[]; readonly restarts: string[] } {
   const codes: string[] = [], restarts: string[] = [];
   return {
     ...noMetrics,
@@ -50,81 +47,103 @@ export function keepingMetrics(): Metrics & { readonly codes: string[]; readonly
   };
 }
 
-/** A transport to a loopback API, for the length of `run`; afterwards all is closed. */
-export async function withApi(
-  run: (api: LoopbackApi, cluster: Cluster, transport: Transport) => Promise<void>,
-  options: Partial<TransportOptions> & { readonly credentials?: Credentials } = {},
-): Promise<void> {
-  const api = new LoopbackApi();
-  const { credentials, ...rest } = options;
-  const transport = new Transport({
-    config: loopbackConfig(api.url, credentials),
-    clock: systemClock,
-    ...rest,
-  });
-  try {
-    await run(api, createCluster(transport), transport);
-  } finally {
-    transport.close();
-    await api.close();
+/** Returns a resource at the given resourceVersion. */
+export function resource(
+  name: string,
+  version: number | string,
+  uid = `uid-${name}`,
+  namespace = "default",
+): ExternalDatabase {
+  return {
+    apiVersion: "crd.my.domain/v1",
+    kind: "ExternalDatabase",
+    metadata: { name, namespace, uid, resourceVersion: String(version), generation: 1 },
+    spec: { engine: "postgres", version: "14.2", sizeGb: 20 },
+  };
+}
+
+/** Returns an error response with a Kubernetes Status body. */
+export function status(code: number, reason = "", message = reason, details = {}): Response {
+  return Response.json({ kind: "Status", code, reason, message, details }, { status: code });
+}
+
+/** Never responds, and rejects when the request is aborted. */
+export function stall({ signal }: Request): Promise<never> {
+  return abortable(new Promise<never>(() => {}), signal);
+}
+
+/** A watch response whose body the test writes. */
+export class WatchStream {
+  body!: ReadableStreamDefaultController<Uint8Array>;
+  readonly response = new Response(new ReadableStream({ start: (body) => void (this.body = body) }));
+
+  constructor(readonly request: Request) {
+    request.signal.addEventListener("abort", () => this.body.error(request.signal.reason));
+  }
+
+  write(text: string): void {
+    this.body.enqueue(new TextEncoder().encode(text));
+  }
+
+  send(type: string, object: unknown): void {
+    this.write(`${JSON.stringify({ type, object })}\n`);
+  }
+
+  reset(): void {
+    this.body.error(new TypeError("connection reset"));
   }
 }
 
-/** What a handler was told, as `+name@version` and `-name@uid`. */
-export interface Told {
-  readonly all: string[];
-  readonly upserts: ExternalDatabase[];
-  readonly gone: ExternalDatabase[];
-  synced: number;
-}
+export type Handler = (request: Request) => Response | Promise<Response>;
 
-/** A reflector with scaled-down times that keeps what it tells; `stop` ends it and waits for its end. */
-export function startReflector(
-  cluster: Cluster,
-  options: Partial<ReflectorOptions> = {},
-  clock: Clock = systemClock,
-) {
-  const told: Told = { all: [], upserts: [], gone: [], synced: 0 };
-  const log = keepingLogger(), metrics = keepingMetrics();
-  const reflector = new Reflector({
-    cluster,
-    clock,
-    random: seededRandom(7),
-    log,
-    metrics,
-    watchTimeoutSeconds: 60,
-    backoffBaseMs: 20,
-    backoffCapMs: 100,
-    handler: {
-      onUpsert(object, lost) {
-        told.upserts.push(object);
-        const instead = lost === undefined ? "" : ` not ${lost}`;
-        told.all.push(`+${object.metadata.name}@${object.metadata.resourceVersion}${instead}`);
+/** The real client in virtual time, with responses that come from replaceable handlers. */
+export class ScriptedClient {
+  readonly clock = new ManualClock();
+  readonly metrics = recordingMetrics();
+  readonly requests: { kind: "object" | "list" | "watch"; at: number; url: URL; request: Request }[] = [];
+  readonly streams: WatchStream[] = [];
+  /** Whether each HTTP client created so far has been closed. */
+  readonly closed: boolean[] = [];
+  readonly transport: Transport;
+  readonly cluster: Cluster;
+
+  object: Handler = () => Response.json(resource("a", 1));
+  list: Handler = stall;
+  watch: Handler = (request) => this.openStream(request).response;
+
+  constructor(options: Partial<TransportOptions> = {}) {
+    this.transport = new Transport({
+      config: loopbackConfig("http://kubernetes.test"),
+      clock: this.clock,
+      metrics: this.metrics,
+      createClient: () => {
+        const index = this.closed.push(false) - 1;
+        return { close: () => this.closed[index] = true };
       },
-      onGone(object) {
-        told.gone.push(object);
-        told.all.push(`-${object.metadata.name}@${object.metadata.uid}`);
+      fetch: async (target, { client: _, ...init }) => {
+        const url = new URL(target);
+        const request = new Request(url, init);
+        const isCollection = url.pathname.endsWith("/externaldatabases");
+        const kind = url.searchParams.has("watch") ? "watch" : isCollection ? "list" : "object";
+        this.requests.push({ kind, at: this.clock.monotonic(), url, request });
+        return await this[kind](request);
       },
-      onSynced: () => told.synced++,
-    },
-    ...options,
-  });
-  const stopping = new AbortController();
-  let ended = false;
-  const running = reflector.run(stopping.signal).then(() => ended = true);
-  return {
-    reflector,
-    told,
-    log,
-    metrics,
-    running,
-    get ended() {
-      return ended;
-    },
-    abort: () => stopping.abort(new Error("stopping")),
-    async stop() {
-      stopping.abort(new Error("stopping"));
-      await running;
-    },
-  };
+      ...options,
+    });
+    this.cluster = createCluster(this.transport);
+  }
+
+  /** The most recently opened watch. */
+  get stream(): WatchStream {
+    return this.streams.at(-1)!;
+  }
+
+  openStream(request: Request): WatchStream {
+    this.streams.push(new WatchStream(request));
+    return this.stream;
+  }
+
+  sent(kind: "object" | "list" | "watch") {
+    return this.requests.filter((request) => request.kind === kind);
+  }
 }

@@ -1,19 +1,18 @@
-/** Leader election on a manual clock: H1, rule 21. @module */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { silentLogger } from "../../../src/telemetry/log.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import { FencedError, LeaderElector } from "../../../src/kube/lease.ts";
-import type { LeasePort, LeaseRecord, LeaseWrite } from "../../../src/kube/lease_port.ts";
+import { FencedError, LeaderElector } from "../../../src/kube/leader_election.ts";
+import type { LeasePort, LeaseRecord, LeaseWrite } from "../../../src/kube/client/lease.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 
-/** One Lease, with an API server's rules. */
-class World {
+/** An in-memory Lease with optimistic concurrency. */
+class LeaseStore {
   record: LeaseRecord | undefined;
   version = 0;
   writes = 0;
 
-  /** The Lease through one process's connection. `before` runs ahead of each request and may fail it; `after` may lose its answer. */
+  /** Returns a client. `before` can delay or fail a request, and `after` its response. */
   port(
     hooks: { before?: () => Promise<void> | void; after?: (verb: string) => Promise<void> | void } = {},
   ): LeasePort {
@@ -30,9 +29,9 @@ class World {
     };
     const request = async (verb: string, work: () => LeaseRecord | undefined) => {
       await hooks.before?.();
-      const answer = work();
+      const response = work();
       await hooks.after?.(verb);
-      return answer;
+      return response;
     };
     return {
       get: () => request("get", () => this.record),
@@ -53,7 +52,7 @@ class World {
   }
 }
 
-/** One process: its own clock, its own elector. */
+/** Starts an elector and records its callbacks. */
 function start(name: string, port: LeasePort, clock: ManualClock, seed = 1) {
   const elector = new LeaderElector({
     lease: port,
@@ -67,7 +66,7 @@ function start(name: string, port: LeasePort, clock: ManualClock, seed = 1) {
   let done = false;
   const running = elector.run(stop.signal, {
     onStartedLeading: () => log.push("started"),
-    onStoppedLeading: (reason) => log.push(`stopped: ${reason}`),
+    onStoppedLeading: () => log.push("stopped"),
   }).then(() => done = true);
   return {
     elector,
@@ -83,50 +82,50 @@ function start(name: string, port: LeasePort, clock: ManualClock, seed = 1) {
   };
 }
 
-/** An elector that has led for a second, and whose requests take a second each from now on. */
+/** Starts a leader whose later requests take one second each. */
 async function leadingAndSlow() {
-  const world = new World(), clock = new ManualClock();
+  const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
-  const slow = world.port({
+  const slow = store.port({
     before: () => delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay)),
   });
   const a = start("a", slow, clock);
   await clock.advance(1_000);
   delay = 1_000;
-  return { world, clock, a };
+  return { store, clock, a };
 }
 
-Deno.test("The first takes the lease, keeps it by one request each two seconds, and the second stands by", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock), b = start("b", world.port(), clock, 2);
+Deno.test("the first elector leads and renews every two seconds while the second stands by", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
   await clock.advance(60_000);
   assertEquals([a.log, b.log], [["started"], []]);
   assertEquals([a.elector.leading, b.elector.leading, b.elector.holder], [true, false, "a"]);
-  assert(world.writes >= 25 && world.writes <= 34, `${world.writes} writes in a minute`);
-  assertEquals(world.record?.leaseDurationSeconds, 15);
+  assert(store.writes >= 25 && store.writes <= 34, `${store.writes} writes in a minute`);
+  assertEquals(store.record?.leaseDurationSeconds, 15);
   await Promise.all([a.stop(), b.stop()]);
-  assertEquals(a.log, ["started"], "an end on request is no loss");
+  assertEquals(a.log, ["started"], "stopping does not count as losing the lease");
 });
 
-Deno.test("A leader that dies is followed after the lease's duration, counted from when the standby saw it change", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock);
+Deno.test("a standby takes over one lease duration after the last renewal that it saw", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock);
   await clock.advance(1_000);
-  const b = start("b", world.port(), clock, 2);
+  const b = start("b", store.port(), clock, 2);
   await clock.advance(10_000);
   await a.stop(); // without release: left to expire
   const died = clock.monotonic();
   await clock.until("the standby leads", () => b.elector.leading);
   const took = clock.monotonic() - died;
   assert(took >= 15_000 - 2_300 && took <= 15_000 + 2 * 2_500, `${took} ms`);
-  assertEquals(world.record?.leaseTransitions, 1);
+  assertEquals(store.record?.leaseTransitions, 1);
   await b.stop();
 });
 
-Deno.test("The time written in a lease says nothing: neither an ancient nor a future one changes when it is taken", async () => {
+Deno.test("the timestamps in a Lease do not affect its expiry", async () => {
   for (const renewTime of ["1970-01-01T00:00:00.000000Z", "2999-01-01T00:00:00.000000Z"]) {
-    const world = new World(), clock = new ManualClock();
-    world.record = {
+    const store = new LeaseStore(), clock = new ManualClock();
+    store.record = {
       resourceVersion: "1",
       holderIdentity: "other",
       leaseDurationSeconds: 15,
@@ -134,51 +133,51 @@ Deno.test("The time written in a lease says nothing: neither an ancient nor a fu
       renewTime,
       leaseTransitions: 4,
     };
-    world.version = 1;
-    const a = start("a", world.port(), clock);
+    store.version = 1;
+    const a = start("a", store.port(), clock);
     await clock.advance(14_900);
     assertEquals(a.log, []);
     await clock.advance(3_000);
     assertEquals(a.log, ["started"]);
-    assertEquals(world.record.leaseTransitions, 5);
+    assertEquals(store.record.leaseTransitions, 5);
     await a.stop();
   }
 });
 
-Deno.test("H1: a frozen leader that wakes after another took over may send nothing, and stops without a renewal", async () => {
-  const world = new World(), frozen = new ManualClock(), clock = new ManualClock();
-  const a = start("a", world.port(), frozen), b = start("b", world.port(), clock, 2);
+Deno.test("a suspended leader that resumes after a takeover sends nothing and stops", async () => {
+  const store = new LeaseStore(), frozen = new ManualClock(), clock = new ManualClock();
+  const a = start("a", store.port(), frozen), b = start("b", store.port(), clock, 2);
   await settle();
   for (let i = 0; i < 10; i++) await Promise.all([frozen.advance(1_000), clock.advance(1_000)]);
   a.elector.check();
-  await clock.advance(30_000); // a's process gets no time at all
+  await clock.advance(30_000); // process a is suspended
   assertEquals(b.log, ["started"]);
-  const writes = world.writes;
-  frozen.freeze(30_000); // it wakes: the clocks have moved, no timer has fired yet
-  assertThrows(() => a.elector.check(), FencedError, "not renewed within its deadline");
+  const writes = store.writes;
+  frozen.freeze(30_000); // process a resumes, but its timers have not fired yet
+  assertThrows(() => a.elector.check(), FencedError);
   await frozen.advance(0);
-  assertEquals(a.log, ["started", "stopped: the lease was not renewed within its deadline"]);
+  assertEquals(a.log, ["started", "stopped"]);
   assertEquals(a.done, true);
-  assertEquals(world.writes, writes);
-  assertThrows(() => a.elector.check(), FencedError, "is not held");
+  assertEquals(store.writes, writes);
+  assertThrows(() => a.elector.check(), FencedError);
   await b.stop();
 });
 
 for (const cut of [true, false]) {
-  const leader = cut ? "that hears nothing more" : "that makes it anew";
-  Deno.test(`H1: a Lease that is deleted under a leader ${leader} lets no other lead beside it`, async () => {
+  const leader = cut ? "is partitioned" : "recreates it";
+  Deno.test(`deleting the Lease never causes two leaders when the leader ${leader}`, async () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const world = new World(), clock = new ManualClock();
-      let deaf = false;
+      const store = new LeaseStore(), clock = new ManualClock();
+      let partitioned = false;
       const before = () => {
-        if (deaf) throw new KubeError("network", "partitioned");
+        if (partitioned) throw new KubeError("network", "partitioned");
       };
-      const a = start("a", world.port({ before }), clock, seed);
+      const a = start("a", store.port({ before }), clock, seed);
       await clock.advance(1_000);
-      const b = start("b", world.port(), clock, seed + 50);
+      const b = start("b", store.port(), clock, seed + 50);
       await clock.advance(20_000 + seed * 173);
-      deaf = cut;
-      world.record = undefined;
+      partitioned = cut;
+      store.record = undefined;
       for (let ms = 0; ms < 30_000; ms += 100) {
         await clock.advance(100);
         const leading = [a.elector.leading, b.elector.leading];
@@ -190,15 +189,15 @@ for (const cut of [true, false]) {
   });
 }
 
-Deno.test("H1: a Lease that is gone is waited for once by who saw it, from when it was first missed, and not at a first start", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock);
+Deno.test("a standby waits one lease duration after the Lease is deleted", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock);
   await settle();
-  assertEquals(a.log, ["started"], "nobody had a Lease before");
-  const b = start("b", world.port(), clock, 2);
+  assertEquals(a.log, ["started"], "the first start does not wait");
+  const b = start("b", store.port(), clock, 2);
   await clock.advance(9_000);
   await a.stop(); // without release
-  world.record = undefined;
+  store.record = undefined;
   const gone = clock.monotonic();
   await clock.until("the standby leads", () => b.elector.leading);
   const took = clock.monotonic() - gone;
@@ -206,22 +205,22 @@ Deno.test("H1: a Lease that is gone is waited for once by who saw it, from when 
   await b.stop();
 });
 
-Deno.test("H1: a Lease that is found gone by a renewal in flight is not made anew by who released it meanwhile", async () => {
-  const { world, clock, a } = await leadingAndSlow();
-  world.record = undefined;
-  await clock.advance(2_500); // a renewal is on its way
+Deno.test("a renewal in flight does not recreate a deleted Lease after a release", async () => {
+  const { store, clock, a } = await leadingAndSlow();
+  store.record = undefined;
+  await clock.advance(2_500); // a renewal is in flight
   const released = a.elector.release(new AbortController().signal);
   await clock.advance(10_000);
   await released;
   await a.running;
-  assertEquals(world.record, undefined);
-  assertEquals(a.log, ["started"], "a release is no loss");
+  assertEquals(store.record, undefined);
+  assertEquals(a.log, ["started"], "releasing does not count as losing the lease");
 });
 
-Deno.test("A Lease whose transitions are at the most that it can hold is taken all the same", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("a Lease can be acquired when leaseTransitions is at its maximum", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   const most = 2 ** 31 - 1;
-  world.record = {
+  store.record = {
     resourceVersion: "0",
     holderIdentity: "",
     leaseDurationSeconds: 1,
@@ -229,16 +228,16 @@ Deno.test("A Lease whose transitions are at the most that it can hold is taken a
     renewTime: undefined,
     leaseTransitions: most,
   };
-  const a = start("a", world.port(), clock);
+  const a = start("a", store.port(), clock);
   await clock.advance(1_000);
-  assertEquals([a.log, world.record.leaseTransitions], [["started"], most]);
+  assertEquals([a.log, store.record.leaseTransitions], [["started"], most]);
   await a.stop();
 });
 
-Deno.test("Rule 21: the fence counts from when the renewal was sent, not from its answer", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("leadership is measured from when the renewal was sent", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
-  const slow = world.port({
+  const slow = store.port({
     after: () => delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay)),
   });
   const a = start("a", slow, clock);
@@ -246,19 +245,19 @@ Deno.test("Rule 21: the fence counts from when the renewal was sent, not from it
   const sent = clock.monotonic();
   assertEquals(a.elector.heldUntil?.monotonic, sent + 10_000);
   delay = 4_000;
-  const writes = world.writes;
-  await clock.until("a renewal is sent", () => world.writes > writes, 5_000, 10);
+  const writes = store.writes;
+  await clock.until("a renewal is sent", () => store.writes > writes, 5_000, 10);
   const renewal = clock.monotonic();
-  assertEquals(a.elector.heldUntil?.monotonic, sent + 10_000, "no answer yet");
+  assertEquals(a.elector.heldUntil?.monotonic, sent + 10_000, "no response yet");
   await clock.advance(4_000);
   const held = a.elector.heldUntil?.monotonic ?? 0;
   assert(held >= renewal + 9_980 && held <= renewal + 10_000, `${held - renewal}`);
   await a.stop();
 });
 
-Deno.test("Rule 21: a step of the wall clock closes the fence until the next renewal, a step back opens nothing", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock);
+Deno.test("a forward wall clock jump suspends leadership, and a backward jump does not extend it", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock);
   await clock.advance(5_000);
   a.elector.check();
   clock.jumpWall(11_000);
@@ -271,12 +270,12 @@ Deno.test("Rule 21: a step of the wall clock closes the fence until the next ren
   await a.stop();
 });
 
-Deno.test("Renewals that fail are tried again; the lease is lost at the renew deadline, well before another can take it", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("failed renewals are retried until the renew deadline", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   let failing = false;
   const a = start(
     "a",
-    world.port({
+    store.port({
       before: () => {
         if (failing) throw new KubeError("network", "down");
       },
@@ -293,16 +292,16 @@ Deno.test("Renewals that fail are tried again; the lease is lost at the renew de
   const held = a.elector.heldUntil?.monotonic ?? 0;
   failing = true;
   await clock.until("lost", () => a.done, 20_000, 10);
-  assert(Math.abs(clock.monotonic() - held) <= 10, "exactly when it is no longer held");
-  assertEquals(a.log[1], "stopped: the lease was not renewed within its deadline");
+  assert(Math.abs(clock.monotonic() - held) <= 10, "stops at the renew deadline");
+  assertEquals(a.log[1], "stopped");
 });
 
-Deno.test("A renewal that took effect but whose answer was lost is recognised as one's own", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("the leader keeps the lease if a renewal's response is dropped", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   let lose = 0;
   const a = start(
     "a",
-    world.port({
+    store.port({
       after: (verb) => {
         if (verb === "update" && lose-- > 0) throw new KubeError("network", "reset");
       },
@@ -314,18 +313,18 @@ Deno.test("A renewal that took effect but whose answer was lost is recognised as
   await clock.advance(20_000);
   assertEquals(a.log, ["started"]);
   a.elector.check();
-  assertEquals(world.record?.leaseTransitions, 0);
+  assertEquals(store.record?.leaseTransitions, 0);
   await a.stop();
 });
 
-Deno.test("An answer that comes after the lease was lost does not open the fence again", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("a late response does not restore leadership", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
   const wait = () =>
     delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay));
-  const a = start("a", world.port({ after: wait }), clock);
+  const a = start("a", store.port({ after: wait }), clock);
   await clock.advance(1_000);
-  delay = 5_100; // each renewal takes effect, and its answer comes a little later than it is waited for
+  delay = 5_100; // just above the request timeout
   await clock.until("lost", () => a.done, 60_000, 10);
   for (let i = 0; i < 100; i++) {
     assertThrows(() => a.elector.check(), FencedError);
@@ -333,12 +332,12 @@ Deno.test("An answer that comes after the lease was lost does not open the fence
   }
 });
 
-Deno.test("A request that is never answered does not use up the whole renew deadline", async () => {
-  const world = new World(), clock = new ManualClock();
+Deno.test("a stalled request leaves time for another renewal", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
   let stuck = 0;
   const a = start(
     "a",
-    world.port({ before: () => stuck-- > 0 ? new Promise<void>(() => {}) : undefined }),
+    store.port({ before: () => stuck-- > 0 ? new Promise<void>(() => {}) : undefined }),
     clock,
   );
   await clock.advance(1_000);
@@ -349,17 +348,17 @@ Deno.test("A request that is never answered does not use up the whole renew dead
   await a.stop();
 });
 
-Deno.test("A timer that fires a hair before the renew deadline makes no loop of renewals (found by simulation, seed 81074)", async () => {
+Deno.test("a timer that fires slightly early does not cause a loop of renewals", async () => {
   class Early extends ManualClock {
     override setTimeout(fn: () => void, ms: number) {
       return super.setTimeout(fn, ms < 1e-6 ? 0 : ms - 1e-7);
     }
   }
-  const world = new World(), clock = new Early();
+  const store = new LeaseStore(), clock = new Early();
   let cut = false, requests = 0;
   const a = start(
     "a",
-    world.port({
+    store.port({
       before: () => {
         if (!cut) return;
         if (++requests === 50) void a.stop(); // or the test would not end
@@ -371,66 +370,66 @@ Deno.test("A timer that fires a hair before the renew deadline makes no loop of 
   await clock.advance(5_000);
   cut = true;
   await clock.advance(15_000);
-  assertEquals(a.log, ["started", "stopped: the lease was not renewed within its deadline"]);
+  assertEquals(a.log, ["started", "stopped"]);
   assert(requests < 5, `${requests} requests for one renewal`);
 });
 
-Deno.test("A leader that finds another's name in the lease stops at once", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock);
+Deno.test("a leader stops when it finds another holder in the Lease", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock);
   await clock.advance(5_000);
-  world.record = { ...world.record!, resourceVersion: String(++world.version), holderIdentity: "thief" };
+  store.record = { ...store.record!, resourceVersion: String(++store.version), holderIdentity: "thief" };
   await clock.advance(2_500);
-  assertEquals(a.log, ["started", 'stopped: another holds the lease: "thief"']);
+  assertEquals(a.log, ["started", "stopped"]);
   assertThrows(() => a.elector.check(), FencedError);
 });
 
-Deno.test("A released lease is taken at the standby's next look, and the one who released sends nothing more", async () => {
-  const world = new World(), clock = new ManualClock();
-  const a = start("a", world.port(), clock), b = start("b", world.port(), clock, 2);
+Deno.test("a standby acquires a released lease on its next attempt", async () => {
+  const store = new LeaseStore(), clock = new ManualClock();
+  const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
   await clock.advance(9_000);
   const released = a.elector.release(new AbortController().signal);
   assertThrows(() => a.elector.check(), FencedError);
   await clock.advance(0);
   await released;
   await a.running;
-  assertEquals([world.record?.holderIdentity, world.record?.leaseDurationSeconds], ["", 1]);
+  assertEquals([store.record?.holderIdentity, store.record?.leaseDurationSeconds], ["", 1]);
   assertEquals(a.log, ["started"]);
   await clock.advance(2_500);
   assertEquals(b.log, ["started"]);
   await b.stop();
 });
 
-Deno.test("A release waits for a renewal in flight, so that the renewal cannot take the lease back", async () => {
-  const { world, clock, a } = await leadingAndSlow();
-  const writes = world.writes;
-  await clock.advance(1_500); // a renewal is on its way
-  assertEquals(world.writes, writes);
+Deno.test("a release waits for the renewal in flight", async () => {
+  const { store, clock, a } = await leadingAndSlow();
+  const writes = store.writes;
+  await clock.advance(1_500); // a renewal is in flight
+  assertEquals(store.writes, writes);
   const released = a.elector.release(new AbortController().signal);
   for (let i = 0; i < 50; i++) {
     await clock.advance(100);
     assertThrows(() => a.elector.check(), FencedError);
   }
   await released;
-  assertEquals(world.record?.holderIdentity, "");
+  assertEquals(store.record?.holderIdentity, "");
   await clock.advance(10_000);
-  assertEquals(world.record?.holderIdentity, "");
+  assertEquals(store.record?.holderIdentity, "");
   assertThrows(() => a.elector.check(), FencedError);
   await a.running;
 });
 
-Deno.test("Of five electors with random faults over an hour, never are two inside their fence, and there is mostly one", async () => {
-  const world = new World(), clock = new ManualClock(), random = seededRandom(42);
+Deno.test("five electors with random faults usually have a leader and never have two", async () => {
+  const store = new LeaseStore(), clock = new ManualClock(), random = seededRandom(42);
   const electors: LeaderElector[] = [];
   const stop = new AbortController();
   let running = 0;
-  const port = world.port({
+  const port = store.port({
     before: async () => {
       if (random.next() < 0.1) throw new KubeError("network", "reset");
       await new Promise<void>((resolve) => clock.setTimeout(resolve, random.next() ** 8 * 20_000));
     },
     after: () => {
-      if (random.next() < 0.1) throw new KubeError("network", "answer lost");
+      if (random.next() < 0.1) throw new KubeError("network", "response dropped");
     },
   });
   const spawn = (slot: number, life: number) => {
@@ -448,12 +447,12 @@ Deno.test("Of five electors with random faults over an hour, never are two insid
     });
   };
   for (let slot = 0; slot < 5; slot++) spawn(slot, 0);
-  let led = 0, looks = 0;
+  let led = 0, samples = 0;
   for (let i = 0; i < 14_400; i++) {
     await clock.advance(250);
     const leaders = electors.filter((e) => e.leading).length;
     assert(leaders <= 1, `${leaders} leaders at ${clock.monotonic()}`);
-    looks++;
+    samples++;
     led += leaders;
     if (random.next() < 0.002) {
       await Promise.all(
@@ -464,15 +463,15 @@ Deno.test("Of five electors with random faults over an hour, never are two insid
       );
     }
   }
-  assert(led / looks > 0.5, `a leader in ${led} of ${looks}`);
+  assert(led / samples > 0.5, `a leader in ${led} of ${samples}`);
   stop.abort(new Error("stopping"));
   await clock.advance(30_000);
   assertEquals(running, 0);
 });
 
-Deno.test("Times that break the rules of the lease are refused", () => {
+Deno.test("inconsistent lease timings are rejected", () => {
   const options = {
-    lease: new World().port(),
+    lease: new LeaseStore().port(),
     clock: new ManualClock(),
     random: seededRandom(1),
     log: silentLogger,

@@ -1,0 +1,147 @@
+/**
+ * Runs a poller or an account identity check against a scripted provider.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import type { LogFields } from "../../../src/telemetry/log.ts";
+import { noMetrics } from "../../../src/telemetry/metrics.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { AccountIdentity } from "../../../src/account/identity.ts";
+import { ProviderClient } from "../../../src/account/client.ts";
+import { type ListResult, Poller } from "../../../src/account/poller.ts";
+import { RateLimiter } from "../../../src/account/rate_limiter.ts";
+import {
+  type Database,
+  type DatabasePage,
+  type DatabaseProvider,
+  type ListOptions,
+  ProviderError,
+  type ProviderInfo,
+} from "../../../src/providers/provider.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+
+/** Poll interval in milliseconds. */
+export const PERIOD = 300_000;
+
+/** A database with a UID tag. */
+export function database(id: string, uid?: string): Database {
+  return {
+    id,
+    name: id,
+    engine: "postgres",
+    version: "14.2",
+    sizeGb: 20,
+    state: "Available",
+    providerState: "Available",
+    tags: uid === undefined ? {} : { [TAG.uid]: uid },
+    createdAt: "2026-01-01T00:00:00Z",
+  };
+}
+
+export class AccountFixture {
+  readonly clock = new ManualClock();
+  readonly lists: { readonly at: number; readonly options: ListOptions }[] = [];
+  readonly infos: number[] = [];
+  readonly results: ListResult[] = [];
+  readonly unreadable: ProviderError[] = [];
+  readonly lines: string[] = [];
+  /** The fields of each log line. */
+  readonly fields: LogFields[] = [];
+  changes = 0;
+  pollSoon = false;
+  page: (options: ListOptions) => DatabasePage | Promise<DatabasePage> = () => ({ items: [] });
+  info: () => ProviderInfo | Promise<ProviderInfo> = () => ({
+    account: "acct",
+    clientTokens: true,
+    readLagSeconds: 1,
+    effectBoundSeconds: 10,
+  });
+  onList: (result: ListResult) => Promise<void> | void = () => {};
+  readonly poller: Poller;
+  readonly account: AccountIdentity;
+  readonly #abort = new AbortController();
+  readonly #running: Promise<unknown>[] = [];
+
+  constructor(readonly part: "poller" | "account") {
+    const { clock } = this;
+    const random = seededRandom(1);
+    const log = {
+      log: (_: string, message: string, fields: LogFields = {}) => {
+        this.lines.push(message);
+        this.fields.push(fields);
+      },
+    };
+    const none = () => Promise.reject(new Error("unexpected call"));
+    const provider: DatabaseProvider = {
+      name: "test",
+      info: async () => {
+        this.infos.push(clock.monotonic());
+        return await this.info();
+      },
+      list: async (options) => {
+        this.lists.push({ at: clock.monotonic(), options });
+        return await this.page(options);
+      },
+      get: none,
+      create: none,
+      modify: none,
+      delete: none,
+    };
+    const client = new ProviderClient({
+      provider,
+      limiter: new RateLimiter({ clock }),
+      clock,
+      metrics: noMetrics,
+      callTimeoutMs: 30_000,
+      fence: () => {},
+    });
+    this.poller = new Poller({
+      client,
+      clock,
+      random,
+      log,
+      periodMs: PERIOD,
+      clusterId: () => "cluster-1",
+      pollSoon: () => this.pollSoon,
+      sink: {
+        onList: async (result) => {
+          this.results.push(result);
+          await this.onList(result);
+        },
+        onUnreadable: (error) => void this.unreadable.push(error),
+      },
+    });
+    this.account = new AccountIdentity({
+      client,
+      clock,
+      random,
+      log,
+      onChange: () => void this.changes++,
+    });
+  }
+
+  run(): void {
+    this.#running.push(this[this.part].run(this.#abort.signal));
+  }
+  async end(): Promise<void> {
+    this.#abort.abort(new Error("over"));
+    await this.clock.advance(0);
+    await Promise.all(this.#running);
+    assertEquals(this.clock.pending, 0, "no timer is left");
+  }
+}
+
+/** Runs `body` with a fixture, then checks that no timers are left. */
+export async function withFixture(
+  part: "poller" | "account",
+  body: (fixture: AccountFixture) => Promise<void>,
+): Promise<void> {
+  const fixture = new AccountFixture(part);
+  try {
+    await body(fixture);
+  } finally {
+    await fixture.end();
+  }
+}

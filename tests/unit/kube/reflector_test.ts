@@ -1,0 +1,437 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { CRD_NAME } from "../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector/reflector.ts";
+import { freshnessOf, provesRestore } from "../../../src/kube/reflector/restore.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { recordingLogger, resource, ScriptedClient, stall, status, type WatchStream } from "./support.ts";
+
+const reset = () => Promise.reject(new TypeError("connection reset"));
+const query = (request: Request, name: string) => new URL(request.url).searchParams.get(name);
+
+function page(version: number, items: ExternalDatabase[] = [], next?: string): Response {
+  return Response.json({ metadata: { resourceVersion: String(version), continue: next }, items });
+}
+
+class Fixture extends ScriptedClient {
+  /** Upserts as `+name@version` and deletions as `-uid@version`. */
+  readonly events: string[] = [];
+  readonly log = recordingLogger();
+  readonly #abort = new AbortController();
+  #running: Promise<void> | undefined;
+  syncs = 0;
+
+  /** Sets the responses to lists and reads. */
+  serve(version: number, ...items: ExternalDatabase[]): void {
+    this.list = () => page(version, items);
+    this.object = ({ url }) => {
+      const name = url.split("/").at(-1);
+      const found = items.find((item) => item.metadata.name === name);
+      return found ? Response.json(found) : status(404, "NotFound", "", { kind: "externaldatabases", name });
+    };
+  }
+
+  /** Runs `action` on each new watch after `ms` milliseconds. */
+  afterOpen(ms: number, action: (stream: WatchStream) => void): void {
+    this.watch = (request) => {
+      const stream = this.openStream(request);
+      const timer = this.clock.setTimeout(() => action(stream), ms);
+      request.signal.addEventListener("abort", () => this.clock.clearTimeout(timer));
+      return stream.response;
+    };
+  }
+
+  async start(options: Partial<ReflectorOptions> = {}): Promise<Reflector> {
+    const { cluster, clock, log, metrics, events } = this;
+    const reflector = new Reflector({
+      cluster,
+      clock,
+      log,
+      metrics,
+      random: seededRandom(7),
+      handler: {
+        onUpsert: ({ metadata }, lost) =>
+          events.push(`+${metadata.name}@${metadata.resourceVersion}${lost ? ` lost ${lost}` : ""}`),
+        onGone: ({ metadata }) => events.push(`-${metadata.uid}@${metadata.resourceVersion}`),
+        onSynced: () => this.syncs++,
+      },
+      ...options,
+    });
+    this.#running = reflector.run(this.#abort.signal);
+    await clock.advance(0);
+    return reflector;
+  }
+
+  async stop(): Promise<void> {
+    this.#abort.abort();
+    await this.#running;
+    assertEquals(this.clock.pending, 0, "no timer is left");
+    assert(this.streams.every(({ request }) => request.signal.aborted), "no watch is left open");
+  }
+
+  /** Expires the watch and returns the events that the relist causes. */
+  async expire(): Promise<string[]> {
+    const before = this.events.length;
+    this.stream.send("ERROR", { kind: "Status", code: 410, reason: "Expired" });
+    await this.clock.advance(0);
+    return this.events.slice(before);
+  }
+
+  get watchVersions() {
+    return this.streams.map(({ request }) => query(request, "resourceVersion"));
+  }
+
+  /** The codes of all logged warnings and errors. */
+  get warnings() {
+    return this.log.lines.filter(({ level }) => level !== "info").map(({ fields }) => fields["code"]);
+  }
+
+  gaps(kind: "list" | "watch"): number[] {
+    const requests = this.sent(kind);
+    return requests.slice(1).map(({ at }, i) => at - requests[i]!.at);
+  }
+}
+
+function test(name: string, body: (f: Fixture) => Promise<void>): void {
+  Deno.test(name, async () => {
+    const fixture = new Fixture();
+    fixture.serve(1);
+    await body(fixture);
+    await fixture.stop();
+  });
+}
+
+test("watch events are delivered in order over one connection", async (f) => {
+  const reflector = await f.start();
+  const versions = Array.from({ length: 60 }, (_, i) => i + 2);
+  for (const version of versions) f.stream.send("MODIFIED", resource("a", version));
+  f.stream.send("DELETED", resource("a", 99));
+  await f.clock.advance(0);
+  assertEquals(f.events, [...versions.map((version) => `+a@${version}`), "-uid-a@99"]);
+  assertEquals([f.streams.length, reflector.size], [1, 0]);
+});
+
+test("a handler error is logged and the watch continues", async (f) => {
+  f.serve(1, resource("a", 1));
+  const onUpsert = () => {
+    throw new Error("boom");
+  };
+  await f.start({ handler: { onUpsert, onGone() {}, onSynced() {} } });
+  f.stream.send("MODIFIED", resource("a", 2));
+  await f.clock.advance(0);
+  assertEquals([f.warnings, f.streams.length], [["HandlerFailed", "HandlerFailed"], 1]);
+});
+
+test("a silent watch resumes from the last version five seconds after its timeout", async (f) => {
+  const reflector = await f.start();
+  f.stream.send("ADDED", resource("a", 2));
+  f.stream.body.error = () => {}; // The stream also ignores its abort signal.
+  const contact = reflector.lastContact;
+  await f.clock.advance(294_900);
+  assertEquals([f.streams.length, reflector.lastContact], [1, contact]);
+  await f.clock.advance(1_000);
+  assertEquals([f.watchVersions, f.sent("list").length, f.metrics.restarts], [["1", "2"], 1, ["silent"]]);
+});
+
+test("a watch that has sent a bookmark times out sooner and resumes from the bookmark", async (f) => {
+  await f.start();
+  f.stream.send("BOOKMARK", { metadata: { resourceVersion: "500" } });
+  await f.clock.advance(151_000);
+  assertEquals(f.watchVersions, ["1", "500"]);
+});
+
+test("a watch that breaks in mid-event resumes after an outage without losing or repeating events", async (f) => {
+  f.serve(1, resource("a", 1));
+  const reflector = await f.start();
+  const healthy = f.watch;
+  f.watch = reset;
+  f.stream.write(JSON.stringify({ type: "ADDED", object: resource("b", 2) }).slice(0, 90));
+  await f.clock.advance(0);
+  f.stream.reset();
+  await f.clock.advance(600_000);
+  assert(f.gaps("watch").at(-1)! >= 15_000);
+  assert(reflector.synced && reflector.reason !== undefined);
+  f.watch = healthy;
+  await f.clock.advance(30_000);
+  f.stream.send("ADDED", resource("b", 2));
+  await f.clock.advance(0);
+  assertEquals([f.events, f.watchVersions, f.sent("list").length], [["+a@1", "+b@2"], ["1", "1"], 1]);
+  assertEquals(reflector.reason, undefined);
+});
+
+test("an expired watch causes one relist, which delivers only the differences", async (f) => {
+  f.serve(3, resource("gone", 1), resource("changed", 2), resource("same", 3));
+  await f.start();
+  f.serve(6, resource("changed", 5), resource("same", 3), resource("new", 6));
+  assertEquals(await f.expire(), ["+changed@5", "+new@6", "-uid-gone@1"]);
+  assertEquals([f.sent("list").length, f.watchVersions], [2, ["3", "6"]]);
+});
+
+test("a reused name is delivered as a deletion followed by an addition", async (f) => {
+  f.serve(1, resource("a", 1, "old"));
+  const reflector = await f.start();
+  f.serve(3, resource("a", 3, "new"));
+  assertEquals(await f.expire(), ["-old@1", "+a@3"]);
+  assertEquals([...reflector.keys()], ["new"]);
+  assertEquals(reflector.find({ namespace: "default", name: "a" })?.metadata.uid, "new");
+});
+
+test("relist() lists immediately without logging a failure", async (f) => {
+  (await f.start()).relist();
+  await f.clock.advance(0);
+  assertEquals([f.sent("list").length, f.streams.length, f.warnings], [2, 2, []]);
+});
+
+test("watches that end normally reopen immediately, with a relist every 30 minutes", async (f) => {
+  f.afterOpen(290_000, (stream) => stream.body.close());
+  await f.start();
+  await f.clock.advance(900_000);
+  assertEquals([f.gaps("watch"), f.sent("list").length], [[290_000, 290_000, 290_000], 1]);
+  await f.clock.advance(1_200_000);
+  assertEquals(f.sent("list").length, 2);
+});
+
+for (const [name, watch] of Object.entries({ ends: () => new Response(""), expires: () => status(410) })) {
+  test(`the reflector backs off if every watch ${name} immediately`, async (f) => {
+    f.watch = watch;
+    await f.start();
+    await f.clock.advance(300_000);
+    assert(f.gaps("watch").at(-1)! >= 15_000);
+  });
+}
+
+test("the backoff doubles from 0.8 to 30 seconds, with jitter", async (f) => {
+  f.list = reset;
+  await f.start();
+  await f.clock.advance(200_000);
+  const waits = f.gaps("list");
+  for (const [i, wait] of waits.entries()) {
+    const bound = Math.min(30_000, 800 * 2 ** i);
+    assert(wait >= bound / 2 && wait <= bound, `wait ${i}: ${wait}`);
+  }
+  assert(new Set(waits.slice(-4)).size > 1);
+});
+
+test("the backoff resets only after two healthy minutes", async (f) => {
+  f.watch = reset;
+  await f.start();
+  await f.clock.advance(60_000);
+  f.afterOpen(100_000, (stream) => stream.reset());
+  await f.clock.advance(300_000);
+  assert(f.gaps("watch").at(-1)! > 107_000);
+  f.afterOpen(120_001, (stream) => stream.reset());
+  await f.clock.advance(600_000);
+  assert(f.gaps("watch").at(-1)! <= 120_801);
+});
+
+test("a throttled list waits for Retry-After", async (f) => {
+  f.list = () => status(429, "TooManyRequests", "slow down", { retryAfterSeconds: 40 });
+  const reflector = await f.start();
+  f.serve(1);
+  await f.clock.advance(39_999);
+  assertEquals([f.sent("list").length, reflector.synced], [1, false]);
+  assertStringIncludes(reflector.reason!, "slow down");
+  await f.clock.advance(1_000);
+  assertEquals([f.sent("list").length, reflector.synced, reflector.reason], [2, true, undefined]);
+});
+
+test("two consecutive server errors on a watch cause a relist", async (f) => {
+  f.watch = (request) => f.sent("list").length === 1 ? status(500) : f.openStream(request).response;
+  const reflector = await f.start();
+  await f.clock.advance(60_000);
+  assertEquals([f.sent("list").length, f.sent("watch").length, f.metrics.restarts], [2, 3, [
+    "server",
+    "server",
+  ]]);
+  assert(f.gaps("list")[0]! >= 1_200);
+  assertEquals(reflector.reason, undefined);
+});
+
+test("a watch that makes progress or meets a busy server causes no relist", async (f) => {
+  f.afterOpen(0, (stream) => {
+    stream.send("BOOKMARK", resource("", f.streams.length));
+    stream.send("ERROR", { code: 500 });
+  });
+  await f.start();
+  await f.clock.advance(120_000);
+  for (const code of [429, 503, 504]) {
+    f.watch = () => status(code);
+    await f.clock.advance(120_000);
+  }
+  assertEquals(f.sent("list").length, 1);
+  assert(f.sent("watch").length > 16);
+});
+
+for (
+  const [phase, list] of Object.entries({
+    list: stall,
+    backoff: () => status(503),
+    watch: () => page(1),
+  })
+) {
+  test(`stopping during a ${phase} is immediate and logs no error`, async (f) => {
+    f.list = list;
+    await f.start();
+    await f.stop();
+    assertEquals(f.warnings, phase === "backoff" ? ["ListFailed"] : []);
+  });
+}
+
+test("a missing CRD is logged once with installation instructions, and the reflector waits for it", async (f) => {
+  f.list = () => new Response("404 page not found\n", { status: 404 });
+  const reflector = await f.start();
+  await f.clock.advance(300_000);
+  assertEquals([f.warnings, reflector.synced], [["CrdMissing"], false]);
+  assertStringIncludes(f.log.lines[0]!.message, "kubectl apply -f crds/");
+  assertStringIncludes(reflector.reason!, CRD_NAME);
+  f.serve(1);
+  await f.clock.advance(30_000);
+  assertEquals([f.syncs, reflector.reason], [1, undefined]);
+});
+
+test("losing the list permission keeps the cached objects", async (f) => {
+  f.serve(1, resource("a", 1));
+  const reflector = await f.start();
+  f.list = () => status(403);
+  assertEquals([await f.expire(), reflector.synced, reflector.size], [[], false, 1]);
+  f.serve(1, resource("a", 1));
+  await f.clock.advance(30_000);
+  assertEquals(f.syncs, 2);
+});
+
+test("the reflector is synced only when every namespace is", async (f) => {
+  f.list = ({ url }) => url.includes("/namespaces/team-b/") ? status(403) : page(1);
+  const start = f.clock.monotonic();
+  const reflector = await f.start({ namespaces: ["team-a", "team-b"] });
+  await f.clock.advance(10_000);
+  assertEquals([reflector.synced, f.syncs, reflector.lastContact, reflector.lastAttempt], [
+    false,
+    0,
+    start,
+    start,
+  ]);
+  assertStringIncludes(reflector.reason!, "team-b");
+  f.serve(1);
+  await f.clock.advance(30_000);
+  assertEquals([reflector.synced, f.syncs], [true, 1]);
+});
+
+test("relisting one namespace keeps the objects of another", async (f) => {
+  f.list = ({ url }) => {
+    const namespace = url.split("/").at(-2);
+    return page(1, [resource("x", 1, `uid-${namespace}`, namespace)]);
+  };
+  const reflector = await f.start({ namespaces: ["a", "b"] });
+  assertEquals([await f.expire(), reflector.size], [[], 2]);
+});
+
+test("a list follows continue tokens", async (f) => {
+  f.list = (request) =>
+    query(request, "continue") === "next" ? page(2, [resource("b", 2)]) : page(2, [resource("a", 1)], "next");
+  await f.start({ pageSize: 1 });
+  assertEquals([f.events, f.sent("list").length], [["+a@1", "+b@2"], 2]);
+});
+
+test("a list stops paginating after its continue token expires twice", async (f) => {
+  f.list = (request) => {
+    if (query(request, "continue")) return status(410);
+    return query(request, "limit") ? page(1, [], "next") : page(1, [resource("a", 1)]);
+  };
+  const reflector = await f.start();
+  await f.clock.advance(10_000);
+  assertEquals([reflector.synced, reflector.size, f.sent("list").length], [true, 1, 5]);
+});
+
+test("stale watch events and stale lists are never delivered", async (f) => {
+  f.serve(102, resource("a", 102));
+  const reflector = await f.start();
+  f.stream.send("MODIFIED", resource("a", 101));
+  f.stream.body.close();
+  await f.clock.advance(1_000);
+  f.list = () => page(101, [resource("a", 101)]);
+  await f.expire();
+  await f.clock.advance(120_000);
+  assertStringIncludes(reflector.reason!, "102");
+  f.serve(102, resource("a", 102));
+  await f.clock.advance(30_000);
+  assertEquals([f.events, f.watchVersions], [["+a@102"], ["102", "102", "102"]]);
+});
+
+for (const [name, version] of [["with", 1_000], ["without", 2]] as const) {
+  test(`the first list detects a restore ${name} a revision bump`, async (f) => {
+    f.serve(4, resource("a", 3), resource("same", 2), resource("b", 4));
+    const reflector = await f.start();
+    f.serve(version, resource("a", 1), resource("same", 2));
+    assertEquals(await f.expire(), ["+a@1 lost 3", "-uid-b@4"]);
+    assertEquals([reflector.get("uid-a"), f.watchVersions[1]], [resource("a", 1), String(version)]);
+    f.stream.send("MODIFIED", resource("a", version + 1));
+    await f.clock.advance(0);
+    assertEquals(f.events.at(-1), `+a@${version + 1}`);
+  });
+}
+
+test("two silent watches cause a relist that detects a restore", async (f) => {
+  f.serve(900);
+  await f.start();
+  f.serve(11, resource("a", 11));
+  await f.clock.advance(700_000);
+  assertEquals(f.events, ["+a@11"]);
+  assert(f.warnings.includes("ClusterRestored"));
+});
+
+test("different content under the same version counts as a restore", async (f) => {
+  const a = resource("a", 1);
+  f.serve(1, a);
+  await f.start();
+  f.serve(1, { ...a, spec: { ...a.spec, sizeGb: 21 } });
+  assertEquals(await f.expire(), ["+a@1 lost 1"]);
+});
+
+for (const restored of [true, false]) {
+  const cause = restored ? "a restore" : "lag";
+
+  test(`a read detects ${cause} when a list predates the handler's own write`, async (f) => {
+    f.serve(5, resource("a", restored ? 1 : 5));
+    f.list = () => page(1, [resource("a", 1)]);
+    await f.start({ latest: () => resource("a", 5) });
+    assertEquals(f.events, [restored ? "+a@1 lost 5" : "+a@5"]);
+  });
+
+  test(`a read detects ${cause} when a list shows a removed finalizer`, async (f) => {
+    const a = resource("a", 1);
+    let finalized = false;
+    f.serve(1, a);
+    await f.start({ latest: () => a, predatesFinalization: () => finalized });
+    finalized = true;
+    if (!restored) f.serve(2);
+    f.list = () => page(1, [a]);
+    assertEquals(await f.expire(), [restored ? "+a@1 lost 1" : "-uid-a@1"]);
+  });
+}
+
+test("a relist redelivers an object that the handler has dropped", async (f) => {
+  f.serve(2, resource("a", 1), resource("b", 2));
+  await f.start({ latest: (uid) => uid === "uid-b" ? resource("b", 2) : undefined });
+  assertEquals(await f.expire(), ["+a@1"]);
+});
+
+test("a restored object replaces a newer object with the same name", async (f) => {
+  f.serve(2, resource("a", 2, "new"));
+  const reflector = await f.start({ latest: (uid) => uid === "old" ? resource("a", 50, "old") : undefined });
+  f.serve(1_000, resource("a", 1, "old"));
+  assertEquals(await f.expire(), ["-new@2", "+a@1 lost 50"]);
+  assertEquals([...reflector.keys()], ["old"]);
+});
+
+Deno.test("only an up-to-date source can prove a restore", () => {
+  const cached = resource("a", 10);
+  const reordered = { ...cached, spec: { sizeGb: 20, version: "14.2", engine: "postgres" } };
+  assertEquals(freshnessOf(resource("a", 9), "20", undefined), "current");
+  assertEquals(freshnessOf(reordered, "10", cached), "current");
+  assertEquals(freshnessOf(resource("a", 11), "5", cached), "current");
+  assertEquals(freshnessOf(resource("a", "opaque"), "10", cached), "current");
+  assertEquals(freshnessOf(resource("a", 9), "9", cached), "unverified");
+  assertEquals(freshnessOf(resource("a", 9), "10", cached), "restored");
+  assert(provesRestore(resource("a", 9), cached));
+  assert(!provesRestore(resource("a", 11), cached));
+});

@@ -1,0 +1,52 @@
+import { assert, assertEquals } from "@std/assert";
+import { readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** The folders of `src/`. Each can import only from itself and from those after it. */
+const LAYERS = [
+  "cli",
+  "demo",
+  "dashboard",
+  "controller",
+  "actor",
+  "account",
+  "statechart",
+  "providers",
+  "kube",
+  "telemetry",
+  "api",
+  "util",
+];
+
+const root = join(import.meta.dirname!, "../../src");
+const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((file) => /\.tsx?$/.test(file));
+
+/** The relative imports of each file, including type-only and dynamic imports. */
+const imports = new Map(files.map((file) => {
+  const matches = Deno.readTextFileSync(join(root, file)).matchAll(
+    /\b(?:from|import)[\s(]+"(\.[^"]+\.tsx?)"/g,
+  );
+  return [file, [...matches].map((match) => join(dirname(file), match[1]!))];
+}));
+
+Deno.test("src/ folders import only from lower layers", () => {
+  const layerOf = (file: string) => LAYERS.indexOf(file.split("/")[0]!);
+  for (const file of files) assert(layerOf(file) >= 0, `${file} is in no layer`);
+  const upward = [...imports].flatMap(([file, targets]) =>
+    targets.filter((target) => layerOf(target) < layerOf(file)).map((target) => `${file} -> ${target}`)
+  );
+  assertEquals(upward, []);
+});
+
+Deno.test("src/ has no import cycles", () => {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  const visit = (file: string, path: string[]) => {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(" -> "));
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const target of imports.get(file) ?? []) visit(target, [...path, file]);
+  };
+  for (const file of files) visit(file, []);
+  assertEquals(cycles, []);
+});
