@@ -22,7 +22,7 @@ import { readBody } from "../http/request.ts";
 import { noRoute } from "../http/server.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
-const refusal = z.object({
+const errorResponse = z.object({
   status: z.int().min(400).max(599),
   code: z.string(),
   message: z.string().default(""),
@@ -39,10 +39,10 @@ const faultRule = z.strictObject({
   forMs: z.number().min(0).optional(),
   probability: z.number().min(0).max(1).optional(),
   fault: z.strictObject({
-    answer: z.union([z.enum(["lost", "stall"]), refusal]).optional(),
+    answer: z.union([z.enum(["lost", "stall"]), errorResponse]).optional(),
     effect: z.enum(["none", "done", "late"]).optional(),
     delayMs: z.number().min(0).optional(),
-  }),
+  }).transform(({ answer, ...rest }) => ({ response: answer, ...rest })),
 });
 
 const edit = z.strictObject({
@@ -99,7 +99,12 @@ app.on(["GET", "PATCH"], "/settings", async ({ env: cloud, req, json }) => {
 app.on(["GET", "POST", "DELETE"], "/faults", async ({ env: { faults }, req, json }) => {
   if (req.method === "POST") faults.add(faultRule.parse(await readBody(req.raw)));
   if (req.method === "DELETE") faults.clear();
-  return json({ items: faults.list() });
+  // The admin API calls a fault's `response` field `answer`.
+  const items = faults.list().map(({ fault: { response, ...fault }, ...rule }) => ({
+    ...rule,
+    fault: { answer: response, ...fault },
+  }));
+  return json({ items });
 });
 app.notFound(noRoute);
 app.onError((error, c) => {

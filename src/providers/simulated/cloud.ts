@@ -144,14 +144,14 @@ export class SimulatedCloud {
       entry.outcome = "lost";
       throw new ConnectionLostError("Connection lost");
     }
-    const answer: CloudResponse | undefined = fault.response === undefined
+    const response: CloudResponse | undefined = fault.response === undefined
       ? this.#results.get(entry.seq)
       : { status: fault.response.status, error: fault.response };
-    if (answer === undefined) {
+    if (response === undefined) {
       throw new Error(`Internal error: a simulated ${entry.verb} returned before it was applied`);
     }
-    entry.outcome = answer.error?.code ?? "ok";
-    return answer;
+    entry.outcome = response.error?.code ?? "ok";
+    return response;
   }
 
   #context(call: CloudCall, caller: string | undefined): FaultContext {

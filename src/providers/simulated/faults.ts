@@ -108,13 +108,18 @@ export class Faults {
   /**
    * Returns an error for the next `times` calls of `verb`. `effect` controls whether they are still applied.
    */
-  refuse(verb: CallVerb, refusal: ErrorResponse, times = 1, effect: "none" | "done" | "late" = "none"): void {
-    this.add({ verbs: [verb], times, fault: { response: refusal, effect } });
+  refuse(
+    verb: CallVerb,
+    errorResponse: ErrorResponse,
+    times = 1,
+    effect: "none" | "done" | "late" = "none",
+  ): void {
+    this.add({ verbs: [verb], times, fault: { response: errorResponse, effect } });
   }
 
   /** Fails every call for `forMs`, or until the returned function is called. */
-  outage(refusal: ErrorResponse, forMs?: number): () => void {
-    return this.add({ forMs, fault: { response: refusal, effect: "none" } });
+  outage(errorResponse: ErrorResponse, forMs?: number): () => void {
+    return this.add({ forMs, fault: { response: errorResponse, effect: "none" } });
   }
 
   /** Removes all rules. Random faults from the settings continue. */
