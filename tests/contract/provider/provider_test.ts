@@ -1,104 +1,137 @@
-import { systemClock } from "../../../src/util/clock.ts";
-import { seededRandom } from "../../../src/util/random.ts";
+import { delay } from "@std/async";
+import { mutates } from "../../../src/providers/classify.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
+import { providerBackend } from "../../../src/providers/http/provider_backend.ts";
+import { createApiHandler } from "../../../src/providers/http/server.ts";
+import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
-import { createApiHandler } from "../../../src/providers/served/http.ts";
-import { answeringBy } from "../../../src/providers/served/provider.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { createCloudFetch, createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
-import { type ContractStage, providerContract } from "./suite.ts";
-import { serveTinyCloud } from "./tiny_cloud.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
+import { CloudProxy } from "../../support/cloud_proxy.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { providerContract } from "./suite.ts";
 
-const clock = systemClock;
+/** Builds a provider for the cloud. `http` creates an HTTP provider whose mutations the suite can observe. */
+type Connect = (context: {
+  cloud: SimulatedCloud;
+  clock: ManualClock;
+  cleanup: AsyncDisposableStack;
+  sent: () => void;
+  http: (fetch: Fetch, url?: string) => DatabaseProvider;
+}) => DatabaseProvider;
 
-function fastCloud(): SimulatedCloud {
-  return new SimulatedCloud({
-    clock,
-    random: seededRandom(1),
-    latencyMs: 2,
-    provisionMs: 40,
-    modifyMs: 40,
-    deleteMs: 40,
-    readLagMs: 50,
+const ODD_ID_PREFIX = "a/b %2F?#&+ü:";
+
+function onSimulatedCloud(name: string, connect: Connect): void {
+  providerContract(name, () => {
+    const clock = new ManualClock();
+    const cloud = new SimulatedCloud({ clock, random: seededRandom(1), latencyMs: 0 });
+    const cleanup = new AsyncDisposableStack();
+    let sent = () => {};
+    let stalled = false;
+    const http = (send: Fetch, url = "http://cloud.test") =>
+      createHttpProvider({
+        url,
+        clock,
+        fetch: (url, init) => {
+          if (init.method !== "GET") sent();
+          return send(url, init);
+        },
+      });
+    return {
+      provider: connect({ cloud, clock, cleanup, http, sent: () => sent() }),
+      // Stalled calls must end by being aborted, not by timing out.
+      advance: () => stalled ? delay(5) : clock.advance(1_000),
+      stall() {
+        stalled = true;
+        cloud.configure({ latencyMs: 1_000 });
+      },
+      onSend: (fn) => sent = fn,
+      logsIn: ({ id }, password) => cloud.loginWorks(id.slice(id.lastIndexOf("db-")), password),
+      snapshots: () => cloud.snapshots().map(({ name }) => name),
+      failSnapshot: () => cloud.faults.refuse("delete", API_ERRORS.snapshotFailed),
+      mutations: () => cloud.ledger.mutatingCalls().length,
+      close: () => cleanup.disposeAsync(),
+    };
   });
 }
 
-function cloudStage(
-  cloud: SimulatedCloud,
-): Pick<ContractStage, "mutations" | "slow" | "logsIn" | "snapshots" | "failSnapshot"> {
-  return {
-    logsIn: ({ id }, password) => cloud.loginWorks(id, password),
-    snapshots: () => cloud.snapshots().map(({ name }) => name),
-    failSnapshot: () => cloud.faults.refuse("delete", REFUSALS.snapshotFailed),
-    mutations: () => cloud.ledger.mutatingCalls().length,
-    slow: (latencyMs) => cloud.configure({ latencyMs }),
-  };
-}
-
-/** A fetch that tells of each request when it is handed over. */
-function spied(fetch: Fetch): { fetch: Fetch; onSend: (fn: () => void) => void } {
-  let tell = () => {};
-  return {
-    fetch: (url, init) => {
-      if (init.method !== "GET") tell();
-      return fetch(url, init);
-    },
-    onSend: (fn) => {
-      tell = fn;
-    },
-  };
-}
-
-providerContract("simulated", () => {
-  const cloud = fastCloud();
-  let tell = () => {};
+onSimulatedCloud("simulated", ({ cloud, clock, sent }) => {
   const call = cloud.call.bind(cloud);
   cloud.call = (request, options) => {
-    if (["create", "modify", "delete"].includes(request.verb)) tell();
+    if (mutates(request.verb)) sent();
     return call(request, options);
   };
-  return {
-    ...cloudStage(cloud),
-    provider: createSimulatedProvider(cloud, { clock }),
-    onSend: (fn) => {
-      tell = fn;
-    },
-    close: () => Promise.resolve(),
-  };
+  return createSimulatedProvider(cloud, { clock });
 });
 
-providerContract("http on the simulated cloud, in process", () => {
-  const cloud = fastCloud();
-  const { fetch, onSend } = spied(createCloudFetch(createCloudHandler(cloud)));
-  const provider = createHttpProvider({ url: "http://cloud.test", clock, fetch });
-  return { ...cloudStage(cloud), provider, onSend, close: () => Promise.resolve() };
-});
-
-// One transport for all: its connections outlive a test, which the sanitizers would not like of a new one each time.
 const transport = createTransport();
 
-providerContract("http on the simulated cloud, over a socket", () => {
-  const cloud = fastCloud();
-  const server = serveCloud(cloud);
-  const { fetch, onSend } = spied((url, init) =>
-    transport[init.method === "GET" ? "read" : "mutate"](url, init)
+onSimulatedCloud("http over a socket", ({ cloud, cleanup, http }) => {
+  const server = cleanup.adopt(serveCloud(cloud), (server) => server.close());
+  return http((url, init) => transport[init.method === "GET" ? "read" : "mutate"](url, init), server.url);
+});
+
+onSimulatedCloud("http without client tokens or GET /v1", ({ cloud, http }) => {
+  cloud.configure({ clientTokens: false, describesItself: false, shiftingPages: true });
+  return http(createCloudFetch(createCloudHandler(cloud)));
+});
+
+onSimulatedCloud("http with another provider as the backend", ({ cloud, clock, http }) => {
+  return http(createCloudFetch(createApiHandler(providerBackend(createSimulatedProvider(cloud, { clock })))));
+});
+
+/** Clouds with unusual but valid behavior. */
+const VARIANTS: Record<string, Quirks> = {
+  "with nulls, empty pages, small pages and errors without a body": {
+    nulls: true,
+    pageSize: 2,
+    emptyPages: true,
+    bareErrors: true,
+    createStatus: 202,
+    deleteStatus: 204,
+  },
+  "with special characters in IDs and no client tokens, tag filter or snapshots": {
+    settings: { clientTokens: false, snapshots: false },
+    unfiltered: true,
+    idPrefix: "a/b %2F?#&+ü:",
+    info: { account: 42 },
+    createStatus: 200,
+    deleteStatus: 200,
+  },
+};
+
+for (const [name, quirks] of Object.entries(VARIANTS)) {
+  onSimulatedCloud(
+    `http ${name}`,
+    ({ cloud, clock, http }) => http(new CloudProxy(cloud, clock, quirks).fetch),
   );
-  const provider = createHttpProvider({ url: server.url, clock, fetch });
-  return { ...cloudStage(cloud), provider, onSend, close: () => server.close() };
+}
+
+onSimulatedCloud("http with nulls, empty pages and errors without a body", ({ cloud, clock, http }) => {
+  const quirks = {
+    nulls: true,
+    pageSize: 2,
+    emptyPages: true,
+    bareErrors: true,
+    createStatus: 202,
+    deleteStatus: 204,
+  };
+  return http(new CloudProxy(cloud, clock, quirks).fetch);
 });
 
-providerContract("http on another cloud without tokens", () => {
-  const tiny = serveTinyCloud();
-  const { url, close, ...rest } = tiny;
-  return { provider: createHttpProvider({ url, clock }), ...rest, close: () => close() };
-});
-
-providerContract("http on a provider behind the HTTP contract", () => {
-  const cloud = fastCloud();
-  const handler = createApiHandler(answeringBy(createSimulatedProvider(cloud, { clock })));
-  const { fetch, onSend } = spied(createCloudFetch(handler));
-  const provider = createHttpProvider({ url: "http://cloud.test", clock, fetch });
-  return { ...cloudStage(cloud), provider, onSend, close: () => Promise.resolve() };
+onSimulatedCloud("http with unusual IDs and no tag filter or snapshots", ({ cloud, clock, http }) => {
+  cloud.configure({ clientTokens: false, snapshots: false });
+  const quirks = {
+    unfiltered: true,
+    idPrefix: ODD_ID_PREFIX,
+    info: { account: 42 },
+    createStatus: 200,
+    deleteStatus: 200,
+  };
+  return http(new CloudProxy(cloud, clock, quirks).fetch);
 });

@@ -1,16 +1,17 @@
 import { assert, assertEquals } from "@std/assert";
-import { Child } from "../../unit/cli/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
+import { Child } from "../../unit/cli/support.ts";
 import { newFolder, serversUnder } from "./support.ts";
 
-/** What a machine that runs other tests besides may take; the promise is 60 for one that does not: `EDB_COLD_START_SECONDS=60`. */
+/** The target on an idle machine is 60 seconds. The default allows for concurrent tests. */
 const LIMIT_SECONDS = Number(Deno.env.get("EDB_COLD_START_SECONDS") ?? 240);
 
-Deno.test("a demo with nothing downloaded before has its three PostgreSQL databases Ready", async () => {
+Deno.test("the demo starts three PostgreSQL databases with empty caches", { ignore: !LONG }, async () => {
   const directory = await newFolder();
-  const nothing = await Deno.makeTempDir();
-  // How this machine reaches the registry is its own matter.
-  const ways = Object.entries(Deno.env.toObject()).filter(([name]) =>
+  const emptyCache = await Deno.makeTempDir();
+  // Pass on the proxy and registry settings.
+  const network = Object.entries(Deno.env.toObject()).filter(([name]) =>
     /^(DENO_(CERT|TLS_CA_STORE)|NPM_CONFIG_\w+|(HTTPS?|NO)_PROXY|SSL_CERT_\w+|NODE_EXTRA_CA_CERTS)$/i.test(
       name,
     )
@@ -19,10 +20,10 @@ Deno.test("a demo with nothing downloaded before has its three PostgreSQL databa
   const demo = new Child(["demo", "--cloud", "local", "--listen", "127.0.0.1:0"], [
     ...["--allow-net", "--allow-env", "--allow-read", "--allow-write=.demo,/tmp", "--allow-run"],
     "--allow-sys=uid",
-  ], { cwd: directory, env: { ...Object.fromEntries(ways), DENO_DIR: nothing } });
+  ], { cwd: directory, env: { ...Object.fromEntries(network), DENO_DIR: emptyCache } });
   try {
     const ready = () => {
-      assert(!/^error/m.test(demo.err), "it has ended");
+      assert(!/^error/m.test(demo.err), "the demo failed");
       return demo.out.includes("All 3 are Ready");
     };
     await eventually("Ready", ready, LIMIT_SECONDS * 1_000, 50).catch((error: Error) => {
@@ -36,6 +37,6 @@ Deno.test("a demo with nothing downloaded before has its three PostgreSQL databa
   } finally {
     await demo.end();
     await Deno.remove(directory, { recursive: true });
-    await Deno.remove(nothing, { recursive: true });
+    await Deno.remove(emptyCache, { recursive: true });
   }
 });

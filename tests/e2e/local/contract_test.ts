@@ -1,24 +1,24 @@
 import { assertEquals } from "@std/assert";
+import { buildsFor } from "../../../src/providers/local/binaries.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { sleep } from "../../../src/util/wait.ts";
-import { buildsFor } from "../../../src/providers/local/binaries.ts";
-import { type ContractStage, providerContract } from "../../contract/provider/suite.ts";
+import { type ContractFixture, providerContract } from "../../contract/provider/suite.ts";
 import { logsIn, newFolder, providerIn } from "./support.ts";
 
-async function stage(): Promise<ContractStage> {
+async function setUp(): Promise<ContractFixture> {
   const folder = await newFolder();
   let mutations = 0;
   let delayMs = 0;
-  let tell = () => {};
+  let onSend = () => {};
   const builds = buildsFor().filter(({ version }) => version.major === 16);
   const provider = await providerIn(folder, {
     keep: false,
     builds,
     onWrite: () => {
       mutations++;
-      tell();
+      onSend();
     },
-    beforeAnswer: async (_verb, signal) => {
+    beforeReturn: async (_verb, signal) => {
       if (delayMs > 0) await sleep(systemClock, delayMs, signal);
     },
   });
@@ -29,11 +29,11 @@ async function stage(): Promise<ContractStage> {
     quickChanges: true,
     logsIn,
     mutations: () => mutations,
-    slow: (ms) => {
-      delayMs = ms;
+    stall: () => {
+      delayMs = 60_000;
     },
     onSend: (fn) => {
-      tell = fn;
+      onSend = fn;
     },
     async close() {
       await provider.close();
@@ -42,4 +42,4 @@ async function stage(): Promise<ContractStage> {
   };
 }
 
-providerContract("local", stage);
+providerContract("local", setUp);

@@ -1,28 +1,28 @@
 /**
- * A process with the local provider is killed at many moments of a create, a password change and a delete; the next one
- * finds everything again, and nothing is left that no record names.
+ * Kills a process that uses the local provider, and checks that the next process recovers.
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import { type LocalProvider, removeLocalFolder } from "../../../src/providers/local/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
-import { type LocalProvider, removeLocalFolder } from "../../../src/providers/local/provider.ts";
-import { denoFlags } from "../../unit/cli/support.ts";
-import { CALL, eventually, inState, logsIn, newFolder, providerIn, serversUnder } from "./support.ts";
 import { LONG } from "../../support/long.ts";
+import { CALL, waitFor } from "../../support/provider_calls.ts";
+import { denoFlags } from "../../unit/cli/support.ts";
+import { inState, logsIn, newFolder, providerIn, serversUnder } from "./support.ts";
 
-/** Moments after the start of the work at which the process is killed, in milliseconds. */
-const MOMENTS = LONG ? [0, 5, 20, 60, 120, 250, 400, 600, 900, 1_300, 1_800, 2_500] : [5, 120, 900];
+/** Delays between the start of an operation and the kill, in milliseconds. */
+const MOMENTS = LONG ? [0, 5, 20, 60, 120, 250, 400, 600, 900, 1_300, 1_800, 2_500] : [20, 600];
 
 const WORKER = new URL("worker.ts", import.meta.url).pathname;
 
-/** Starts a process that does `what` on the folder, and kills it some time after it has begun. */
 function killedAt(ms: number, folder: string, what: string): Promise<void> {
-  return killedOnce(() => new Promise((resolve) => setTimeout(resolve, ms)), folder, what);
+  return killedOnce(() => delay(ms), folder, what);
 }
 
-/** Starts a process that does `what` on the folder, and kills it once it has begun and `moment` has come. */
+/** Starts an operation in a worker process, and kills the worker when `moment` resolves. */
 async function killedOnce(moment: () => Promise<unknown>, folder: string, what: string): Promise<void> {
   const child = new Deno.Command(Deno.execPath(), {
     args: [...denoFlags(["-A"]), WORKER, folder, what],
@@ -31,24 +31,23 @@ async function killedOnce(moment: () => Promise<unknown>, folder: string, what: 
     stderr: "inherit",
   }).spawn();
   const reader = child.stdout.getReader();
-  await reader.read(); // it has begun
+  await reader.read(); // Wait for the operation to start.
   await moment();
   try {
     child.kill("SIGKILL");
   } catch {
-    // it has ended
+    // The worker has already exited.
   }
   await child.status;
   await reader.cancel();
 }
 
-/** Servers' processes and folders of this folder. */
+/** Returns the number of server processes and the names of the server folders. */
 async function found(folder: string): Promise<{ readonly processes: number; readonly folders: string[] }> {
   const folders = [...Deno.readDirSync(`${folder}/servers`)].map(({ name }) => name);
   return { processes: await serversUnder(folder), folders };
 }
 
-/** Runs `work` with a provider on the folder, which is closed in any case. */
 async function withProvider(folder: string, work: (provider: LocalProvider) => Promise<void>): Promise<void> {
   const provider = await providerIn(folder);
   try {
@@ -60,7 +59,7 @@ async function withProvider(folder: string, work: (provider: LocalProvider) => P
 
 const removed = (folder: string) => removeLocalFolder(folder, { clock: systemClock, random: systemRandom });
 
-Deno.test("C1: killed at any moment of a create: the next process finishes it, or never hears of it; one server at most", async () => {
+Deno.test("a killed create is completed or leaves nothing behind", async () => {
   for (const ms of MOMENTS) {
     const folder = await newFolder();
     try {
@@ -80,10 +79,10 @@ Deno.test("C1: killed at any moment of a create: the next process finishes it, o
   }
 });
 
-Deno.test("a server that a killed process left, and whose record is lost, is ended with the folder that it is in, and not before", async () => {
+Deno.test("an orphaned server without a record runs until its folder is removed", async () => {
   const folder = await newFolder();
   try {
-    const runs = () => eventually("its server", async () => (await serversUnder(folder)) === 1 || undefined);
+    const runs = () => waitFor("the server to start", async () => (await serversUnder(folder)) === 1);
     await killedOnce(runs, folder, "create");
     for (const { name } of Deno.readDirSync(`${folder}/records`)) {
       await Deno.remove(`${folder}/records/${name}`);
@@ -100,7 +99,7 @@ Deno.test("a server that a killed process left, and whose record is lost, is end
   }
 });
 
-Deno.test("K1, D1: killed at any moment of a password change and of a delete: the old or the new password holds, and a delete goes on", async () => {
+Deno.test("a killed password change leaves one valid password, and a killed delete resumes", async () => {
   const folder = await newFolder();
   try {
     for (const ms of MOMENTS) {
@@ -108,8 +107,8 @@ Deno.test("K1, D1: killed at any moment of a password change and of a delete: th
         for (const { id } of (await provider.list({ ...CALL, tags: {} })).items) {
           await provider.delete((await inState(provider, id, "Available")).id, CALL);
         }
-        await eventually("the end of the one before", async () => {
-          return (await provider.list({ ...CALL, tags: {} })).items.length === 0 || undefined;
+        await waitFor("the previous database to be deleted", async () => {
+          return (await provider.list({ ...CALL, tags: {} })).items.length === 0;
         });
         const request = {
           name: "o",
@@ -138,8 +137,8 @@ Deno.test("K1, D1: killed at any moment of a password change and of a delete: th
       await killedAt(ms, folder, "delete");
       await withProvider(folder, async (provider) => {
         const items = async () => (await provider.list({ ...CALL, tags: {} })).items;
-        await eventually("the delete to have ended, or not to have begun", async () => {
-          return (await items()).every(({ state }) => state === "Available") || undefined;
+        await waitFor("any deletion to finish", async () => {
+          return (await items()).every(({ state }) => state === "Available");
         });
         const left = (await items()).map(({ id }) => id);
         assertEquals(await found(folder), { processes: left.length, folders: left });

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { Child, mapFlags } from "../../unit/cli/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { Child, mapFlags } from "../../unit/cli/support.ts";
 import { newFolder, serversUnder } from "./support.ts";
 
-/** Those of the task `demo`. */
+/** The permissions of `deno task demo`. */
 const PERMISSIONS = [
   ...[
     "--allow-net",
@@ -44,7 +44,7 @@ function names(path: string): string[] {
   return [...Deno.readDirSync(path)].map(({ name }) => name).sort();
 }
 
-Deno.test("a sample that asks for PostgreSQL 16 becomes Ready, its Secret logs in, its delete removes all of it, and Ctrl-C the rest", async () => {
+Deno.test("the demo runs working PostgreSQL databases and cleans up after a deletion and Ctrl-C", async () => {
   const directory = await newFolder();
   const demo = demoIn(directory);
   try {
@@ -55,20 +55,20 @@ Deno.test("a sample that asks for PostgreSQL 16 becomes Ready, its Secret logs i
     await psql(directory, "orders", "CREATE TABLE t AS SELECT 42 AS answer");
     assertStringIncludes(await psql(directory, "orders", "SELECT answer FROM t"), "42");
     assertEquals(await serversUnder(`${directory}/.demo`), 3);
-    // The resource is deleted, and with it all that it had.
+    // Deleting the resource removes its Secret, server and files.
     const kubeconfig = await Deno.readTextFile(`${directory}/.demo/kubeconfig`);
     const api = /"?server"?: *"?(http[^"\s,}]+)/.exec(kubeconfig)![1];
-    const ask = async (path: string, method = "GET") => {
+    const statusOf = async (path: string, method = "GET") => {
       const answer = await fetch(`${api}${path}`, { method });
       await answer.body?.cancel();
       return answer.status;
     };
     const orders = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases/orders";
     const secret = "/api/v1/namespaces/default/secrets/orders-connection";
-    assertEquals([await ask(secret), await ask(orders, "DELETE")], [200, 200]);
+    assertEquals([await statusOf(secret), await statusOf(orders, "DELETE")], [200, 200]);
     await eventually(
-      "its end",
-      async () => await ask(orders) === 404 && await ask(secret) === 404,
+      "the deletion",
+      async () => await statusOf(orders) === 404 && await statusOf(secret) === 404,
       60_000,
       50,
     );
@@ -83,7 +83,7 @@ Deno.test("a sample that asks for PostgreSQL 16 becomes Ready, its Secret logs i
   }
 });
 
-Deno.test("what a killed demo left, servers and all, is gone with the next one, which a closed terminal ends", async () => {
+Deno.test("the demo cleans up after a killed demo, and on SIGHUP", async () => {
   const directory = await newFolder();
   try {
     for (const signal of ["SIGKILL", "SIGHUP"] as const) {
@@ -104,8 +104,8 @@ Deno.test("what a killed demo left, servers and all, is gone with the next one, 
   }
 });
 
-Deno.test("as root in a folder that others cannot enter, the servers are elsewhere, and leave nothing there either", async () => {
-  if (Deno.uid() !== 0) return; // only root gives its servers another user
+Deno.test("as root in a private folder, the demo keeps its servers in a temporary folder", async () => {
+  if (Deno.uid() !== 0) return; // Only root runs servers as another user.
   const directory = await Deno.makeTempDir(); // mode 0700
   const demo = demoIn(directory, ["--samples", "1"]);
   try {

@@ -1,13 +1,14 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { systemClock } from "../../../src/util/clock.ts";
-import { systemRandom } from "../../../src/util/random.ts";
 import { buildOf } from "../../../src/providers/local/binaries.ts";
 import { processesOf } from "../../../src/providers/local/processes.ts";
 import { removeLocalFolder } from "../../../src/providers/local/provider.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
 import { formatVersion } from "../../../src/providers/postgres/versions.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { systemRandom } from "../../../src/util/random.ts";
+import { CALL, waitFor } from "../../support/provider_calls.ts";
 import { olderBuild } from "../support/postgres.ts";
-import { CALL, eventually, inState, logsIn, newFolder, providerIn, requestFor, sql } from "./support.ts";
+import { inState, logsIn, newFolder, providerIn, requestFor, sql } from "./support.ts";
 
 const PASSWORD = requestFor().password!;
 const tools = { clock: systemClock, random: systemRandom };
@@ -25,7 +26,7 @@ function serverPids(folder: string, id: string): Promise<number[]> {
   return processesOf(`${folder}/servers/${id}/data`);
 }
 
-Deno.test("data, port and tags survive an end of the provider; a delete leaves neither process nor folder", async () => {
+Deno.test("data, port and tags survive a restart, and a delete removes the process and files", async () => {
   await inFolder(async (folder) => {
     const first = await providerIn(folder);
     const request = requestFor();
@@ -42,9 +43,9 @@ Deno.test("data, port and tags survive an end of the provider; a delete leaves n
       assertEquals(again, made);
       assertEquals(await sql(again, PASSWORD, "SELECT n FROM kept"), [{ n: 42 }]);
       await second.delete(id, CALL);
-      await eventually(
-        "its end",
-        async () => (await second.list({ ...CALL, tags: {} })).items.length === 0 || undefined,
+      await waitFor(
+        "the deletion",
+        async () => (await second.list({ ...CALL, tags: {} })).items.length === 0,
       );
       assertEquals(await serverPids(folder, id), []);
       assertEquals([...Deno.readDirSync(`${folder}/servers`)], []);
@@ -56,7 +57,7 @@ Deno.test("data, port and tags survive an end of the provider; a delete leaves n
   });
 });
 
-Deno.test("a database whose record is lost is not deleted: its data are there when the record is, and its id is not given again", async () => {
+Deno.test("a database with a missing record keeps its data and its id", async () => {
   await inFolder(async (folder) => {
     const request = requestFor();
     const first = await providerIn(folder);
@@ -83,7 +84,7 @@ Deno.test("a database whose record is lost is not deleted: its data are there wh
   });
 });
 
-Deno.test("a server that is killed is noticed, shown and started again with its data", async () => {
+Deno.test("a killed server is reported as restarting and comes back with its data", async () => {
   await inFolder(async (folder) => {
     const provider = await providerIn(folder);
     try {
@@ -104,7 +105,7 @@ Deno.test("a server that is killed is noticed, shown and started again with its 
   });
 });
 
-Deno.test("R3: a server keeps the minor version that it was made with, and its data, when there are newer binaries", async () => {
+Deno.test("an existing server keeps its minor version when newer binaries are available", async () => {
   await inFolder(async (folder) => {
     const [older, newest] = [olderBuild(), buildOf("16")!];
     assert(older.version.minor < newest.version.minor);
@@ -132,20 +133,7 @@ Deno.test("R3: a server keeps the minor version that it was made with, and its d
   });
 });
 
-Deno.test("a second process is kept off the folder, and a folder with other things in it is left alone", async () => {
-  await inFolder(async (folder) => {
-    const provider = await providerIn(folder);
-    const error = await assertRejects(() => providerIn(folder), Error);
-    assert(error.message.startsWith("Another process works with the folder"), error.message);
-    await provider.close();
-  });
-  const folder = await newFolder();
-  await Deno.writeTextFile(`${folder}/mine.txt`, "mine");
-  await assertRejects(() => providerIn(folder), Error, "mine.txt");
-  await Deno.remove(folder, { recursive: true });
-});
-
-Deno.test("what can never be had is refused by name, and passwords are nowhere on disk", async () => {
+Deno.test("unsupported requests are rejected, passwords are not stored, and the tenant is unprivileged", async () => {
   await inFolder(async (folder) => {
     const provider = await providerIn(folder);
     try {
@@ -155,10 +143,10 @@ Deno.test("what can never be had is refused by name, and passwords are nowhere o
         return error.message;
       };
       assert(
-        /version "13" cannot be had; there are (14\.\d+, )?15\.\d+/.test(await refused({ version: "13" })),
+        /"13".* 15\.\d+/.test(await refused({ version: "13" })),
       );
       assert((await refused({ version: "16.99" })).includes('"16.99"'));
-      assert((await refused({ engine: "mysql", version: "8.0" })).includes('engine "mysql"'));
+      assert((await refused({ engine: "mysql", version: "8.0" })).includes('"mysql"'));
       const { id } = await provider.create(requestFor({ name: "postgres" }), CALL);
       const made = await inState(provider, id, "Available");
       assertEquals(made.access, { type: "postgresql", database: "postgres_db", username: "dbadmin" });
@@ -170,18 +158,7 @@ Deno.test("what can never be had is refused by name, and passwords are nowhere o
       })
         .output();
       assertEquals(new TextDecoder().decode(grep.stdout), "");
-    } finally {
-      await provider.close();
-    }
-  });
-});
 
-Deno.test("the tenant is no superuser, and nobody gets in from outside or to another database", async () => {
-  await inFolder(async (folder) => {
-    const provider = await providerIn(folder);
-    try {
-      const { id } = await provider.create(requestFor(), CALL);
-      const made = await inState(provider, id, "Available");
       const [role] = await sql(
         made,
         PASSWORD,

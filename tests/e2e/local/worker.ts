@@ -1,9 +1,10 @@
 /**
- * A process that works with the local provider until it is killed.
+ * Runs one operation of the local provider and waits to be killed.
  *
  * @module
  */
-import { CALL, inState, providerIn } from "./support.ts";
+import { CALL } from "../../support/provider_calls.ts";
+import { inState, providerIn } from "./support.ts";
 
 const [folder = "", what = ""] = Deno.args;
 const provider = await providerIn(folder);
@@ -13,8 +14,13 @@ switch (what) {
   case "create":
     await begun();
     await provider.create({
-      ...{ name: "o", engine: "postgres", version: "16", sizeGb: 1, tags: { a: "1" } },
-      ...{ clientToken: "t", password: "first-0123456789" },
+      name: "o",
+      engine: "postgres",
+      version: "16",
+      sizeGb: 1,
+      tags: { a: "1" },
+      clientToken: "t",
+      password: "first-0123456789",
     }, CALL);
     break;
   case "rotate":
@@ -28,4 +34,4 @@ switch (what) {
     await provider.delete(first!.id, CALL);
     break;
 }
-await new Promise(() => setInterval(() => {}, 1_000)); // until it is killed
+await new Promise(() => setInterval(() => {}, 1_000));

@@ -1,27 +1,28 @@
 import { assertEquals } from "@std/assert";
-import { type ContractStage, providerContract } from "../../contract/provider/suite.ts";
-import type { PostgresMajor } from "../support/postgres.ts";
-import { serveProxy } from "./proxy.ts";
-import { CALL, leftovers, listAll, OPERATOR, providerOn, serverOf, sql } from "./support.ts";
+import { type ContractFixture, providerContract } from "../../contract/provider/suite.ts";
+import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
+import { CALL, listAll } from "../../support/provider_calls.ts";
+import type { PostgresMajor } from "../support/postgres.ts";
+import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
 
 const MUTATES = /^(CREATE|COMMENT|ALTER|REVOKE|DROP)/;
 const LOCKS = /^SELECT pg_(try_)?advisory/;
 
-const isTurn = (text: string) => LOCKS.test(text) || MUTATES.test(text);
+const locksOrMutates = (text: string) => LOCKS.test(text) || MUTATES.test(text);
 
-async function stage(major: PostgresMajor): Promise<ContractStage> {
-  const server = await serverOf(major);
-  const proxy = serveProxy(server.port);
-  let tell = () => {};
+async function setUp(major: PostgresMajor): Promise<ContractFixture> {
+  const server = await sharedServer(major);
+  const proxy = new FaultProxy(server.port, postgresProtocol);
+  let onSend = () => {};
   let first = true;
   const provider = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), {
     onStatement: (text) => {
       if (LOCKS.test(text)) first = true;
-      // Only the first of a verb's statements is fenced: the others follow on its session.
+      // beforeSend runs only before a call's first mutating statement.
       if (MUTATES.test(text) && first) {
         first = false;
-        tell();
+        onSend();
       }
     },
   });
@@ -29,26 +30,18 @@ async function stage(major: PostgresMajor): Promise<ContractStage> {
     provider,
     instant: true,
     versions: { first: server.version },
-    logsIn: ({ access }, password) => {
-      const { username: user, database } = access!;
-      return sql(server, "CREATE TABLE IF NOT EXISTS proof (n int)", { user, password, database })
-        .then(() => true, (error: { code?: string }) => {
-          if (error.code === "28P01") return false;
-          throw error;
-        });
-    },
-    mutations: () => proxy.statements.filter((text) => MUTATES.test(text)).length,
-    slow: (ms) => {
-      proxy.delayMs = ms;
-      // What a mutating verb reads first stays quick, or it would be given up before anything was sent.
-      proxy.delays = (text, before) =>
-        !LOCKS.test(text) && (MUTATES.test(text) || !/^SELECT pg_try/.test(before.findLast(isTurn) ?? ""));
+    logsIn: ({ access }, password) => logsIn(server, access!.username, password),
+    mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
+    stall: () => {
+      // Let the reads under a lock through, so that each mutation reaches its first write.
+      proxy.stall = (text, before) =>
+        !LOCKS.test(text) &&
+        (MUTATES.test(text) || !/^SELECT pg_try/.test(before.findLast(locksOrMutates) ?? ""));
     },
     onSend: (fn) => {
-      tell = fn;
+      onSend = fn;
     },
     async close() {
-      proxy.delayMs = 0;
       await provider.close();
       await proxy.close();
       const cleaner = providerOn(server.urlOf(OPERATOR));
@@ -60,5 +53,5 @@ async function stage(major: PostgresMajor): Promise<ContractStage> {
 }
 
 for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
-  providerContract(`postgres ${major}`, () => stage(major));
+  providerContract(`postgres ${major}`, () => setUp(major));
 }

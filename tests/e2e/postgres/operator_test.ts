@@ -1,218 +1,188 @@
 /**
- * The operator itself, as `deno task start` runs it, between an embedded Kubernetes API and real PostgreSQL servers.
+ * Runs the operator as a process against PostgreSQL.
  *
  * @module
  */
-import { assert, assertEquals } from "@std/assert";
-import { customResourceDefinition } from "../../../src/api/crd.ts";
-import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
-import { Child } from "../../unit/cli/support.ts";
-import { leftovers, newServer, OPERATOR, sql } from "./support.ts";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
+import { LONG } from "../../support/long.ts";
+import { concurrently, RESOURCES, TestCluster } from "../providers/cluster.ts";
+import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
+import { must } from "../support/process.ts";
+import { leftovers, logsIn, MAJORS, newServer, OPERATOR, sql } from "./support.ts";
 
-const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
-const PATIENCE_MS = 90_000;
+/** Kills the operator during a create, a password rotation and a delete. The long run covers every statement. */
+async function survivesKills(major: PostgresMajor): Promise<void> {
+  await using server = await newServer(major);
+  await using proxy = new FaultProxy(server.port, postgresProtocol);
+  await using cluster = await TestCluster.open();
+  await Deno.writeTextFile(`${cluster.dir}/servers`, server.urlOf({ ...OPERATOR, port: proxy.port }));
+  cluster.launch.flags = ["--provider=postgres", `--postgres-url-file=${cluster.dir}/servers`];
+  cluster.version = String(major);
+  await cluster.restart();
+  const secrets = [OPERATOR.password, encodeURIComponent(OPERATOR.password)];
 
-interface Resource {
-  readonly metadata: { readonly uid: string; readonly finalizers?: readonly string[] };
-  readonly status?: {
-    readonly providerId?: string;
-    readonly endpoint?: string;
-    readonly incarnation?: number;
-    readonly conditions?: readonly {
-      readonly type: string;
-      readonly status: string;
-      readonly message?: string;
-    }[];
-  };
-}
-
-async function ask(
-  { api }: ServedApi,
-  method: string,
-  path: string,
-  body?: unknown,
-): Promise<{ readonly status: number; readonly object: Resource }> {
-  const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-  const answer = await api.fetch(
-    new Request(`http://embedded${path}`, {
-      method,
-      headers: { "content-type": type },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    }),
-  );
-  const object = await answer.json();
-  assert(answer.ok || answer.status === 404, `${method} ${path}: ${JSON.stringify(object)}`);
-  return { status: answer.status, object };
-}
-
-async function eventually<T>(
-  what: string,
-  child: () => Child,
-  look: () => Promise<T | undefined>,
-): Promise<T> {
-  const end = performance.now() + PATIENCE_MS;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined) return found;
-    if (performance.now() > end) {
-      throw new Error(`Waiting for ${what}: not within ${PATIENCE_MS} ms\n${child().out.slice(-3_000)}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-}
-
-Deno.test("A resource becomes a PostgreSQL database that answers; killed operators leave one; its deletion leaves none", async () => {
-  const server = await newServer(16);
-  const served = await serveEmbeddedApi();
-  const dir = await Deno.makeTempDir();
-  let child: Child | undefined;
-  let said = "";
-  const start = () => {
-    child = new Child(
-      [
-        "start",
-        "--provider=postgres",
-        `--postgres-url-file=${dir}/servers`,
-        `--kubeconfig=${dir}/kubeconfig`,
-        "--listen=127.0.0.1:0",
-        "--poll-interval=10s",
-        "--cache-ttl=1s",
-        "--missing-grace-period=1s",
-        "--call-timeout=8s", // the effect bound follows it, and what must be waited out with it
-        "--log-level=debug",
-      ],
-      // Those of the image: the driver needs no more.
-      [
-        "--allow-env=EDB_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,POD_NAME,POD_NAMESPACE",
-        "--ignore-env",
-        `--allow-read=${dir}`,
-        "--allow-net=127.0.0.1",
-      ],
-    );
-  };
-  const end = async (signal: Deno.Signal) => {
-    const last = child!;
-    child = undefined;
-    if (signal === "SIGTERM") {
-      last.kill(signal);
-      assertEquals(await last.code(), 0);
-    }
-    await last.end();
-    said += last.out + last.err;
-  };
-  const current = () => child!;
-  const get = (name: string) => ask(served, "GET", `${DATABASES}/${name}`);
-  const ready = (name: string) =>
-    eventually(`${name} to be Ready`, current, async () => {
-      const { object } = await get(name);
-      return object.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True")
-        ? object
-        : undefined;
-    });
-  const apply = (name: string, version = "16") =>
-    ask(served, "POST", DATABASES, {
-      apiVersion: "crd.my.domain/v1",
-      kind: "ExternalDatabase",
-      metadata: { name, namespace: "default" },
-      spec: { engine: "postgres", version, sizeGb: 20 },
-    });
-  try {
-    await Deno.writeTextFile(`${dir}/servers`, `# one a line\n${server.urlOf(OPERATOR)}\n`);
-    await Deno.writeTextFile(`${dir}/kubeconfig`, served.kubeconfig());
-    await ask(served, "POST", CRDS, customResourceDefinition());
-    start();
-    await apply("orders");
-    const orders = await ready("orders");
-    assertEquals(orders.status?.endpoint, `127.0.0.1:${server.port}`);
-    const name = orders.status!.providerId!.split("/")[1]!;
-    assert(name.startsWith("db_default_orders_"), name);
-    // The tenant can use it, once somebody has given it a password.
-    await sql(server, `ALTER ROLE "${name}" PASSWORD 'tenant'`, OPERATOR);
-    const tenant = { user: name, password: "tenant", database: name };
-    await sql(server, "CREATE TABLE t AS SELECT 42 AS x", tenant);
-
-    // A version that no server has: said, with the ones that there are.
-    await apply("wrong", "9.6");
-    await eventually("the refusal", current, async () => {
-      const { object } = await get("wrong");
-      return object.status?.conditions?.some(({ message }) =>
-        message?.includes(`there are ${server.version}`)
-      ) ||
-        undefined;
-    });
-    await ask(served, "DELETE", `${DATABASES}/wrong`);
-    await eventually(
-      "wrong to be gone",
-      current,
-      async () => (await get("wrong")).status === 404 || undefined,
-    );
-
-    // Growth is a soft quota; a version is the server's.
-    await ask(served, "PATCH", `${DATABASES}/orders`, { spec: { sizeGb: 30, version: "17" } });
-    await eventually("the way out", current, async () => {
-      const { object } = await get("orders");
-      return object.status?.conditions?.some(({ message }) => message?.includes("pg_upgrade")) || undefined;
-    });
-    await ask(served, "PATCH", `${DATABASES}/orders`, { spec: { sizeGb: 30, version: "16" } });
-    await ready("orders");
-
-    // C1: killed while it creates, three times.
-    for (const victim of ["a", "b", "c"]) {
-      await apply(victim);
-      await eventually(
-        "something of it",
-        current,
-        async () =>
-          (await leftovers(server)).some((left) => left.includes(`db_default_${victim}_`)) || undefined,
-      );
-      await end("SIGKILL");
-      start();
-      await ready(victim);
-    }
-    assertEquals((await leftovers(server)).length, 8, (await leftovers(server)).join(", "));
-    assertEquals((await get("orders")).object.status?.providerId, orders.status?.providerId);
-    assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 42 }]);
-
-    // R7: dropped at the server, role and all: made anew, empty, in the next incarnation.
-    const a = (await get("a")).object.status!.providerId!.split("/")[1]!;
-    await sql(server, `DROP DATABASE "${a}"`);
-    await sql(server, `DROP ROLE "${a}"`);
-    await eventually("a to be made anew", current, async () => {
-      const { object } = await get("a");
-      return object.status?.providerId?.endsWith(a) === false || undefined;
-    });
-    await ready("a");
-
-    // Deleted while the operator is killed again.
-    for (const each of ["orders", "a", "b", "c"]) await ask(served, "DELETE", `${DATABASES}/${each}`);
-    await eventually(
-      "something to go",
-      current,
-      async () => (await leftovers(server)).length < 8 || undefined,
-    );
-    await end("SIGKILL");
-    start();
-    for (const each of ["orders", "a", "b", "c"]) {
-      await eventually(
-        `${each} to be gone`,
-        current,
-        async () => (await get(each)).status === 404 || undefined,
-      );
-    }
-    assertEquals(await leftovers(server), []);
-    await end("SIGTERM");
-    const events = JSON.stringify((await ask(served, "GET", "/apis/events.k8s.io/v1/events")).object);
-    for (const text of [said, events]) {
-      assert(text.length > 1_000);
-      for (const secret of [OPERATOR.password, encodeURIComponent(OPERATOR.password)]) {
-        assert(!text.includes(secret));
+  for (let round = 0; round < (LONG ? 8 : 1); round++) {
+    const names = ["a", "b", "c"].map((name) => `orders-${round}-${name}`);
+    const forAll = (work: (name: string) => Promise<unknown>) => Promise.all(names.map(work));
+    const killDuring = async (statements: RegExp[], trigger: (name: string) => Promise<void>) => {
+      for (const [n, statement] of statements.slice(0, LONG ? undefined : 1).entries()) {
+        const cut = (round + n) % 2 === 0 ? "after" : "before";
+        await cluster.killAt(
+          proxy,
+          (text) => statement.test(text),
+          cut,
+          n === 0 ? () => forAll(trigger) : undefined,
+        );
       }
-    }
-  } finally {
-    if (child !== undefined) await end("SIGKILL");
-    await served.close();
-    await server.stop();
-    await Deno.remove(dir, { recursive: true });
+    };
+    const assertHealthy = async (rotation?: string) => {
+      await forAll(async (name) => {
+        await cluster.ready(name, ({ binding }) => rotation === undefined || binding?.rotation === rotation);
+        const { username = "", password = "" } = await cluster.secret(name);
+        // The first login creates this table, which must survive the next kill.
+        if (rotation) await sql(server, "TABLE proof", { user: username, password, database: username });
+        assert(await logsIn(server, username, password));
+        secrets.push(password);
+      });
+      assertEquals((await leftovers(server)).length, 2 * names.length);
+    };
+    await killDuring([/^CREATE ROLE/, /^CREATE DATABASE/, /^REVOKE ALL/], (name) => cluster.apply(name));
+    await assertHealthy();
+    await killDuring([/^ALTER ROLE/], (name) => cluster.rotatePassword(name, "1"));
+    await assertHealthy("1");
+    await killDuring(
+      [/ALLOW_CONNECTIONS false/, /^DROP DATABASE/, /^DROP OWNED/],
+      (name) => cluster.delete(name, { wait: false }),
+    );
+    await forAll((name) => cluster.gone(name));
+    assertEquals(await leftovers(server), []);
   }
+  await cluster.stop(secrets);
+}
+
+async function serverSideFailures(): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
+  const server = cleanup.adopt(await newServer(16), (server) => server.stop());
+  const cluster = cleanup.use(
+    await TestCluster.start({ provider: "postgres" }, { servers: server.urlOf(OPERATOR) }),
+  );
+  const annotate = (key: string) =>
+    cluster.request("PATCH", `${RESOURCES}/orders`, { metadata: { annotations: { [key]: "1" } } });
+  const logIn = async () => {
+    const { username = "", password = "", database = "" } = await cluster.secret("orders");
+    await sql(server, "SELECT 1", { user: username, password, database });
+    return { username, password };
+  };
+  await cluster.create("orders");
+  const before = await logIn();
+
+  // Only a superuser can change the password of a superuser.
+  await sql(server, `ALTER ROLE "${before.username}" SUPERUSER`);
+  await annotate(ANNOTATION.rotatePassword);
+  await cluster.reports("orders", "SecretPending", "permission denied");
+  assertEquals(await logIn(), before);
+
+  await sql(server, `ALTER ROLE "${before.username}" NOSUPERUSER`);
+  await annotate(ANNOTATION.reconcile);
+  await cluster.ready("orders", ({ binding }) => binding?.rotation === "1");
+  assertNotEquals(await logIn(), before);
+
+  const { endpoint, providerId } = await cluster.ready("orders");
+  assertEquals(endpoint, `127.0.0.1:${server.port}`);
+  assert(before.username.startsWith("db_default_orders_"), before.username);
+  await cluster.edit("orders", { version: "17" });
+  await cluster.reports("orders", "UpdateFailed", "pg_upgrade");
+  await cluster.edit("orders", { version: "16" });
+
+  // A database that is dropped together with its role is recreated.
+  await cluster.create("other");
+  await sql(server, `DROP DATABASE "${before.username}"`);
+  await sql(server, `DROP ROLE "${before.username}"`);
+  await cluster.ready("orders", (status) => status.providerId !== providerId);
+  await logIn();
+}
+
+const listing = (...servers: PostgresServer[]) => ({
+  servers: servers.map((server) => server.urlOf(OPERATOR)).join("\n"),
+});
+
+/** Starts two servers and an operator that uses the first. */
+async function setUp(cleanup: AsyncDisposableStack) {
+  const start = async () => cleanup.adopt(await newServer(16), (server) => server.stop());
+  const [first, second] = [await start(), await start()];
+  const cluster = cleanup.use(await TestCluster.start({ provider: "postgres" }, listing(first)));
+  await cluster.create("orders");
+  return { first, second, cluster, secret: await cluster.secret("orders") };
+}
+
+/** Has the same result as pg_basebackup, which the npm packages lack: a second primary with the same identity. */
+async function copyServer(from: PostgresServer, to: PostgresServer): Promise<void> {
+  const directories = [];
+  for (const server of [from, to]) {
+    directories.push(String((await sql(server, "SHOW data_directory"))[0]!["data_directory"]));
+    await server.halt();
+  }
+  await must("sh", ["-c", 'rm -r "$1" && cp -a "$0" "$1"', ...directories]);
+  await from.start();
+  await to.start();
+}
+
+Deno.test("the operator process on PostgreSQL", async (t) => {
+  await concurrently(t, {
+    async "SIGKILL causes no duplicate, leak or lost password"() {
+      for (const major of MAJORS) await survivesKills(major);
+    },
+    "rejected changes keep the old password, and a dropped database is recreated": serverSideFailures,
+
+    async "two primaries with one identity are refused, and Secrets stay"() {
+      await using cleanup = new AsyncDisposableStack();
+      const { first: original, second: copy, cluster, secret } = await setUp(cleanup);
+      await copyServer(original, copy);
+      let sizeGb = 20;
+      const changes = [
+        () => cluster.setCredentials(listing(copy, original)),
+        () => cluster.setCredentials(listing(original, copy)).then(() => cluster.restart()),
+        async () => {
+          await original.halt();
+          await cluster.setCredentials(listing(copy, original));
+          await cluster.restart();
+        },
+      ];
+      for (const change of changes) {
+        await change();
+        await cluster.edit("orders", { sizeGb: ++sizeGb });
+        await cluster.reports("orders", ["ProviderUnavailable", "ObserveFailed"], `:${copy.port}`);
+        assertEquals(await cluster.secret("orders"), secret);
+        if (change === changes.at(-1)) await original.start();
+        await cluster.setCredentials(listing(original));
+        await cluster.ready("orders", ({ observed }) => observed?.sizeGb === sizeGb);
+      }
+      assertEquals(await cluster.secret("orders"), secret);
+    },
+
+    async "a clone and a restored dump survive a wiped status and the deletion of the original"() {
+      await using cleanup = new AsyncDisposableStack();
+      const { first, second, cluster, secret } = await setUp(cleanup);
+      const name = secret["database"]!;
+      const login = { user: name, password: secret["password"]! };
+      await sql(first, "CREATE TABLE t AS SELECT 1 AS n", { ...login, database: name });
+      await sql(first, `CREATE DATABASE clone TEMPLATE ${name} OWNER ${name}`);
+      // The statements that pg_dumpall writes for the role and its database.
+      const [role] = await sql(first, `SELECT shobj_description('${name}'::regrole, 'pg_authid') AS comment`);
+      await sql(second, `CREATE ROLE ${name} LOGIN; COMMENT ON ROLE ${name} IS '${role!["comment"]}'`);
+      await sql(second, `GRANT ${name} TO "${OPERATOR.user}" WITH ADMIN OPTION`);
+      await sql(second, `CREATE DATABASE ${name} OWNER ${name}`);
+
+      await cluster.setCredentials(listing(first, second));
+      const { providerId } = await cluster.ready("orders", ({ copies }) => copies?.length === 1);
+      await cluster.wipeStatus("orders");
+      assertEquals((await cluster.ready("orders")).providerId, providerId);
+      await cluster.delete("orders");
+      assertEquals(await leftovers(first), ["database clone", `role ${name}`]);
+      assertEquals(await sql(first, "SELECT n FROM t", { ...login, database: "clone" }), [{ n: 1 }]);
+      assertEquals(await leftovers(second), [`database ${name}`, `role ${name}`]);
+    },
+  });
 });

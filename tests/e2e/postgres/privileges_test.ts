@@ -1,18 +1,21 @@
-import { assert, assertEquals } from "@std/assert";
 // @ts-types="@types/pg"
 import pg from "pg";
+import { assert, assertEquals } from "@std/assert";
+import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
-import type { PostgresMajor } from "../support/postgres.ts";
+import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
+import { CALL, listAll } from "../../support/provider_calls.ts";
+import { startPostgres } from "../support/postgres.ts";
 import {
-  CALL,
   leftovers,
-  listAll,
+  MAJORS,
   newServer,
   OPERATOR,
   providerOn,
   requestFor,
-  serverOf,
+  sharedServer,
   sql,
 } from "./support.ts";
 
@@ -31,101 +34,92 @@ async function openSession(url: string): Promise<{ ended: Promise<void>; close: 
   return { ended, close: () => client.end().catch(() => {}) };
 }
 
-for (const major of [14, 15, 16, 17, 18] as const satisfies readonly PostgresMajor[]) {
-  Deno.test(`PostgreSQL ${major}: CREATEDB and CREATEROLE suffice for a life; tenants are kept apart, and their sessions ended at delete`, async () => {
-    const server = await serverOf(major);
-    const provider = providerOn(server.urlOf(OPERATOR));
-    try {
-      const made = await provider.create(requestFor(server), CALL);
-      const other = await provider.create(requestFor(server), CALL);
-      assertEquals(made.version, server.version);
-      const name = made.id.split("/")[1]!;
-      const neighbour = other.id.split("/")[1]!;
-      // Whoever hands out the password does what the Secret will do.
-      await sql(server, `ALTER ROLE "${name}" PASSWORD 'tenant'`, OPERATOR);
-      const tenant = { user: name, password: "tenant", database: name };
-      await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant);
-      assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 1 }]);
-      const barred = await sql(server, "SELECT 1", { ...tenant, database: neighbour }).catch((e) => e.code);
-      assertEquals(barred, "42501");
-      // A tenant cannot write the record of its database, nor of its neighbour's.
-      for (const role of [name, neighbour]) {
-        assertEquals(
-          await sql(server, `COMMENT ON ROLE "${role}" IS ''`, tenant).catch((e) => e.code),
-          "42501",
-        );
-      }
-      await sql(server, `COMMENT ON DATABASE "${name}" IS 'externaldatabase/1 {"tags":{}}'`, tenant);
-      assertEquals((await provider.get(made.id, CALL)).tags, made.tags);
-
-      const session = await openSession(server.urlOf(tenant));
-      await provider.modify(made.id, { sizeGb: 30, tags: { a: "1" } }, CALL);
-      await provider.delete(made.id, CALL);
-      await session.ended;
-      await session.close();
-      await provider.delete(other.id, CALL);
-      assertEquals(await leftovers(server), []);
-    } finally {
-      await provider.close();
-    }
-  });
-}
-
-for (const major of [14, 18] as const) {
-  Deno.test(`PostgreSQL ${major}: a vacuum of the server's own in a database does not keep it from being deleted`, async () => {
-    const server = await newServer(major);
-    const provider = providerOn(server.urlOf(OPERATOR));
-    try {
-      const { id } = await provider.create(requestFor(server, { password: "tenant-password" }), CALL);
-      const name = id.split("/")[1]!;
-      const tenant = { user: name, password: "tenant-password", database: name };
-      // As slow as it gets, and begun at once.
-      for (const setting of ["naptime = '1s'", "vacuum_cost_delay = 100", "vacuum_cost_limit = 1"]) {
-        await sql(server, `ALTER SYSTEM SET autovacuum_${setting}`);
-      }
-      await sql(server, "SELECT pg_reload_conf()");
-      await sql(
-        server,
-        "CREATE TABLE t AS SELECT repeat('x', 1000) AS x FROM generate_series(1, 20000)",
-        tenant,
+for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
+  Deno.test(`PostgreSQL ${major}: CREATEDB and CREATEROLE are sufficient, tenants are isolated, and a delete closes sessions`, async () => {
+    const server = await sharedServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const made = await provider.create(requestFor(server), CALL);
+    const other = await provider.create(requestFor(server), CALL);
+    assertEquals(made.version, server.version);
+    const name = made.id.split("/")[1]!;
+    const neighbor = other.id.split("/")[1]!;
+    await sql(server, `ALTER ROLE "${name}" PASSWORD 'tenant'`, OPERATOR);
+    const tenant = { user: name, password: "tenant", database: name };
+    await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant);
+    assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 1 }]);
+    const barred = await sql(server, "SELECT 1", { ...tenant, database: neighbor }).catch((e) => e.code);
+    assertEquals(barred, "42501");
+    // A tenant cannot change its own record or another tenant's.
+    for (const role of [name, neighbor]) {
+      assertEquals(
+        await sql(server, `COMMENT ON ROLE "${role}" IS ''`, tenant).catch((e) => e.code),
+        "42501",
       );
-      await sql(server, "DELETE FROM t", tenant);
-      const session = await openSession(server.urlOf(tenant));
-      await eventually("the vacuum", async () =>
-        (await sql(
-          server,
-          `SELECT 1 FROM pg_stat_activity WHERE datname = '${name}' AND backend_type = 'autovacuum worker'`,
-        )).length > 0, 60_000);
-      await provider.delete(id, CALL);
-      await session.ended;
-      await session.close();
-      assertEquals(await leftovers(server), []);
-    } finally {
-      await provider.close();
-      await server.stop();
     }
+    await sql(server, `COMMENT ON DATABASE "${name}" IS 'externaldatabase/1 {"tags":{}}'`, tenant);
+    assertEquals((await provider.get(made.id, CALL)).tags, made.tags);
+
+    const session = await openSession(server.urlOf(tenant));
+    await provider.modify(made.id, { sizeGb: 30, tags: { a: "1" } }, CALL);
+    await provider.delete(made.id, CALL);
+    await session.ended;
+    await session.close();
+    await provider.delete(other.id, CALL);
+    assertEquals(await leftovers(server), []);
   });
 }
 
-Deno.test("C8: without a privilege a create is rejected with the server's words, and nothing is left of it", async () => {
-  const server = await serverOf(16);
+for (const major of MAJORS) {
+  Deno.test(`PostgreSQL ${major}: autovacuum does not block a delete`, async () => {
+    await using server = await newServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const { id } = await provider.create(requestFor(server, { password: "tenant-password" }), CALL);
+    const name = id.split("/")[1]!;
+    const tenant = { user: name, password: "tenant-password", database: name };
+    // Make autovacuum start soon and run slowly.
+    for (const setting of ["naptime = '1s'", "vacuum_cost_delay = 100", "vacuum_cost_limit = 1"]) {
+      await sql(server, `ALTER SYSTEM SET autovacuum_${setting}`);
+    }
+    await sql(server, "SELECT pg_reload_conf()");
+    await sql(
+      server,
+      "CREATE TABLE t AS SELECT repeat('x', 1000) AS x FROM generate_series(1, 20000)",
+      tenant,
+    );
+    await sql(server, "DELETE FROM t", tenant);
+    const session = await openSession(server.urlOf(tenant));
+    await eventually("the vacuum", async () =>
+      (await sql(
+        server,
+        `SELECT 1 FROM pg_stat_activity WHERE datname = '${name}' AND backend_type = 'autovacuum worker'`,
+      )).length > 0, 60_000);
+    await provider.delete(id, CALL);
+    await session.ended;
+    await session.close();
+    assertEquals(await leftovers(server), []);
+  });
+}
+
+Deno.test("a create without the required privileges is rejected and rolled back", async () => {
+  const server = await sharedServer(18);
   const role = { user: "poor", password: "poor" };
   for (const privilege of ["CREATEROLE", "CREATEDB"]) {
     await sql(server, `CREATE ROLE poor LOGIN ${privilege} PASSWORD 'poor'`);
     const provider = providerOn(server.urlOf(role));
     const error = await failure(provider.create(requestFor(server), CALL));
     assertEquals([error.errorClass, error.code], ["rejected", "42501"], error.message);
-    assert(/permission denied/.test(error.message) && /grants/.test(error.message), error.message);
+    assert(
+      /permission denied/.test(error.message) && /docs\/providers\.md/.test(error.message),
+      error.message,
+    );
     await provider.close();
     await sql(server, "DROP ROLE poor");
     assertEquals(await leftovers(server), []);
   }
 });
 
-Deno.test("Credentials that are refused: unauthorized, the file read again at once, no password in the message", async () => {
-  const server = await serverOf(16);
-  const { createPostgresProvider } = await import("../../../src/providers/postgres/provider.ts");
-  const { systemClock } = await import("../../../src/util/clock.ts");
+Deno.test("a failed login reloads the server list and does not reveal the password", async () => {
+  const server = await sharedServer(18);
   let password = "hunter2-old";
   const provider = createPostgresProvider({
     clock: systemClock,
@@ -140,61 +134,53 @@ Deno.test("Credentials that are refused: unauthorized, the file read again at on
   await provider.close();
 });
 
-Deno.test("D9: databases and roles that somebody dropped: Failed with the way out while the role is there, absent after", async () => {
-  const server = await serverOf(16);
-  const provider = providerOn(server.urlOf(OPERATOR));
-  try {
-    const { id, endpoint } = await provider.create(requestFor(server), CALL);
-    const name = id.split("/")[1]!;
-    await sql(server, `ALTER DATABASE "${name}" ALLOW_CONNECTIONS false`);
-    const closed = await provider.get(id, CALL);
-    assertEquals([closed.state, closed.providerState, closed.endpoint], [
-      "Failed",
-      "ConnectionsRefused",
-      endpoint,
-    ]);
-    await sql(server, `DROP DATABASE "${name}"`);
-    const dropped = await provider.get(id, CALL);
-    // The endpoint stays: what may have held data must not look as if it had never been finished.
-    assertEquals([dropped.state, dropped.providerState, dropped.endpoint], [
-      "Failed",
-      "DatabaseDropped",
-      endpoint,
-    ]);
-    assertEquals((await listAll(provider)).items, [dropped]);
-    await sql(server, `DROP ROLE "${name}"`);
-    assertEquals((await failure(provider.get(id, CALL))).errorClass, "absent");
+Deno.test("a manually dropped database is Failed until its role is dropped too", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const { id, endpoint } = await provider.create(requestFor(server), CALL);
+  const name = id.split("/")[1]!;
+  await sql(server, `ALTER DATABASE "${name}" ALLOW_CONNECTIONS false`);
+  const closed = await provider.get(id, CALL);
+  assertEquals([closed.state, closed.providerState, closed.endpoint], [
+    "Failed",
+    "ConnectionsRefused",
+    endpoint,
+  ]);
+  await sql(server, `DROP DATABASE "${name}"`);
+  const dropped = await provider.get(id, CALL);
+  // Without an endpoint, the operator could mistake this for a failed create and replace it.
+  assertEquals([dropped.state, dropped.providerState, dropped.endpoint], [
+    "Failed",
+    "DatabaseDropped",
+    endpoint,
+  ]);
+  assertEquals((await listAll(provider)).items, [dropped]);
+  await sql(server, `DROP ROLE "${name}"`);
+  assertEquals((await failure(provider.get(id, CALL))).errorClass, "absent");
 
-    const second = await provider.create(requestFor(server), CALL);
-    await sql(server, `DROP DATABASE "${second.id.split("/")[1]}"`);
-    await provider.delete(second.id, CALL);
-    assertEquals(await leftovers(server), []);
-  } finally {
-    await provider.close();
-  }
+  const second = await provider.create(requestFor(server), CALL);
+  await sql(server, `DROP DATABASE "${second.id.split("/")[1]}"`);
+  await provider.delete(second.id, CALL);
+  assertEquals(await leftovers(server), []);
 });
 
-Deno.test("A session that the operator may not end blocks a delete", async () => {
-  const server = await serverOf(16);
-  const provider = providerOn(server.urlOf(OPERATOR));
-  try {
-    const { id } = await provider.create(requestFor(server), CALL);
-    const name = id.split("/")[1]!;
-    const session = await openSession(server.urlOf({ database: name })); // the superuser's
-    const kept = await failure(provider.delete(id, CALL));
-    assertEquals([kept.errorClass, kept.code], ["rejected", "42501"], kept.message);
-    assertEquals((await provider.get(id, CALL)).state, "Failed");
-    await session.close();
-    await provider.delete(id, CALL);
-    assertEquals(await leftovers(server), []);
-  } finally {
-    await provider.close();
-  }
+Deno.test("a superuser's session blocks a delete", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const { id } = await provider.create(requestFor(server), CALL);
+  const name = id.split("/")[1]!;
+  const session = await openSession(server.urlOf({ database: name }));
+  const kept = await failure(provider.delete(id, CALL));
+  assertEquals([kept.errorClass, kept.code], ["rejected", "42501"], kept.message);
+  assertEquals((await provider.get(id, CALL)).state, "Failed");
+  await session.close();
+  await provider.delete(id, CALL);
+  assertEquals(await leftovers(server), []);
 });
 
-Deno.test("A1: a database that is there is adopted by its first tags, where its owner lets us; its delete leaves the owner", async () => {
-  for (const major of [14, 16] as const) {
-    const server = await serverOf(major);
+Deno.test("tagging adopts an existing database, and deleting it keeps its owner role", async () => {
+  for (const major of [14, 18] as const) {
+    const server = await sharedServer(major);
     const provider = providerOn(server.urlOf(OPERATOR));
     const name = `Old "orders"; DROP DATABASE x -- é'\\`;
     const quoted = `"${name.replaceAll('"', '""')}"`;
@@ -231,35 +217,62 @@ Deno.test("A1: a database that is there is adopted by its first tags, where its 
   }
 });
 
-Deno.test("A create that was interrupted and that the server then refuses is Failed, and can be deleted", async () => {
-  const server = await serverOf(16);
-  const provider = providerOn(server.urlOf(OPERATOR));
-  try {
-    const { id } = await provider.create(requestFor(server), CALL);
-    const name = id.split("/")[1]!;
-    // As a process leaves it that dies after its first step; then the privilege goes.
-    const [row] = await sql<{ comment: string }>(
-      server,
-      `SELECT shobj_description(oid, 'pg_authid') AS comment FROM pg_roles WHERE rolname = '${name}'`,
-    );
-    await sql(server, `DROP DATABASE "${name}"`);
-    await sql(
-      server,
-      `COMMENT ON ROLE "${name}" IS '${row!.comment.replace('"ready":true', '"ready":false')}'`,
-    );
-    await sql(server, `ALTER ROLE "${OPERATOR.user}" NOCREATEDB`);
-    const refused = await provider.get(id, CALL);
-    assertEquals([refused.state, refused.providerState, refused.endpoint], [
-      "Failed",
-      "CreateRefused",
-      undefined,
-    ]);
-    await sql(server, `ALTER ROLE "${OPERATOR.user}" CREATEDB`);
-    const finished = await provider.get(id, CALL);
-    assertEquals([finished.state, finished.id], ["Available", id]);
-    await provider.delete(id, CALL);
-    assertEquals(await leftovers(server), []);
-  } finally {
-    await provider.close();
-  }
+Deno.test("an interrupted create is Failed while the server rejects the remaining steps", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const { id } = await provider.create(requestFor(server), CALL);
+  const name = id.split("/")[1]!;
+  // Recreate the state after the first step, then revoke the privilege.
+  const [row] = await sql<{ comment: string }>(
+    server,
+    `SELECT shobj_description(oid, 'pg_authid') AS comment FROM pg_roles WHERE rolname = '${name}'`,
+  );
+  await sql(server, `DROP DATABASE "${name}"`);
+  await sql(
+    server,
+    `COMMENT ON ROLE "${name}" IS '${row!.comment.replace('"ready":true', '"ready":false')}'`,
+  );
+  await sql(server, `ALTER ROLE "${OPERATOR.user}" NOCREATEDB`);
+  const refused = await provider.get(id, CALL);
+  assertEquals([refused.state, refused.providerState, refused.endpoint], [
+    "Failed",
+    "CreateRefused",
+    undefined,
+  ]);
+  await sql(server, `ALTER ROLE "${OPERATOR.user}" CREATEDB`);
+  const finished = await provider.get(id, CALL);
+  assertEquals([finished.state, finished.id], ["Available", id]);
+  await provider.delete(id, CALL);
+  assertEquals(await leftovers(server), []);
 });
+
+const PASSWORD = "operator-0123456789";
+
+/** Returns the SQL blocks of docs/providers.md. */
+async function documented(): Promise<string[]> {
+  const text = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
+
+  return [...text.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
+}
+
+for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
+  Deno.test(`PostgreSQL ${major}: the documented setup works and keeps tenants out of the postgres database`, async () => {
+    const blocks = await documented();
+    assert(blocks.length > 0, `${blocks.length} blocks`);
+    await using server = await startPostgres(major);
+    const operator = { user: "edb_operator", password: PASSWORD };
+    await using provider = providerOn(server.urlOf(operator));
+    await sql(server, "CREATE ROLE legacy_owner");
+    for (const block of blocks) await sql(server, block.replaceAll("'…'", `'${PASSWORD}'`));
+    const made = await provider.create(requestFor(server, { password: "tenant-0123456789" }), CALL);
+    const tenant = { user: made.access!.username, password: "tenant-0123456789" };
+    const within = { ...tenant, database: made.access!.database };
+    await sql(server, "CREATE TABLE t AS SELECT 1 AS x", within);
+    assertEquals(await sql(server, "SELECT x FROM t", within), [{ x: 1 }]);
+    assertEquals(await sql(server, "SELECT 1", tenant).catch((error) => error.code), "42501");
+    assertEquals((await listAll(provider)).items, [made]);
+    await provider.delete(made.id, CALL);
+    await sql(server, "DROP ROLE legacy_owner");
+    assertEquals(await leftovers(server), ["role edb_operator"]);
+  });
+}

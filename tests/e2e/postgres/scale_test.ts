@@ -1,17 +1,18 @@
-import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
+import { assert, assertEquals } from "@std/assert";
 import { ACTIONS } from "../../../src/providers/classify.ts";
 import { MAX_CONNECTIONS } from "../../../src/providers/postgres/session.ts";
 import { seed } from "../../fuzz/settings.ts";
-import { CALL, leftovers, listAll, OPERATOR, providerOn, requestFor, serverOf, sql } from "./support.ts";
 import { LONG } from "../../support/long.ts";
+import { CALL, listAll } from "../../support/provider_calls.ts";
+import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
 
-const COUNT = LONG ? 200 : 40;
+const COUNT = LONG ? 200 : 20;
 
-Deno.test(`${COUNT} databases on one server: made, seen by one query, deleted; connections bounded`, async () => {
-  const server = await serverOf(16);
+Deno.test(`${COUNT} databases need one list query and a limited number of connections`, async () => {
+  const server = await sharedServer(18);
   let statements = 0;
-  const provider = providerOn(server.urlOf(OPERATOR), {
+  await using provider = providerOn(server.urlOf(OPERATOR), {
     onStatement: () => statements++,
     timeoutMs: 120_000,
   });
@@ -21,7 +22,7 @@ Deno.test(`${COUNT} databases on one server: made, seen by one query, deleted; c
       server,
       "SELECT count(*)::int FROM pg_stat_activity WHERE application_name = 'externaldatabase-operator'",
     ).then(([row]) => row!.count);
-  /** Runs `work` for each item, a few at a time, as the operator's scheduler does. */
+  /** Runs `work` concurrently and checks the connection limit. */
   const forEach = async <T>(items: readonly T[], work: (item: T) => Promise<unknown>) => {
     const rest = items.values();
     await Promise.all(Array.from({ length: 16 }, async () => {
@@ -31,50 +32,46 @@ Deno.test(`${COUNT} databases on one server: made, seen by one query, deleted; c
       }
     }));
   };
-  try {
-    // The first calls come all at once, before the servers' file was read: still one pool.
-    await Promise.all(Array.from({ length: 50 }, () => provider.info(CALL)));
-    assert(await used() <= MAX_CONNECTIONS);
-    const requests = Array.from({ length: COUNT }, () => {
-      const request = requestFor(server);
-      return { ...request, tags: { ...request.tags, ...cluster } };
-    });
-    statements = 0;
-    const ids = new Set<string>();
-    await forEach(requests, async (request) => ids.add((await provider.create(request, CALL)).id));
-    assertEquals(ids.size, COUNT);
-    const create = statements / COUNT;
+  // Concurrent first calls must share one pool.
+  await Promise.all(Array.from({ length: 50 }, () => provider.info(CALL)));
+  assert(await used() <= MAX_CONNECTIONS);
+  const requests = Array.from({ length: COUNT }, () => {
+    const request = requestFor(server);
+    return { ...request, tags: { ...request.tags, ...cluster } };
+  });
+  statements = 0;
+  const ids = new Set<string>();
+  await forEach(requests, async (request) => ids.add((await provider.create(request, CALL)).id));
+  assertEquals(ids.size, COUNT);
+  const create = statements / COUNT;
 
-    statements = 0;
-    const { items } = await listAll(provider, cluster);
-    assertEquals(new Set(items.map(({ id }) => id)), ids);
-    assert(items.every(({ state }) => state === "Available"));
-    assertEquals(statements, 1); // as the operator's observer asks, once a period
+  statements = 0;
+  const { items } = await listAll(provider, cluster);
+  assertEquals(new Set(items.map(({ id }) => id)), ids);
+  assert(items.every(({ state }) => state === "Available"));
+  assertEquals(statements, 1);
 
-    statements = 0;
-    assertEquals((await listAll(provider, cluster, COUNT / 2 - 1)).items, items);
-    assertEquals(statements, 3);
+  statements = 0;
+  assertEquals((await listAll(provider, cluster, COUNT / 2 - 1)).items, items);
+  assertEquals(statements, 3);
 
-    statements = 0;
-    const [wanted] = requests;
-    const tags: Record<string, string> = wanted!.tags;
-    const uid = { "db.my.domain/uid": tags["db.my.domain/uid"]! };
-    assertEquals((await listAll(provider, uid)).items.map(({ tags }) => tags), [wanted!.tags]);
-    assertEquals(statements, 1); // a look-up reads one row, not all
+  statements = 0;
+  const [wanted] = requests;
+  const tags: Record<string, string> = wanted!.tags;
+  const uid = { "db.my.domain/uid": tags["db.my.domain/uid"]! };
+  assertEquals((await listAll(provider, uid)).items.map(({ tags }) => tags), [wanted!.tags]);
+  assertEquals(statements, 1);
 
-    statements = 0;
-    await forEach([...ids], (id) => provider.delete(id, CALL));
-    const remove = statements / COUNT;
-    assertEquals([create, remove], [8, 6]); // documented in docs/providers.md
-    assertEquals(await leftovers(server), []);
-  } finally {
-    await provider.close();
-  }
+  statements = 0;
+  await forEach([...ids], (id) => provider.delete(id, CALL));
+  const remove = statements / COUNT;
+  assertEquals([create, remove], [8, 6]);
+  assertEquals(await leftovers(server), []);
 });
 
-Deno.test("Names, tags and tokens of any characters neither inject nor collide, on a server", async () => {
-  const server = await serverOf(16);
-  const provider = providerOn(server.urlOf(OPERATOR));
+Deno.test("arbitrary names, tags and tokens cause no SQL injection or collisions", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
   const text = fc.oneof(
     fc.string({ unit: "binary", maxLength: 80 }),
     fc.constantFrom(
@@ -90,7 +87,7 @@ Deno.test("Names, tags and tokens of any characters neither inject nor collide, 
       "%s %I %L",
       "/* */ -- \n",
     ),
-  ).filter((value) => value !== "__proto__"); // Deno lets nobody assign such a member
+  ).filter((value) => value !== "__proto__"); // Deno blocks assignment to this key.
   const entry = fc.record({
     namespace: text,
     name: text.filter((name) => name !== ""),
@@ -98,34 +95,98 @@ Deno.test("Names, tags and tokens of any characters neither inject nor collide, 
   });
   const seen = new Set<string>();
   let count = 0;
-  try {
-    await fc.assert(
-      fc.asyncProperty(fc.array(entry, { minLength: 2, maxLength: 3 }), async (entries) => {
-        const made = [];
-        for (const { namespace, name, tags } of entries) {
-          const all = { ...tags, "db.my.domain/namespace": namespace };
-          const request = requestFor(server, { name, tags: all, clientToken: `${name}-${++count}` });
-          const database = await provider.create(request, CALL);
-          made.push(database);
-          // The server gives back what it was given: nothing was cut, changed or run.
-          assertEquals([database.name, database.tags], [name, all]);
-          assert(!seen.has(database.id), database.id);
-          seen.add(database.id);
-          for (const [key, value] of Object.entries(all)) {
-            const found = (await listAll(provider, { [key]: value })).items.map(({ id }) => id);
-            assert(found.includes(database.id), `${ACTIONS.list}: ${JSON.stringify([key, value])}`);
-          }
-          const [key = "k", value = "v"] = Object.entries(tags)[0] ?? [];
-          await provider.modify(database.id, { tags: { [value]: key, [key]: null } }, CALL);
+  await fc.assert(
+    fc.asyncProperty(fc.array(entry, { minLength: 2, maxLength: 3 }), async (entries) => {
+      const made = [];
+      for (const { namespace, name, tags } of entries) {
+        const all = { ...tags, "db.my.domain/namespace": namespace };
+        const request = requestFor(server, { name, tags: all, clientToken: `${name}-${++count}` });
+        const database = await provider.create(request, CALL);
+        made.push(database);
+        assertEquals([database.name, database.tags], [name, all]);
+        assert(!seen.has(database.id), database.id);
+        seen.add(database.id);
+        for (const [key, value] of Object.entries(all)) {
+          const found = (await listAll(provider, { [key]: value })).items.map(({ id }) => id);
+          assert(found.includes(database.id), `${ACTIONS.list}: ${JSON.stringify([key, value])}`);
         }
-        assertEquals((await leftovers(server)).length, 2 * made.length);
-        for (const { id } of made) await provider.delete(id, CALL);
-        assertEquals(await leftovers(server), []);
-      }),
-      // What is left after a failure would fail every smaller one: the first is told as it is.
-      { numRuns: 12, seed: seed(), endOnFailure: true },
+        const [key = "k", value = "v"] = Object.entries(tags)[0] ?? [];
+        await provider.modify(database.id, { tags: { [value]: key, [key]: null } }, CALL);
+      }
+      assertEquals((await leftovers(server)).length, 2 * made.length);
+      for (const { id } of made) await provider.delete(id, CALL);
+      assertEquals(await leftovers(server), []);
+    }),
+    // Do not shrink: leftovers from a failure would fail every later case.
+    { numRuns: LONG ? 50 : 6, seed: seed(), endOnFailure: true },
+  );
+});
+
+for (const major of MAJORS) {
+  Deno.test(`PostgreSQL ${major}: reads and lists report the space used`, async () => {
+    const server = await sharedServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const password = "tenant-0123456789abcdef";
+    const request = requestFor(server, { sizeGb: 1, password });
+    const { id, access, ...made } = await provider.create(request, CALL);
+    assertEquals([made.sizeGb, made.usedGb], [1, 1]);
+    const tenant = { user: access!.username, database: access!.database, password };
+    const used = async () => {
+      const { items: [listed] } = await listAll(provider, request.tags);
+      const read = await provider.get(id, CALL);
+      assertEquals(listed, read);
+      assertEquals(read.state, "Available");
+      return read.usedGb;
+    };
+    // A sparse file counts toward the size without using disk space.
+    const [place] = await sql<{ path: string }>(
+      server,
+      `SELECT current_setting('data_directory') || '/base/' || oid || '/999999' AS path FROM pg_database
+         WHERE datname = '${access!.database}'`,
     );
+    await Deno.writeFile(place!.path, new Uint8Array());
+    await Deno.truncate(place!.path, 1.2 * 2 ** 30);
+    assertEquals(await used(), 2, "above the quota");
+    await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant); // The quota is not enforced.
+    await Deno.remove(place!.path);
+    assertEquals(await used(), 1);
+    await provider.delete(id, CALL);
+    assertEquals(await leftovers(server), []);
+  });
+}
+
+Deno.test("slow size queries are skipped without hiding databases", async () => {
+  const server = await sharedServer(18);
+  await sql(server, "CREATE DATABASE slow_sizes");
+  const slow = { ...OPERATOR, database: "slow_sizes" };
+  const provider = providerOn(server.urlOf(slow), { timeoutMs: 60_000 });
+  const hasty = providerOn(server.urlOf(slow), { timeoutMs: 8_000 });
+  const request = requestFor(server);
+  try {
+    const { id, usedGb } = await provider.create(request, CALL);
+    assertEquals(usedGb, 1);
+    // Simulate a tenant with millions of files.
+    await sql(
+      server,
+      `SET allow_system_table_mods = on;
+       ALTER FUNCTION pg_catalog.pg_database_size(oid) RENAME TO quick_size;
+       CREATE FUNCTION pg_catalog.pg_database_size(oid) RETURNS bigint LANGUAGE plpgsql STRICT
+         AS 'BEGIN PERFORM pg_sleep(60); RETURN 1; END'`,
+      { database: "slow_sizes" },
+    );
+    const { items, unreadable } = await listAll(hasty, request.tags);
+    assertEquals([items.map((item) => [item.id, item.state, item.usedGb]), unreadable], [
+      [[id, "Available", undefined]],
+      [],
+    ]);
+    const started = performance.now();
+    assertEquals((await hasty.get(id, CALL)).usedGb, undefined);
+    assert(performance.now() - started < 4_000, "measuring should be paused");
+    await hasty.delete(id, CALL);
   } finally {
     await provider.close();
+    await hasty.close();
+    await sql(server, "DROP DATABASE slow_sizes WITH (FORCE)");
   }
+  assertEquals(await leftovers(server), []);
 });

@@ -1,33 +1,31 @@
 /**
- * What the tests of the postgres provider share: one server a major for the whole run, an operator's role with no more
- * than the documented grants, and looks at the catalogues that do not go through the provider.
+ * Helpers for the PostgreSQL provider's tests. The operator's role has only the documented privileges.
  *
  * @module
  */
 // @ts-types="@types/pg"
 import pg from "pg";
-import { systemClock } from "../../../src/util/clock.ts";
-import type { CreateRequest, DatabaseProvider } from "../../../src/providers/provider.ts";
 import type { Build } from "../../../src/providers/local/binaries.ts";
 import { createPostgresProvider, type PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import type { CreateRequest } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { LONG } from "../../support/long.ts";
+import { createRequest } from "../../support/provider_calls.ts";
 import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
-
-/** Calls without an end of their own. */
-export const CALL = { signal: new AbortController().signal };
 
 /** The operator's role on every server; its password needs escaping in a URL. */
 export const OPERATOR = { user: "edb operator", password: "s3cret/?#@%" };
 
 const servers = new Map<PostgresMajor, Promise<PostgresServer>>();
 
-/** The server of a major, started when it is first asked for; ended with the test process by its guard. */
-export function serverOf(major: PostgresMajor): Promise<PostgresServer> {
+/** Returns a server shared by the tests of one file. It stops when the test process exits. */
+export function sharedServer(major: PostgresMajor): Promise<PostgresServer> {
   let server = servers.get(major);
   if (server === undefined) servers.set(major, server = newServer(major));
   return server;
 }
 
-/** A server of its own, with the operator's role; by another build of that major than the newest, if there is one given. */
+/** Starts a dedicated server and creates the operator's role. */
 export async function newServer(major: PostgresMajor, build?: Build): Promise<PostgresServer> {
   const server = await startPostgres(major, build);
   await sql(
@@ -37,7 +35,7 @@ export async function newServer(major: PostgresMajor, build?: Build): Promise<Po
   return server;
 }
 
-/** Runs one statement as the superuser; resolves with its rows. */
+/** Runs SQL, by default as the superuser. */
 export async function sql<Row extends object = Record<string, unknown>>(
   server: PostgresServer,
   text: string,
@@ -53,7 +51,7 @@ export async function sql<Row extends object = Record<string, unknown>>(
   }
 }
 
-/** Roles and databases that are neither PostgreSQL's nor the test's own. */
+/** Lists the roles and databases created since setup. */
 export async function leftovers(server: PostgresServer): Promise<string[]> {
   const rows = await sql<{ name: string }>(
     server,
@@ -65,46 +63,36 @@ export async function leftovers(server: PostgresServer): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-/** A provider as the operator's role on these URLs, or on one server. */
+/** Creates a provider for the given server URLs. */
 export function providerOn(
   urls: string | readonly string[],
   options: { timeoutMs?: number; onStatement?: (text: string) => void } = {},
-): PostgresProvider {
+): PostgresProvider & AsyncDisposable {
   const text = typeof urls === "string" ? urls : urls.join("\n");
-  return createPostgresProvider({
+  const provider = createPostgresProvider({
     clock: systemClock,
     urlFile: "servers",
     readFile: () => Promise.resolve(text),
     ...options,
   });
+  return { ...provider, [Symbol.asyncDispose]: provider.close };
 }
 
-let count = 0;
+/** The oldest and newest supported versions. Only the long run repeats version-independent tests on both. */
+export const MAJORS = LONG ? [14, 18] as const : [18] as const;
 
-/** A create request with tags and a token of its own. */
+/** Returns a create request for the server's version. */
 export function requestFor(server: PostgresServer, change: Partial<CreateRequest> = {}): CreateRequest {
-  const uid = `uid-${++count}`;
-  return {
-    name: "orders",
-    engine: "postgres",
-    version: String(server.major),
-    sizeGb: 20,
-    tags: { "db.my.domain/uid": uid, "db.my.domain/namespace": "shop" },
-    clientToken: `${uid}-1`,
-    ...change,
-  };
+  return createRequest({ version: String(server.major), ...change });
 }
 
-/** All that a provider lists, page by page. */
-export async function listAll(provider: DatabaseProvider, tags: Record<string, string> = {}, limit?: number) {
-  const items = [];
-  const unreadable = [];
-  let pageToken: string | undefined;
-  do {
-    const page = await provider.list({ ...CALL, tags, pageToken, ...(limit === undefined ? {} : { limit }) });
-    items.push(...page.items);
-    unreadable.push(...page.unreadable ?? []);
-    pageToken = page.nextPageToken;
-  } while (pageToken !== undefined);
-  return { items, unreadable };
+/** Returns true if the owner can log in with this password and create a table. */
+export async function logsIn(server: PostgresServer, user: string, password: string): Promise<boolean> {
+  try {
+    await sql(server, "CREATE TABLE IF NOT EXISTS proof (n int)", { user, password, database: user });
+    return true;
+  } catch (error) {
+    if ((error as { code?: string }).code === "28P01") return false;
+    throw error;
+  }
 }

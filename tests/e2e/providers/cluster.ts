@@ -1,33 +1,54 @@
 /**
- * Runs the operator as a process against an embedded Kubernetes API with one default class.
+ * An embedded Kubernetes API for testing the operator against real providers.
  *
  * @module
  */
-import { assert } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
+import { type Cut, FaultProxy } from "../../support/fault_proxy.ts";
+import { waitFor } from "../../support/provider_calls.ts";
 import { Child } from "../../unit/cli/support.ts";
-import { eventually } from "../../support/eventually.ts";
-import { AT, SECRETS } from "./stage.ts";
 
+export const RESOURCES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
+export const SECRETS = "/api/v1/namespaces/default/secrets";
 const CLASSES = "/apis/crd.my.domain/v1/externaldatabaseclasses";
 
 type Status = NonNullable<ExternalDatabase["status"]>;
 
 /** A cluster whose resources are all in the `default` namespace. */
 export class TestCluster {
-  #operator: Child | undefined;
+  /** A temporary folder that the operator can read. */
+  readonly dir = Deno.makeTempDirSync();
+  readonly kubeconfig = `${this.dir}/kubeconfig`;
+  /** The default `spec.version`. */
+  version = "16";
+  /** Extra options for the operator process. */
+  launch: { flags?: string[]; permissions?: string[]; env?: Record<string, string> } = {};
+  readonly #processes: Child[] = [];
 
-  private constructor(private readonly served: ServedApi, readonly kubeconfig: string) {}
+  protected constructor(protected readonly served: ServedApi) {
+    Deno.writeTextFileSync(this.kubeconfig, served.kubeconfig());
+  }
 
-  /** Starts the API and the operator. `credentials` is the content of the class's Secret. */
-  static async start(classSpec: object, credentials: Record<string, string>): Promise<TestCluster> {
-    const cluster = new TestCluster(await serveEmbeddedApi(), await Deno.makeTempFile());
-    await Deno.writeTextFile(cluster.kubeconfig, cluster.served.kubeconfig());
+  /** Starts the API without an operator. */
+  static async open(): Promise<TestCluster> {
+    return await new TestCluster(await serveEmbeddedApi()).installCrds();
+  }
+
+  protected async installCrds(): Promise<this> {
     for (const crd of [customResourceDefinition(), classResourceDefinition()]) {
-      await cluster.request("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd);
+      await this.request("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd);
     }
+    return this;
+  }
+
+  /** Starts the API and an operator with a default class. `credentials` is the content of the class's Secret. */
+  static async start(classSpec: object, credentials: Record<string, string>): Promise<TestCluster> {
+    const cluster = await TestCluster.open();
     await cluster.request("POST", SECRETS, {
       apiVersion: "v1",
       kind: "Secret",
@@ -44,10 +65,22 @@ export class TestCluster {
     return cluster;
   }
 
-  /** Kills the operator and starts a new one. */
+  /** The most recently started operator process. */
+  get operator(): Child | undefined {
+    return this.#processes.at(-1);
+  }
+
+  /** Kills any running operator and starts a new one, by default with the image's restrictions. */
   async restart(): Promise<void> {
-    await this.#operator?.end();
-    this.#operator = new Child([
+    await this.operator?.end();
+    const { flags = [], env = {} } = this.launch;
+    const permissions = this.launch.permissions ?? [
+      "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE",
+      "--ignore-env",
+      `--allow-read=${this.dir}`,
+      "--allow-net=127.0.0.1",
+    ];
+    const args = [
       "start",
       `--kubeconfig=${this.kubeconfig}`,
       "--listen=127.0.0.1:0",
@@ -55,13 +88,46 @@ export class TestCluster {
       "--cache-ttl=1s",
       "--call-timeout=8s",
       "--missing-grace-period=1s",
-    ], ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"]);
+      "--log-level=debug",
+    ];
+    this.#processes.push(new Child([...args, ...flags], permissions, { env }));
+  }
+
+  /** Runs `trigger`, kills the operator when it sends a matching request, and starts a new operator. */
+  async killAt<R>(
+    proxy: FaultProxy<R>,
+    matches: (request: R) => boolean,
+    cut: Cut,
+    trigger?: () => Promise<unknown>,
+  ): Promise<void> {
+    let killed = false;
+    proxy.cut = (request) => {
+      if (killed || !matches(request)) return "pass";
+      killed = true;
+      this.operator!.kill("SIGKILL");
+      return cut;
+    };
+    await trigger?.();
+    await this.until("the request that triggers the kill", () => killed);
+    await this.restart();
+  }
+
+  /** Stops the operator gracefully, and checks that no log or Event contains any of `secrets`. */
+  async stop(secrets: readonly string[] = []): Promise<void> {
+    this.operator!.kill("SIGTERM");
+    assertEquals([await this.operator!.code(), this.operator!.err], [0, ""]);
+    const logs = this.#processes.map(({ out, err }) => out + err).join("");
+    const events = JSON.stringify(await this.request("GET", "/apis/events.k8s.io/v1/events"));
+    for (const text of [logs, events]) {
+      assert(text.includes("orders"), "expected logs and Events about the resource");
+      for (const secret of secrets) assert(!text.includes(secret), "a secret was leaked");
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#operator?.end();
+    await this.operator?.end();
     await this.served.close();
-    await Deno.remove(this.kubeconfig);
+    await Deno.remove(this.dir, { recursive: true });
   }
 
   /** Returns the response body, or `undefined` after a 404. */
@@ -92,27 +158,46 @@ export class TestCluster {
 
   /** Creates a resource and returns the ID of its database once it is ready. */
   async create(name: string, spec: object = {}): Promise<string> {
-    await this.request("POST", AT, {
-      apiVersion: "crd.my.domain/v1",
-      kind: "ExternalDatabase",
-      metadata: { name },
-      spec: { engine: "postgres", version: "16", sizeGb: 20, connectionSecretRef: {}, ...spec },
-    });
+    await this.apply(name, spec);
     return (await this.ready(name)).providerId!;
   }
 
+  /** Creates a resource without waiting. */
+  async apply(name: string, spec: object = {}): Promise<void> {
+    await this.request("POST", RESOURCES, {
+      apiVersion: "crd.my.domain/v1",
+      kind: "ExternalDatabase",
+      metadata: { name },
+      spec: { engine: "postgres", version: this.version, sizeGb: 20, connectionSecretRef: {}, ...spec },
+    });
+  }
+
+  get(name: string): Promise<ExternalDatabase | undefined> {
+    return this.request("GET", `${RESOURCES}/${name}`);
+  }
+
+  async rotatePassword(name: string, value: string): Promise<void> {
+    await this.request("PATCH", `${RESOURCES}/${name}`, {
+      metadata: { annotations: { [ANNOTATION.rotatePassword]: value } },
+    });
+  }
+
   async edit(name: string, spec: object): Promise<void> {
-    await this.request("PATCH", `${AT}/${name}`, { spec });
+    await this.request("PATCH", `${RESOURCES}/${name}`, { spec });
   }
 
   async wipeStatus(name: string): Promise<void> {
-    await this.request("PATCH", `${AT}/${name}/status`, { status: null });
+    await this.request("PATCH", `${RESOURCES}/${name}/status`, { status: null });
   }
 
   /** Deletes a resource and, by default, waits until it is gone. */
   async delete(name: string, { wait = true } = {}): Promise<void> {
-    await this.request("DELETE", `${AT}/${name}`);
-    if (wait) await this.#until(name, "deleted", (resource) => resource === undefined);
+    await this.request("DELETE", `${RESOURCES}/${name}`);
+    if (wait) await this.gone(name);
+  }
+
+  async gone(name: string): Promise<void> {
+    await this.#until(name, "deleted", (resource) => resource === undefined);
   }
 
   /** Waits until the resource is Ready and Synced at its current generation, and `also` holds. */
@@ -138,13 +223,13 @@ export class TestCluster {
     );
   }
 
-  /** Returns the decoded connection Secret of a resource. */
-  async secret(name: string): Promise<Record<string, string>> {
+  /** Returns the decoded connection Secret of a resource, or an empty object. */
+  async secret(name: string, suffix = "-connection"): Promise<Record<string, string>> {
     const secret = await this.request<{ data: Record<string, string> }>(
       "GET",
-      `${SECRETS}/${name}-connection`,
+      `${SECRETS}/${name}${suffix}`,
     );
-    return Object.fromEntries(Object.entries(secret!.data).map(([key, value]) => [key, atob(value)]));
+    return Object.fromEntries(Object.entries(secret?.data ?? {}).map(([key, value]) => [key, atob(value)]));
   }
 
   async #until(
@@ -153,18 +238,27 @@ export class TestCluster {
     holds: (resource?: ExternalDatabase) => boolean | undefined,
   ): Promise<Status> {
     let resource: ExternalDatabase | undefined;
-    const check = async () => holds(resource = await this.request("GET", `${AT}/${name}`)) === true;
-    await eventually(`${name}: ${what}`, check, 90_000, 100).catch((error: Error) => {
-      throw new Error(`${error.message}\n${JSON.stringify(resource?.status)}\n${this.#operator?.err}`);
-    });
+    const check = async () => holds(resource = await this.request("GET", `${RESOURCES}/${name}`)) === true;
+    await this.until(`${name}: ${what}`, check);
     return resource?.status ?? {};
+  }
+
+  /** Waits for a condition. A timeout reports the status of all resources. */
+  async until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+    await waitFor(what, holds, () => delay(100)).catch(async (cause: unknown) => {
+      const list = await this.request<{ items: ExternalDatabase[] }>("GET", RESOURCES);
+      throw new Error(
+        `${JSON.stringify(list?.items.map(({ status }) => status))}\n${this.operator?.err ?? ""}`,
+        { cause },
+      );
+    });
   }
 }
 
 /** Runs independent scenarios as concurrent steps, so that they wait for the same polls. */
 export async function concurrently(
   t: Deno.TestContext,
-  scenarios: Record<string, () => Promise<void>>,
+  scenarios: Record<string, (t: Deno.TestContext) => Promise<void>>,
 ): Promise<void> {
   const options = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
   await Promise.all(Object.entries(scenarios).map(([name, fn]) => t.step({ name, fn, ...options })));

@@ -2,12 +2,14 @@ import { assertEquals } from "@std/assert";
 import { processesOf } from "../../../src/providers/local/processes.ts";
 import type { LocalProvider } from "../../../src/providers/local/provider.ts";
 import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
-import { newFolder, providerIn, serversUnder } from "../local/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
+import { newFolder, providerIn, serversUnder } from "../local/support.ts";
 import { logsInBy } from "./logins.ts";
-import { behaviours } from "./suite.ts";
+import type { Backend } from "./in_process.ts";
+import { runScenarios, type ScenarioName } from "./suite.ts";
 
-/** The provider that works with a folder now; `whileClosed` puts another in its place. */
+/** A local provider that can be closed and reopened while the operator uses it. */
 class Reopened implements Omit<DatabaseProvider, "name"> {
   readonly name = "local";
 
@@ -35,17 +37,17 @@ class Reopened implements Omit<DatabaseProvider, "name"> {
   }
 }
 
-behaviours("local", async () => {
+async function setUp(): Promise<Backend> {
   const [folder, another] = [await newFolder(), await newFolder()];
   const provider = await Reopened.open(folder);
   const other = await providerIn(another, { keep: false });
   const taken: Deno.Listener[] = [];
-  /** Ends a server as a crash does, and does something before it is started again. */
+  /** Kills a server and runs `work` before it restarts. */
   const crash = async ({ id }: Database, work: () => Promise<void>) => {
     const data = `${folder}/servers/${id}/data`;
     for (const pid of await processesOf(data)) Deno.kill(pid, "SIGKILL");
-    // What the process had is free a moment later.
-    await eventually("what comes after a crash", () => work().then(() => true, () => false));
+    // The port and files are released shortly after the kill.
+    await eventually("the server to exit", () => work().then(() => true, () => false));
   };
   return {
     provider,
@@ -55,21 +57,21 @@ behaviours("local", async () => {
     logsIn: logsInBy,
     drop: (database) =>
       crash(database, () => Deno.remove(`${folder}/servers/${database.id}`, { recursive: true })),
-    /** Somebody else has its port when it comes back. */
+    /** Takes the port, so that the server restarts on another. */
     move: (database) =>
       crash(database, async () => {
         await Promise.resolve(
           taken.push(Deno.listen({ hostname: "127.0.0.1", port: Number(database.endpoint!.split(":")[1]) })),
         );
       }),
-    backUp: () => Promise.resolve(), // it is empty: no records
+
     async restore() {
       await provider.whileClosed(async () => {
         await Deno.rename(`${folder}/records`, `${another}.records`);
       });
       return () =>
         provider.whileClosed(async () => {
-          await Deno.remove(`${folder}/records`); // it must be empty
+          await Deno.remove(`${folder}/records`); // Fails unless it is empty.
           await Deno.rename(`${another}.records`, `${folder}/records`);
         });
     },
@@ -81,4 +83,11 @@ behaviours("local", async () => {
       assertEquals([await serversUnder(folder), await serversUnder(another)], [0, 0]);
     },
   };
-}, { upgrades: false });
+}
+
+Deno.test("operator scenarios on the local provider", async (t) => {
+  // Every local database costs an initdb, so the short run has only the provider-specific scenarios.
+  const names: ScenarioName[] = ["deletion", "endpoint"];
+  if (LONG) names.push("secret", "adoption", "account", "update", "massAbsence", "snapshot");
+  await runScenarios(t, setUp, names);
+});

@@ -1,12 +1,12 @@
 /**
- * Logins to PostgreSQL by what a connection Secret says, and by nothing else.
+ * Logs in to PostgreSQL using only a connection Secret.
  *
  * @module
  */
 // @ts-types="@types/pg"
 import pg from "pg";
 
-/** Whether a client gets in by the URI of a Secret, and by its parts. */
+/** Returns true if both the URI and the individual fields work. */
 export async function logsInBy(secret: Readonly<Record<string, string>>): Promise<boolean> {
   const { uri, host, port, database, username, password } = secret;
   const parts = {
@@ -18,7 +18,7 @@ export async function logsInBy(secret: Readonly<Record<string, string>>): Promis
   };
   for (const config of [{ connectionString: uri! }, parts]) {
     const client = new pg.Client({ ...config, connectionTimeoutMillis: 10_000 });
-    client.on("error", () => {}); // a server that ends meanwhile
+    client.on("error", () => {}); // The server may stop.
     try {
       await client.connect();
       const { rows } = await client.query("SELECT current_user AS who");

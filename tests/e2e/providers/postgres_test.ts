@@ -1,23 +1,24 @@
 import { assertEquals } from "@std/assert";
-import { systemClock } from "../../../src/util/clock.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
-import { serveProxy } from "../postgres/proxy.ts";
-import { leftovers, newServer, OPERATOR, providerOn, serverOf, sql } from "../postgres/support.ts";
-import { must } from "../support/process.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
+import { leftovers, newServer, OPERATOR, providerOn, sharedServer, sql } from "../postgres/support.ts";
 import { olderBuild } from "../support/postgres.ts";
+import { must } from "../support/process.ts";
 import { logsInBy } from "./logins.ts";
-import { behaviours } from "./suite.ts";
+import type { Backend } from "./in_process.ts";
+import { runScenarios } from "./suite.ts";
 
-behaviours("postgres", async () => {
-  const [server, another] = [await newServer(16, olderBuild()), await serverOf(18)];
+async function setUp(): Promise<Backend> {
+  const [server, another] = [await newServer(16, olderBuild()), await sharedServer(18)];
   const options = { timeoutMs: 8_000 };
-  let proxy: ReturnType<typeof serveProxy> | undefined;
+  let proxy: FaultProxy<string> | undefined;
   const provider = createPostgresProvider({
     ...options,
     clock: systemClock,
     urlFile: "servers",
     readFile: () => Promise.resolve(server.urlOf({ ...OPERATOR, port: proxy?.port ?? server.port })),
-    freshMs: 500,
+    cacheMs: 500,
   });
   const other = providerOn(another.urlOf(OPERATOR), options);
   const [{ data }] = await sql<{ data: string }>(
@@ -26,7 +27,7 @@ behaviours("postgres", async () => {
   ) as [
     { data: string },
   ];
-  /** Runs a script between an orderly end of the server and its next start. */
+  /** Runs a shell script while the server is stopped. `$0` is the data folder. */
   const whileDown = async (script: string) => {
     await server.halt();
     await must("sh", ["-c", `set -e; ${script}`, data]);
@@ -42,11 +43,11 @@ behaviours("postgres", async () => {
       await sql(server, `DROP DATABASE "${access!.database}" WITH (FORCE)`);
       await sql(server, `DROP ROLE "${access!.username}"`);
     },
-    /** The server is known by another address: the servers' file says so. */
+    /** Lists the same server at another port. */
     async move() {
-      await Promise.resolve(proxy = serveProxy(server.port));
+      await Promise.resolve(proxy = new FaultProxy(server.port, postgresProtocol));
     },
-    // As physical backups are made and restored: the system identifier, and with it the account, stays the same.
+    // A physical backup keeps the system identifier, so the account does not change.
     backUp: () => whileDown('cp -a "$0" "$0.backup"'),
     async restore() {
       await whileDown('mv "$0" "$0.newer"; mv "$0.backup" "$0"');
@@ -64,4 +65,6 @@ behaviours("postgres", async () => {
       }
     },
   };
-}, { upgrades: true });
+}
+
+Deno.test("operator scenarios on the postgres provider", (t) => runScenarios(t, setUp));

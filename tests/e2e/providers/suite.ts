@@ -1,332 +1,347 @@
 /**
- * Behaviours of behaviours.md that must hold whatever the provider: the operator over real databases. Which provider
- * proves which is in docs/providers.md, by the titles.
+ * Operator scenarios that apply to every real provider.
  *
  * @module
  */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
-import { AT, CALL, type Ground, SECRETS, Stage } from "./stage.ts";
+import { CALL } from "../../support/provider_calls.ts";
+import { concurrently, RESOURCES, SECRETS } from "./cluster.ts";
+import { type Backend, InProcessCluster } from "./in_process.ts";
 
-/** Registers the tests for one provider; `upgrades` tells whether its ground can `upgrade`. */
-export function behaviours(
-  provider: string,
-  ground: () => Promise<Ground>,
-  { upgrades }: { readonly upgrades: boolean },
-): void {
-  const test = (title: string, work: (stage: Stage) => Promise<void>) =>
-    Deno.test(`${title} (${provider})`, async () => await Stage.play(await ground(), work));
+/** Runs scenarios concurrently, each on its own backend. */
+export async function runScenarios(
+  t: Deno.TestContext,
+  setUp: () => Promise<Backend>,
+  names = Object.keys(SCENARIOS) as ScenarioName[],
+): Promise<void> {
+  const steps: Record<string, () => Promise<void>> = {};
+  for (const name of names) {
+    const backend = await setUp();
+    steps[name] = () => InProcessCluster.run(backend, SCENARIOS[name]);
+  }
+  await concurrently(t, steps);
+}
 
-  test("K2, K4: Ready comes with a whole Secret that logs in; deleted it is rebuilt, robbed of a key completed; a foreign one is never touched", async (stage) => {
-    await stage.create("orders");
-    await stage.ready("orders");
-    const first = await stage.secret("orders-connection");
+export type ScenarioName = keyof typeof SCENARIOS;
+
+const SCENARIOS = {
+  /** A deleted or incomplete Secret is repaired, and an unrelated Secret is left alone. */
+  async secret(cluster: InProcessCluster) {
+    await cluster.apply("orders");
+    await cluster.available("orders");
+    const first = await cluster.secret("orders");
     const keys = ["database", "host", "password", "port", "provider", "type", "uri", "username"];
     assertEquals(Object.keys(first).sort(), keys);
-    assertEquals(await stage.logsIn("orders"), true);
+    assertEquals(await cluster.logsIn("orders"), true);
 
-    await stage.ask("DELETE", `${SECRETS}/orders-connection`);
-    await stage.until("it is rebuilt", async () => {
-      const is = (await stage.secret("orders-connection"))["password"];
+    await cluster.request("DELETE", `${SECRETS}/orders-connection`);
+    await cluster.until("a new Secret", async () => {
+      const is = (await cluster.secret("orders"))["password"];
       return is !== undefined && is !== first["password"];
     });
-    await stage.ready("orders");
-    await stage.until("it logs in", () => stage.logsIn("orders"));
-    const second = await stage.secret("orders-connection");
-    await stage.ask("PATCH", `${SECRETS}/orders-connection`, { data: { host: null } });
-    await stage.until(
-      "it is completed",
-      async () => (await stage.secret("orders-connection"))["host"] !== undefined,
+    await cluster.available("orders");
+    await cluster.until("the new password to work", () => cluster.logsIn("orders"));
+    const second = await cluster.secret("orders");
+    await cluster.request("PATCH", `${SECRETS}/orders-connection`, { data: { host: null } });
+    await cluster.until(
+      "the missing key to be restored",
+      async () => (await cluster.secret("orders"))["host"] !== undefined,
     );
-    assertEquals(await stage.secret("orders-connection"), second);
+    assertEquals(await cluster.secret("orders"), second);
 
-    await stage.ask("POST", SECRETS, {
-      ...{ apiVersion: "v1", kind: "Secret", metadata: { name: "mine", namespace: "default" } },
+    await cluster.request("POST", SECRETS, {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "mine", namespace: "default" },
       data: { key: btoa("value") },
     });
-    await stage.edit("orders", { connectionSecretRef: { name: "mine" } });
-    await stage.until(
+    await cluster.edit("orders", { connectionSecretRef: { name: "mine" } });
+    await cluster.until(
       "the conflict",
-      async () => await stage.condition("orders", "Ready") === "False/SecretConflict",
+      async () => await cluster.condition("orders", "Ready") === "False/SecretConflict",
     );
-    assertEquals(await stage.secret("mine"), { key: "value" });
-    await stage.remove("orders");
-    await stage.gone("orders");
-    assertEquals(await stage.secret("mine"), { key: "value" });
-    assertEquals(await stage.databases(), []);
-  });
+    assertEquals(await cluster.secret("mine", ""), { key: "value" });
+    await cluster.delete("orders");
+    assertEquals(await cluster.secret("mine", ""), { key: "value" });
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("A1, D4, D8: retained, observed, adopted; a second adopter is refused, and deleting it changes nothing", async (stage) => {
-    await stage.create("first", { deletionPolicy: "Retain" });
-    const { metadata, status } = await stage.ready("first");
+  /** A retained database can be observed, and adopted by only one resource. */
+  async adoption(cluster: InProcessCluster) {
+    await cluster.apply("first", { deletionPolicy: "Retain" });
+    const { metadata, status } = await cluster.available("first");
     const id = status!.providerId!;
-    await stage.remove("first");
-    await stage.gone("first");
-    assertEquals((await stage.databases()).map((d) => [d.id, d.tags[TAG.retained]]), [[id, metadata.uid]]);
+    await cluster.delete("first");
+    assertEquals((await cluster.databases()).map((d) => [d.id, d.tags[TAG.retained]]), [[id, metadata.uid]]);
 
-    const before = await stage.ground.provider.get(id, CALL);
-    stage.changes = [];
-    await stage.create("watching", {
+    const before = await cluster.backend.provider.get(id, CALL);
+    cluster.changes = [];
+    await cluster.apply("watching", {
       managementPolicy: "ObserveOnly",
       providerId: id,
       connectionSecretRef: undefined,
     });
-    await stage.until(
-      "it is shown",
-      async () => /^available$/i.test((await stage.get("watching"))?.status?.providerState ?? ""),
+    await cluster.until(
+      "the observed state",
+      async () => /^available$/i.test((await cluster.get("watching"))?.status?.providerState ?? ""),
     );
-    await stage.quiet();
-    await stage.remove("watching");
-    await stage.gone("watching");
-    assertEquals(stage.changes, []);
-    assertEquals(await stage.ground.provider.get(id, CALL), before);
+    await cluster.assertIdle();
+    await cluster.delete("watching");
+    assertEquals(cluster.changes, []);
+    assertEquals(await cluster.backend.provider.get(id, CALL), before);
 
-    await stage.create("second", { providerId: id, sizeGb: 30, connectionSecretRef: undefined });
-    await stage.says("second", "DriftReported"); // an adopted database that differs is only reported
-    await stage.until(
-      "the adopter has working credentials",
-      async () => await stage.condition("second", "Ready") === "True/Available",
+    await cluster.apply("second", { providerId: id, sizeGb: 30, connectionSecretRef: undefined });
+    await cluster.syncReason("second", "DriftReported"); // By default, drift of an adopted database is only reported.
+    await cluster.until(
+      "working credentials",
+      async () => await cluster.condition("second", "Ready") === "True/Available",
     );
-    assertEquals(stage.changes, ["modify tags", "modify password"]);
-    assertEquals((await stage.database("second")).tags[TAG.uid], (await stage.get("second"))?.metadata.uid);
-    await stage.create("third", { providerId: id, connectionSecretRef: undefined });
-    await stage.says("third", "Conflict");
-    await stage.remove("third");
-    await stage.gone("third");
-    await stage.quiet();
-    assertEquals(stage.changes, ["modify tags", "modify password"]);
+    assertEquals(cluster.changes, ["modify tags", "modify password"]);
+    assertEquals(
+      (await cluster.database("second")).tags[TAG.uid],
+      (await cluster.get("second"))?.metadata.uid,
+    );
+    await cluster.apply("third", { providerId: id, connectionSecretRef: undefined });
+    await cluster.syncReason("third", "Conflict");
+    await cluster.delete("third");
+    await cluster.assertIdle();
+    assertEquals(cluster.changes, ["modify tags", "modify password"]);
 
-    await stage.edit("second", { sizeGb: 20, deletionPolicy: "Delete", paused: true });
-    await stage.remove("second");
-    await stage.says("second", "Paused"); // and so does its deletion
-    await stage.quiet();
-    assertEquals((await stage.databases()).length, 1);
-    await stage.edit("second", { paused: false });
-    await stage.gone("second");
-    assertEquals(await stage.databases(), []);
-  });
+    await cluster.edit("second", { sizeGb: 20, deletionPolicy: "Delete", paused: true });
+    await cluster.delete("second", { wait: false });
+    await cluster.syncReason("second", "Paused");
+    await cluster.assertIdle();
+    assertEquals((await cluster.databases()).length, 1);
+    await cluster.edit("second", { paused: false });
+    await cluster.gone("second");
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("A2, A4: credentials of another account change nothing; a stripped finalizer and a wiped status come back by lookup", async (stage) => {
-    await stage.create("orders");
-    const { status } = await stage.ready("orders");
-    stage.changes = [];
-    stage.account = stage.ground.other;
-    await stage.says("orders", "Conflict");
-    await stage.remove("orders"); // nor does its deletion
-    await stage.quiet();
-    assert(await stage.get("orders") !== undefined);
-    assertEquals([(await stage.databases()).length, stage.changes.length], [1, 0]);
-    stage.account = stage.ground.provider;
-    await stage.gone("orders");
-    assertEquals(await stage.databases(), []);
+  /** Credentials for another account change nothing, and a wiped status is recovered. */
+  async account(cluster: InProcessCluster) {
+    await cluster.apply("orders");
+    const { status } = await cluster.available("orders");
+    cluster.changes = [];
+    cluster.account = cluster.backend.other;
+    await cluster.syncReason("orders", "Conflict");
+    await cluster.delete("orders", { wait: false });
+    await cluster.assertIdle();
+    assert(await cluster.get("orders") !== undefined);
+    assertEquals([(await cluster.databases()).length, cluster.changes.length], [1, 0]);
+    cluster.account = cluster.backend.provider;
+    await cluster.gone("orders");
+    assertEquals(await cluster.databases(), []);
     assertNotEquals(status?.account, undefined);
 
-    await stage.create("wiped");
-    const { status: had } = await stage.ready("wiped");
-    stage.changes = [];
-    await stage.ask("PATCH", `${AT}/wiped/status`, { status: null });
-    await stage.ask("PATCH", `${AT}/wiped`, { metadata: { finalizers: null } });
-    await stage.until("id and finalizer are back", async () => {
-      const { metadata, status } = (await stage.get("wiped"))!;
+    await cluster.apply("wiped");
+    const { status: had } = await cluster.available("wiped");
+    cluster.changes = [];
+    await cluster.request("PATCH", `${RESOURCES}/wiped/status`, { status: null });
+    await cluster.request("PATCH", `${RESOURCES}/wiped`, { metadata: { finalizers: null } });
+    await cluster.until("the id and finalizer to be restored", async () => {
+      const { metadata, status } = (await cluster.get("wiped"))!;
       return status?.providerId === had?.providerId && metadata.finalizers?.includes(FINALIZER) === true;
     });
-    await stage.ready("wiped");
-    assertEquals(stage.changes.filter((change) => change !== "modify password"), []);
-    assertEquals(await stage.logsIn("wiped"), true);
-    await stage.remove("wiped");
-    await stage.gone("wiped");
-  });
+    await cluster.available("wiped");
+    assertEquals(cluster.changes.filter((change) => change !== "modify password"), []);
+    assertEquals(await cluster.logsIn("wiped"), true);
+    await cluster.delete("wiped");
+  },
 
-  test("D2, D5: what was refused goes at once; what is protected waits and says so, until the protection is lifted", async (stage) => {
-    await stage.create("wrong", { version: "9.6" });
-    await stage.until(
+  /** Deletion handles rejected, protected and unfinished databases. */
+  async deletion(cluster: InProcessCluster) {
+    await cluster.apply("wrong", { version: "9.6" });
+    await cluster.until(
       "the refusal",
-      async () => (await stage.condition("wrong", "Ready")) === "False/CreateFailed",
+      async () => (await cluster.condition("wrong", "Ready")) === "False/CreateFailed",
     );
-    await stage.remove("wrong");
-    await stage.gone("wrong");
-    assertEquals(await stage.databases(), []);
+    await cluster.delete("wrong");
+    assertEquals(await cluster.databases(), []);
 
-    await stage.create("kept", { deletionProtection: true });
-    await stage.until(
+    await cluster.apply("kept", { deletionProtection: true });
+    await cluster.until(
       "kept to be Ready",
-      async () => await stage.condition("kept", "Ready") === "True/Available",
+      async () => await cluster.condition("kept", "Ready") === "True/Available",
     );
-    await stage.remove("kept");
-    await stage.says("kept", "DeletionProtected");
-    await stage.quiet();
-    assertEquals((await stage.databases()).length, 1);
-    assertEquals(await stage.logsIn("kept"), true);
-    await stage.edit("kept", { deletionProtection: false });
-    await stage.gone("kept");
+    await cluster.delete("kept", { wait: false });
+    await cluster.syncReason("kept", "DeletionProtected");
+    await cluster.assertIdle();
+    assertEquals((await cluster.databases()).length, 1);
+    assertEquals(await cluster.logsIn("kept"), true);
+    await cluster.edit("kept", { deletionProtection: false });
+    await cluster.gone("kept");
 
-    // Deleted while it is made.
-    await stage.create("brief");
-    await stage.until(
-      "it is begun",
-      async () => (await stage.get("brief"))?.metadata.finalizers !== undefined,
+    // Delete during creation.
+    await cluster.apply("brief");
+    await cluster.until(
+      "the finalizer",
+      async () => (await cluster.get("brief"))?.metadata.finalizers !== undefined,
     );
-    await stage.remove("brief");
-    await stage.gone("brief");
-    assertEquals(await stage.databases(), []);
-  });
+    await cluster.delete("brief");
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("R4, R5, R6: a change is sent once, what the provider spells otherwise is no difference, another engine is reported, and a version that cannot be had holds up nothing else", async (stage) => {
-    await stage.create("orders", { engine: "Postgres", version: stage.ground.version.split(".")[0]! });
-    await stage.ready("orders");
-    stage.changes = [];
-    await stage.quiet();
-    const { metadata } = (await stage.get("orders"))!;
-    await stage.quiet();
+  /** A change is sent once, and impossible changes are reported. */
+  async update(cluster: InProcessCluster) {
+    await cluster.apply("orders", { engine: "Postgres", version: cluster.backend.version.split(".")[0]! });
+    await cluster.available("orders");
+    cluster.changes = [];
+    await cluster.assertIdle();
+    const { metadata } = (await cluster.get("orders"))!;
+    await cluster.assertIdle();
     assertEquals(
-      (await stage.get("orders"))?.metadata.resourceVersion,
+      (await cluster.get("orders"))?.metadata.resourceVersion,
       metadata.resourceVersion,
-      "no write in silence",
+      "an idle resource must not be written",
     );
-    await stage.edit("orders", { sizeGb: 40 });
-    await stage.until("40 GiB", async () => (await stage.database("orders")).sizeGb === 40);
-    await stage.ready("orders");
-    await stage.quiet();
-    assertEquals(stage.changes, ["modify sizeGb"]);
-    await stage.edit("orders", { engine: "mysql" });
-    await stage.until(
+    await cluster.edit("orders", { sizeGb: 40 });
+    await cluster.until("40 GiB", async () => (await cluster.database("orders")).sizeGb === 40);
+    await cluster.available("orders");
+    await cluster.assertIdle();
+    assertEquals(cluster.changes, ["modify sizeGb"]);
+    await cluster.edit("orders", { engine: "mysql" });
+    await cluster.until(
       "the engine change to be reported",
-      async () => (await stage.condition("orders", "Synced")).startsWith("False/"),
+      async () => (await cluster.condition("orders", "Synced")).startsWith("False/"),
     );
-    await stage.edit("orders", { engine: "Postgres" });
-    await stage.ready("orders");
-    assertEquals(stage.changes, ["modify sizeGb"]);
-    // A version that cannot be had is told, and holds up no other field.
-    const { version } = (await stage.get("orders"))!.spec;
-    await stage.edit("orders", { version: "99", sizeGb: 60 });
-    await stage.until("60 GiB", async () => (await stage.database("orders")).sizeGb === 60);
-    await stage.says("orders", "UpdateFailed");
-    assertEquals(await stage.condition("orders", "Ready"), "True/Available");
-    await stage.edit("orders", { version });
-    await stage.ready("orders");
-    // A rotation in which the resource is deleted.
-    await stage.ask("PATCH", `${AT}/orders`, {
+    await cluster.edit("orders", { engine: "Postgres" });
+    await cluster.available("orders");
+    assertEquals(cluster.changes, ["modify sizeGb"]);
+    // An unavailable version is reported and does not block the resize.
+    const { version } = (await cluster.get("orders"))!.spec;
+    await cluster.edit("orders", { version: "99", sizeGb: 60 });
+    await cluster.until("60 GiB", async () => (await cluster.database("orders")).sizeGb === 60);
+    await cluster.syncReason("orders", "UpdateFailed");
+    assertEquals(await cluster.condition("orders", "Ready"), "True/Available");
+    await cluster.edit("orders", { version });
+    await cluster.available("orders");
+    // Delete during a password rotation.
+    await cluster.request("PATCH", `${RESOURCES}/orders`, {
       metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } },
     });
-    await stage.remove("orders");
-    await stage.gone("orders");
-    assertEquals(await stage.databases(), []);
-  });
+    await cluster.delete("orders");
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("K3, D9: an address that changed is in status and Secret, and the password stays; one that somebody dropped is deleted beside a healthy one", async (stage) => {
-    for (const name of ["orders", "other"]) await stage.create(name);
-    for (const name of ["orders", "other"]) await stage.ready(name);
-    const { status } = (await stage.get("orders"))!;
-    const had = await stage.secret("orders-connection");
-    stage.changes = [];
-    await stage.ground.move(await stage.database("orders"));
-    await stage.until("the other address", async () => {
-      const endpoint = (await stage.get("orders"))?.status?.endpoint;
+  /** An endpoint change reaches the Secret, and a manually dropped database does not block deletion. */
+  async endpoint(cluster: InProcessCluster) {
+    for (const name of ["orders", "other"]) await cluster.apply(name);
+    for (const name of ["orders", "other"]) await cluster.available(name);
+    const { status } = (await cluster.get("orders"))!;
+    const had = await cluster.secret("orders");
+    cluster.changes = [];
+    await cluster.backend.move(await cluster.database("orders"));
+    await cluster.until("the new endpoint", async () => {
+      const endpoint = (await cluster.get("orders"))?.status?.endpoint;
       return endpoint !== undefined && endpoint !== status?.endpoint;
     });
-    const moved = await stage.ready("orders");
-    await stage.until("the Secret's address", async () => {
-      const { host, port } = await stage.secret("orders-connection");
+    const moved = await cluster.available("orders");
+    await cluster.until("the Secret's address", async () => {
+      const { host, port } = await cluster.secret("orders");
       return `${host}:${port}` === moved.status?.endpoint;
     });
-    const has = await stage.secret("orders-connection");
+    const has = await cluster.secret("orders");
     const { host: _host, port: _port, uri: _uri, ...kept } = has;
     const { host: _was, port: _at, uri: _by, ...keptBefore } = had;
     assertEquals(kept, keptBefore);
-    assertEquals(has["uri"]!.includes(`@${moved.status?.endpoint}/`), true, "the URI has it too");
-    assertEquals(await stage.logsIn("orders"), true);
+    assertEquals(
+      has["uri"]!.includes(`@${moved.status?.endpoint}/`),
+      true,
+      "the URI should have the new endpoint",
+    );
+    assertEquals(await cluster.logsIn("orders"), true);
     assertEquals(moved.status?.providerId, status?.providerId);
-    await stage.quiet();
-    assertEquals(stage.changes, []);
+    await cluster.assertIdle();
+    assertEquals(cluster.changes, []);
 
-    await stage.ready("other");
-    const other = await stage.database("other");
-    await stage.ground.drop(await stage.database("orders"));
-    await stage.remove("orders");
-    await stage.gone("orders");
-    assertEquals(await stage.databases(), [other]);
-    assertEquals(await stage.condition("other", "Ready"), "True/Available");
-    assertEquals(await stage.logsIn("other"), true);
-    await stage.remove("other");
-    await stage.gone("other");
-    assertEquals(await stage.databases(), []);
-  });
+    await cluster.available("other");
+    const other = await cluster.database("other");
+    await cluster.backend.drop(await cluster.database("orders"));
+    await cluster.delete("orders");
+    assertEquals(await cluster.databases(), [other]);
+    assertEquals(await cluster.condition("other", "Ready"), "True/Available");
+    assertEquals(await cluster.logsIn("other"), true);
+    await cluster.delete("other");
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("A3: an account that shows nothing any more makes nothing and lets nothing go; what comes back goes on, and what was to be deleted is", async (stage) => {
-    const names = ["a", "b", "c", "d", "e"]; // more than three that are gone at once are not believed (rule 12)
-    await stage.ground.backUp();
-    for (const name of names) await stage.create(name);
+  /** Nothing is recreated or released while all databases are missing. */
+  async massAbsence(cluster: InProcessCluster) {
+    const names = ["a", "b", "c", "d", "e"]; // The circuit breaker opens above three missing databases.
+    await cluster.backend.backUp?.();
+    for (const name of names) await cluster.apply(name);
     const ids = new Map<string, string | undefined>();
-    for (const name of names) ids.set(name, (await stage.ready(name)).status?.providerId);
-    const databases = await stage.databases();
-    stage.changes = [];
-    const undo = await stage.ground.restore();
+    for (const name of names) ids.set(name, (await cluster.available(name)).status?.providerId);
+    const databases = await cluster.databases();
+    cluster.changes = [];
+    const undo = await cluster.backend.restore();
     try {
-      for (const name of names) await stage.says(name, "MassAbsence");
-      await stage.remove("e");
-      await stage.quiet();
+      for (const name of names) await cluster.syncReason(name, "MassAbsence");
+      await cluster.delete("e", { wait: false });
+      await cluster.assertIdle();
       for (const name of names) {
-        const { metadata, status } = (await stage.get(name))!;
+        const { metadata, status } = (await cluster.get(name))!;
         assertEquals([metadata.finalizers, status?.providerId], [[FINALIZER], ids.get(name)]);
       }
-      assertEquals([await stage.databases(), stage.changes], [[], []]);
+      assertEquals([await cluster.databases(), cluster.changes], [[], []]);
     } finally {
       await undo();
     }
-    await stage.gone("e");
+    await cluster.gone("e");
     for (const name of names.slice(0, -1)) {
-      assertEquals((await stage.ready(name)).status?.providerId, ids.get(name));
+      assertEquals((await cluster.available(name)).status?.providerId, ids.get(name));
     }
-    assertEquals(stage.changes, ["delete"]);
-    assertEquals(await stage.databases(), databases.filter(({ id }) => id !== ids.get("e")));
-    for (const name of names.slice(0, -1)) assertEquals(await stage.logsIn(name), true);
-    for (const name of names.slice(0, -1)) await stage.remove(name);
-    for (const name of names.slice(0, -1)) await stage.gone(name);
-    assertEquals(await stage.databases(), []);
-  });
+    assertEquals(cluster.changes, ["delete"]);
+    assertEquals(await cluster.databases(), databases.filter(({ id }) => id !== ids.get("e")));
+    for (const name of names.slice(0, -1)) assertEquals(await cluster.logsIn(name), true);
+    for (const name of names.slice(0, -1)) await cluster.delete(name, { wait: false });
+    for (const name of names.slice(0, -1)) await cluster.gone(name);
+    assertEquals(await cluster.databases(), []);
+  },
 
-  test("D7: a final snapshot is taken before the database goes, or nothing goes, and it is said", async (stage) => {
-    await stage.create("orders", { deletionPolicy: "Snapshot" });
-    const { status } = await stage.ready("orders");
-    stage.changes = [];
-    await stage.remove("orders");
-    if (!stage.ground.snapshots) {
-      await stage.says("orders", "SnapshotUnsupported");
-      await stage.quiet();
-      assertEquals((await stage.databases()).map(({ id }) => id), [status!.providerId!]);
-      assertEquals(await stage.logsIn("orders"), true);
-      await stage.edit("orders", { deletionPolicy: "Delete" });
+  /** The Snapshot policy blocks deletion if snapshots are unsupported. */
+  async snapshot(cluster: InProcessCluster) {
+    await cluster.apply("orders", { deletionPolicy: "Snapshot" });
+    const { status } = await cluster.available("orders");
+    cluster.changes = [];
+    await cluster.delete("orders", { wait: false });
+    if (!cluster.backend.snapshots) {
+      await cluster.syncReason("orders", "SnapshotUnsupported");
+      await cluster.assertIdle();
+      assertEquals((await cluster.databases()).map(({ id }) => id), [status!.providerId!]);
+      assertEquals(await cluster.logsIn("orders"), true);
+      await cluster.edit("orders", { deletionPolicy: "Delete" });
     }
-    await stage.gone("orders");
-    assertEquals(await stage.databases(), []);
-  });
+    await cluster.gone("orders");
+    assertEquals(await cluster.databases(), []);
+  },
 
-  if (!upgrades) return;
-  test("R3: a newer minor version is in step: shown, never taken back, and the rest stays managed", async (stage) => {
-    await stage.create("orders");
-    const { status } = await stage.ready("orders");
-    const before = await stage.database("orders");
-    stage.changes = [];
-    await stage.ground.upgrade!(before);
-    await stage.until("the newer version", async () => {
-      const { observed } = (await stage.get("orders"))!.status!;
+  /** A minor upgrade outside the operator is accepted. */
+  async upgrade(cluster: InProcessCluster) {
+    await cluster.apply("orders");
+    const { status } = await cluster.available("orders");
+    const before = await cluster.database("orders");
+    cluster.changes = [];
+    await cluster.backend.upgrade!(before);
+    await cluster.until("the newer version", async () => {
+      const { observed } = (await cluster.get("orders"))!.status!;
       return observed?.version !== undefined && observed.version !== status?.observed?.version;
     });
-    await stage.ready("orders");
-    await stage.quiet();
-    assertEquals(stage.changes, []);
-    const { version } = await stage.database("orders");
+    await cluster.available("orders");
+    await cluster.assertIdle();
+    assertEquals(cluster.changes, []);
+    const { version } = await cluster.database("orders");
     const [major, minor] = version.split(".");
     const [majorBefore, minorBefore] = before.version.split(".");
     assert(major === majorBefore && Number(minor) > Number(minorBefore), `${before.version}, ${version}`);
-    await stage.edit("orders", { sizeGb: 40 });
-    await stage.until("40 GiB", async () => (await stage.database("orders")).sizeGb === 40);
-    await stage.ready("orders");
-    assertEquals((await stage.database("orders")).version, version);
-    assertEquals(stage.changes, ["modify sizeGb"]);
-    assertEquals(await stage.logsIn("orders"), true);
-    await stage.remove("orders");
-    await stage.gone("orders");
-    assertEquals(await stage.databases(), []);
-  });
-}
+    await cluster.edit("orders", { sizeGb: 40 });
+    await cluster.until("40 GiB", async () => (await cluster.database("orders")).sizeGb === 40);
+    await cluster.available("orders");
+    assertEquals((await cluster.database("orders")).version, version);
+    assertEquals(cluster.changes, ["modify sizeGb"]);
+    assertEquals(await cluster.logsIn("orders"), true);
+    await cluster.delete("orders");
+    assertEquals(await cluster.databases(), []);
+  },
+};

@@ -1,51 +1,47 @@
-import { type ContractStage, providerContract } from "../../contract/provider/suite.ts";
 import { createTransport } from "../../../src/providers/transport.ts";
-import { serveProxy } from "./proxy.ts";
-import { emptyRds, providerAt, USUAL_TIMING } from "./support.ts";
+import { type ContractFixture, providerContract } from "../../contract/provider/suite.ts";
+import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
+import { emptyRds, providerAt } from "./support.ts";
 
-// One transport for all: its connections outlive a test, which the sanitizers would not like of a new one each time.
 const transport = createTransport();
+const HOUR = 3_600;
 
-async function stage(): Promise<ContractStage> {
+async function setUp(): Promise<ContractFixture> {
   const server = await emptyRds();
-  // So long that what comes meanwhile comes in time on a busy machine too.
-  await server.timing({ create: 1.5, begin: 0.5, modify: 1, optimise: 0.1, delete: 0.5 });
-  const proxy = serveProxy(server.url);
-  let tell = () => {};
-  let verb = "";
+  // Operations finish only when the suite advances the clock.
+  await server.timing({ create: HOUR, begin: HOUR, modify: HOUR, optimize: 0, delete: HOUR });
+  const proxy = new FaultProxy(server.port, awsProtocol);
+  let onSend = () => {};
+  let stalled = false;
+  let isRead = false;
   const provider = providerAt(proxy.url, {
     onRequest: (of, _action, mutates) => {
-      verb = of;
-      if (mutates) tell();
+      isRead = of === "get" || of === "list" || of === "info";
+      if (mutates) onSend();
     },
-    fetch: (url, init) => {
-      const headers = { ...(init.headers as Record<string, string>), "x-test-verb": verb };
-      return transport.mutate(url, { ...init, headers });
-    },
+    // The proxy cannot onSend a `get` from the read before a mutation, so reads stall here.
+    fetch: (url, init) => stalled && isRead ? new Promise(() => {}) : transport.mutate(url, init),
   });
   return {
     provider,
     versions: { first: "16.4", next: "17.2" },
     oddTag: "a=b c-d/é:41+@_",
     passwords: ["Ab3-_q'\\$%&~x1", "second-Password-0123456789"],
-    mutations: () => proxy.asked.filter(({ mutates }) => mutates).length,
-    slow: (ms) => {
-      proxy.delayMs = ms;
-      // What a mutating verb reads first stays quick, or it would be given up before anything was sent.
-      proxy.delays = ({ mutates, verb }) => mutates || verb === "get" || verb === "list" || verb === "info";
+    mutations: () => proxy.requests.filter(({ mutates }) => mutates).length,
+    advance: () => server.advance(HOUR),
+    stall: () => {
+      stalled = true;
+      proxy.stall = ({ mutates }) => mutates;
     },
     onSend: (fn) => {
-      tell = fn;
+      onSend = fn;
     },
     logsIn: async ({ id }, password) => {
       const instance = (await server.instances()).find(({ resourceId }) => resourceId === id);
       return instance?.password === password;
     },
-    async close() {
-      await proxy.close();
-      await server.timing(USUAL_TIMING);
-    },
+    close: () => proxy.close(),
   };
 }
 
-providerContract("aws-rds", stage);
+providerContract("aws-rds", setUp);

@@ -6,12 +6,12 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
-import { concurrently, TestCluster } from "../providers/cluster.ts";
-import { SECRETS } from "../providers/stage.ts";
+import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
+import { waitFor } from "../../support/provider_calls.ts";
+import { concurrently, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { kubeBinaries } from "../support/kube.ts";
 import { installAwsCli, type RdsInstance, type RdsServer } from "../support/rds.ts";
-import { serveProxy } from "./proxy.ts";
-import { emptyRds, eventually, KEYS, REGION } from "./support.ts";
+import { emptyRds, KEYS, REGION } from "./support.ts";
 
 /** Calls RDS as an administrator, bypassing the operator. */
 class Administrator {
@@ -30,7 +30,7 @@ class Administrator {
 
   /** Waits for the instance with this resource ID or identifier to be available. */
   available(key: string): Promise<RdsInstance> {
-    return eventually(
+    return waitFor(
       `${key} to be available`,
       async () =>
         (await this.server.instances()).find((i) =>
@@ -77,7 +77,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
   await installAwsCli(bin);
   await Deno.symlink((await kubeBinaries())["kubectl"]!, `${bin}/kubectl`);
   const server = await emptyRds();
-  const proxy = cleanup.adopt(serveProxy(server.url), (proxy) => proxy.close());
+  const proxy = cleanup.adopt(new FaultProxy(server.port, awsProtocol), (proxy) => proxy.close());
   const parameters = { region: REGION, endpointUrl: proxy.url, effectBoundSeconds: "2", readLagSeconds: "0" };
   const cluster = cleanup.use(await TestCluster.start({ provider: "aws-rds", parameters }, KEYS));
   const admin = new Administrator(server);
@@ -124,7 +124,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
       const { resourceId, identifier } = await create("plain");
       await cluster.delete("plain");
       assertEquals((await server.snapshots()).filter((s) => s.resourceId === resourceId).length, 1);
-      const sent = proxy.asked.find(({ action, parameters }) =>
+      const sent = proxy.requests.find(({ action, parameters }) =>
         action === "DeleteDBInstance" && parameters.get("DBInstanceIdentifier") === identifier
       );
       assertEquals(sent?.parameters.get("DeleteAutomatedBackups"), "false");

@@ -1,22 +1,22 @@
-"""An RDS for tests: moto's, with what moto leaves out.
+"""An RDS emulator for tests. It extends moto with:
 
-- Time: creating, changing and deleting take as long as RDS_TIMING says (JSON, seconds by state). After a change is
-  accepted an instance stays "available" for a moment with PendingModifiedValues, as the real one does.
-- Validation: sizes, versions, tags, passwords, identifiers, states.
-- A resource id of its own for each instance; no endpoint and no creation time before it is made.
-- Versions by prefix (16 gives the newest 16), storage that grows by a tenth at least and is optimised afterwards.
+- Operations that take time (RDS_TIMING: JSON, in seconds). As on AWS, an instance briefly stays "available" with
+  PendingModifiedValues after a change is accepted.
+- Validation of sizes, versions, tags, passwords and states.
+- Unique resource ids, and no endpoint or creation time until provisioning finishes.
+- Version prefixes (16 selects the newest 16.x), a minimum resize of 10%, and storage optimization.
 
-Not known of the real one, and the strict way here: an instance cannot be deleted while it is made or changed, and not changed
-while an immediate change has not begun.
+It may be stricter than AWS: it rejects deletes and changes while another operation is in progress.
 
-Prints one line of JSON when it serves: the ports of the API and of an admin API, both on loopback, chosen by the system.
+On startup it prints the ports of the AWS API and of this admin API:
 
-  GET  /instances                     what nobody can ask the real one: passwords too
-  GET  /snapshots                     manual ones
-  POST /set {identifier, ...}         sets attributes, as status, allocated_storage, engine_version, deletion_protection, address
-  POST /vanish {identifier}           an instance is gone at once, as behind the operator's back
-  POST /clear                         as it began
-  POST /timing {create, modify, ...}  seconds
+  GET  /instances                     lists instances, including passwords
+  GET  /snapshots                     lists manual snapshots
+  POST /set {identifier, ...}         sets moto attributes, or the endpoint's address
+  POST /vanish {identifier}           removes an instance immediately
+  POST /clear                         removes all instances and snapshots
+  POST /timing {create, modify, ...}  sets operation times
+  POST /advance {seconds}             moves the clock forward
 """
 import copy
 import json
@@ -32,8 +32,9 @@ from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_ba
 from moto.rds.exceptions import RDSClientError
 from werkzeug.serving import make_server
 
-TIMING = {"create": 0.3, "modify": 0.3, "begin": 0.08, "optimise": 0.1, "delete": 0.3}
+TIMING = {"create": 0.3, "modify": 0.3, "begin": 0.08, "optimize": 0.1, "delete": 0.3}
 TIMING.update(json.loads(os.environ.get("RDS_TIMING", "{}")))
+CLOCK = {"offset": 0}
 LOCK = threading.RLock()
 VERSIONS = {
     "postgres": ["14.12", "15.7", "16.3", "16.4", "17.2", "18.1"],
@@ -67,15 +68,15 @@ def refuse(code, message):
 
 
 def later(instance, seconds, then):
-    instance._due = (time.monotonic() + seconds, then)
+    instance._due = (time.monotonic() + CLOCK["offset"] + seconds, then)
 
 
 def tick(backend):
-    """Does what is due; each step may set the next."""
+    """Runs the state transitions that are due."""
     for instance in list(backend.databases.values()):
         while True:
             due, then = getattr(instance, "_due", (None, None))
-            if due is None or time.monotonic() < due:
+            if due is None or time.monotonic() + CLOCK["offset"] < due:
                 break
             instance._due = (None, None)
             then(instance)
@@ -146,7 +147,7 @@ def create(self, kw):
                 refuse("InvalidParameterValue", "Invalid DB Instance class")
             if kw.get("manage_master_user_password"):
                 if kw.get("master_user_password"):
-                    refuse("InvalidParameterCombination", "ManageMasterUserPassword goes without MasterUserPassword")
+                    refuse("InvalidParameterCombination", "ManageMasterUserPassword cannot be used with MasterUserPassword")
             elif not kw.get("master_user_password"):
                 refuse("InvalidParameterValue", "The parameter MasterUserPassword must be provided")
             else:
@@ -219,20 +220,20 @@ def modify(self, db_instance_identifier, db_kwargs):
             if value is not None and value != instance.__dict__.get(f"_{attribute}", instance.__dict__.get(attribute)):
                 wanted[attribute] = value
         at_once = bool(kw.get("apply_immediately"))
-        answer = moto_modify(self, identifier, kw)
+        result = moto_modify(self, identifier, kw)
         if not wanted:
-            return answer
+            return result
         shown = {PENDING[a]: ("****" if a == "master_user_password" else v) for a, v in wanted.items()}
         if not at_once and set(wanted) != {"master_user_password"}:
             instance.pending_modified_values = {**(instance.pending_modified_values or {}), **shown}
-            return answer
+            return result
         instance.pending_modified_values = shown
         instance._changing = True
-        words = {"engine_version": "upgrading", "allocated_storage": "modifying", "db_instance_class": "modifying"}
-        word = next((words[a] for a in words if a in wanted), "resetting-master-credentials")
+        statuses = {"engine_version": "upgrading", "allocated_storage": "modifying", "db_instance_class": "modifying"}
+        status = next((statuses[a] for a in statuses if a in wanted), "resetting-master-credentials")
 
         def begin(instance):
-            instance.status = word
+            instance.status = status
             later(instance, TIMING["modify"], done)
 
         def done(instance):
@@ -243,10 +244,10 @@ def modify(self, db_instance_identifier, db_kwargs):
             instance.status = "available"
             if "allocated_storage" in wanted:
                 instance.status = "storage-optimization"
-                later(instance, TIMING["optimise"], lambda i: setattr(i, "status", "available"))
+                later(instance, TIMING["optimize"], lambda i: setattr(i, "status", "available"))
 
         later(instance, TIMING["begin"], begin)
-        return answer
+        return result
 
 
 def delete(
@@ -277,7 +278,7 @@ def delete(
             allowed = CHANGEABLE if snapshot else DELETABLE
             if instance.status not in allowed and (snapshot or not instance.status.startswith("incompatible-")):
                 refuse("InvalidDBInstanceState", f"Instance {identifier} is currently {instance.status}")
-        answer = moto_delete(self, identifier, snapshot, skip_final_snapshot, delete_automated_backups)
+        result = moto_delete(self, identifier, snapshot, skip_final_snapshot, delete_automated_backups)
         instance.status = "deleting"
         self.databases[identifier] = instance  # moto drops it at once
         if snapshot:
@@ -289,7 +290,7 @@ def delete(
                 self.database_snapshots[snapshot].status = "available"
 
         later(instance, TIMING["delete"], gone)
-        return answer
+        return result
 
 
 def snapshots(self, *args, **kwargs):
@@ -366,6 +367,7 @@ class Admin(BaseHTTPRequestHandler):
                     {
                         "identifier": i.db_instance_identifier,
                         "resourceId": i.dbi_resource_id,
+                        "region": backend.region_name,
                         "status": i.status,
                         "engineVersion": i.engine_version,
                         "allocatedStorage": i.allocated_storage,
@@ -385,6 +387,8 @@ class Admin(BaseHTTPRequestHandler):
         with LOCK:
             if self.path == "/timing":
                 TIMING.update(body)
+            elif self.path == "/advance":
+                CLOCK["offset"] += body["seconds"]
             elif self.path == "/clear":
                 for backend in backends():
                     backend.databases.clear()
@@ -400,8 +404,8 @@ class Admin(BaseHTTPRequestHandler):
         self.reply(200, {})
 
 
-def loud(service):
-    """A fault of this server is told in its log."""
+def logging_app(service):
+    """Creates a moto app that logs its exceptions."""
     app = create_backend_app(service)
     app.config["PROPAGATE_EXCEPTIONS"] = True
     return app
@@ -410,6 +414,6 @@ def loud(service):
 if __name__ == "__main__":
     admin = ThreadingHTTPServer(("127.0.0.1", 0), Admin)
     threading.Thread(target=admin.serve_forever, daemon=True).start()
-    server = make_server("127.0.0.1", 0, DomainDispatcherApplication(loud), threaded=True)
+    server = make_server("127.0.0.1", 0, DomainDispatcherApplication(logging_app), threaded=True)
     print("READY " + json.dumps({"api": server.server_port, "admin": admin.server_port}), flush=True)
     server.serve_forever()

@@ -1,9 +1,10 @@
 /**
- * An RDS of this machine for tests: `tests/e2e/rds/server.py` on moto, in a virtual environment of Python that is made
- * on first use (about a minute, 300 MB) under the user's cache folder. Ended by pid.
+ * Starts the moto-based RDS emulator in `tests/e2e/rds/server.py`. The first use installs moto into the
+ * user's cache folder.
  *
  * @module
  */
+import { delay } from "@std/async";
 import { backgroundPid, endBackground, guard, must, run, startBackground } from "./process.ts";
 
 const MOTO = "5.2.5";
@@ -11,10 +12,11 @@ const AWS_CLI = "1.45.11";
 const INSTALL_MS = 600_000;
 const START_MS = 180_000;
 
-/** An instance as the server knows it. */
+/** The emulator's internal view of an instance. */
 export interface RdsInstance {
   readonly identifier: string;
   readonly resourceId: string;
+  readonly region: string;
   readonly status: string;
   readonly engineVersion: string;
   readonly allocatedStorage: number;
@@ -27,21 +29,23 @@ export interface RdsInstance {
 
 /** A running server. */
 export interface RdsServer {
-  /** Of the APIs of RDS and STS. */
+  /** The endpoint of both RDS and STS. */
   readonly url: string;
   readonly port: number;
-  /** All instances, of every region. */
-  instances(): Promise<RdsInstance[]>;
+  /** Returns the instances of one region or, by default, of all regions. */
+  instances(region?: string): Promise<RdsInstance[]>;
   /** Manual snapshots. */
   snapshots(): Promise<{ readonly name: string; readonly resourceId: string; readonly status: string }[]>;
-  /** Sets attributes of an instance, by moto's names, as if somebody or RDS itself had. */
+  /** Sets moto attributes of an instance, to simulate a change outside the operator. */
   set(identifier: string, attributes: Readonly<Record<string, unknown>>): Promise<void>;
-  /** An instance is gone at once. */
+  /** Removes an instance immediately. */
   vanish(identifier: string): Promise<void>;
-  /** Nothing is there any more. */
+  /** Removes all instances and snapshots. */
   clear(): Promise<void>;
-  /** Seconds that operations take: create, modify, begin, optimise, delete. */
+  /** Sets operation times in seconds. The keys are create, begin, modify, optimize and delete. */
   timing(seconds: Readonly<Record<string, number>>): Promise<void>;
+  /** Moves the emulator's clock forward. */
+  advance(seconds: number): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -56,30 +60,34 @@ export async function startRds(timing: Readonly<Record<string, number>> = {}): P
       dir,
       command: "env",
       args: [
-        "PYTHONDONTWRITEBYTECODE=1",
+        "PYTHONDONTWRITEBYTECODE=", // Cached bytecode makes later starts much faster.
         `RDS_TIMING=${JSON.stringify(timing)}`,
         python,
         new URL("../rds/server.py", import.meta.url).pathname,
       ],
     });
     const { api, admin } = await ready(dir);
-    const ask = async <T>(path: string, body?: unknown): Promise<T> => {
+    const request = async <T>(path: string, body?: unknown): Promise<T> => {
       const response = await fetch(`http://127.0.0.1:${admin}${path}`, {
         signal: AbortSignal.timeout(10_000),
         ...(body === undefined ? {} : { method: "POST", body: JSON.stringify(body) }),
       });
-      if (!response.ok) throw new Error(`Asking the test's RDS for ${path}: HTTP status ${response.status}`);
+      if (!response.ok) throw new Error(`The RDS emulator returned HTTP ${response.status} for ${path}`);
       return await response.json();
     };
     return {
       url: `http://127.0.0.1:${api}`,
       port: api,
-      instances: () => ask("/instances"),
-      snapshots: () => ask("/snapshots"),
-      set: (identifier, attributes) => ask("/set", { identifier, ...attributes }),
-      vanish: (identifier) => ask("/vanish", { identifier }),
-      clear: () => ask("/clear", {}),
-      timing: (seconds) => ask("/timing", seconds),
+      instances: async (region) =>
+        (await request<RdsInstance[]>("/instances")).filter((i) =>
+          region === undefined || i.region === region
+        ),
+      advance: (seconds) => request("/advance", { seconds }),
+      snapshots: () => request("/snapshots"),
+      set: (identifier, attributes) => request("/set", { identifier, ...attributes }),
+      vanish: (identifier) => request("/vanish", { identifier }),
+      clear: () => request("/clear", {}),
+      timing: (seconds) => request("/timing", seconds),
       async stop() {
         await endBackground(dir, "rds");
         await Deno.remove(dir, { recursive: true });
@@ -100,9 +108,9 @@ async function ready(dir: string): Promise<{ readonly api: number; readonly admi
     if (line !== undefined) return JSON.parse(line.slice("READY ".length));
     const ended = await backgroundPid(dir, "rds").then((pid) => pid === undefined || /Traceback/.test(text));
     if (ended || performance.now() > end) {
-      throw new Error(`Starting the test's RDS failed: ${text.slice(-1_000) || "it said nothing"}`);
+      throw new Error(`The RDS emulator failed to start: ${text.slice(-1_000) || "no output"}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await delay(50);
   }
 }
 
@@ -126,10 +134,10 @@ async function pythonWith(name: string, wanted: string, extras = ""): Promise<st
   };
   if (await works(target)) return `${target}/bin/python`;
   await Deno.mkdir(parent, { recursive: true });
-  // Made beside and moved: whoever finds it there finds it whole.
-  const made = await Deno.makeTempDir({ dir: parent, prefix: `${name}-` });
+  // Install into a temporary folder, so that concurrent tests never see a partial installation.
+  const temporary = await Deno.makeTempDir({ dir: parent, prefix: `${name}-` });
   try {
-    await must("python3", ["-m", "venv", made], { timeoutMs: INSTALL_MS });
+    await must("python3", ["-m", "venv", temporary], { timeoutMs: INSTALL_MS });
     const pip = [
       "-m",
       "pip",
@@ -139,12 +147,12 @@ async function pythonWith(name: string, wanted: string, extras = ""): Promise<st
       "--disable-pip-version-check",
       `${name}${extras}==${wanted}`,
     ];
-    await must(`${made}/bin/python`, pip, { timeoutMs: INSTALL_MS });
-    await Deno.rename(made, target).catch(async (error: unknown) => {
-      if (!await works(target)) throw error; // else another was quicker
+    await must(`${temporary}/bin/python`, pip, { timeoutMs: INSTALL_MS });
+    await Deno.rename(temporary, target).catch(async (error: unknown) => {
+      if (!await works(target)) throw error; // Another process may have finished first.
     });
   } finally {
-    await Deno.remove(made, { recursive: true }).catch((error: unknown) => {
+    await Deno.remove(temporary, { recursive: true }).catch((error: unknown) => {
       if (!(error instanceof Deno.errors.NotFound)) throw error; // it was moved
     });
   }

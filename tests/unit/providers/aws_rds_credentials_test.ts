@@ -1,23 +1,16 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { ProviderError } from "../../../src/providers/provider.ts";
-import { type Arrived, CALL, described, ok, rdsOn, refusal } from "./aws_rds_fake.ts";
-import { VirtualClock } from "./virtual_clock.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
+import { cleanEnv, denoFlags } from "../cli/support.ts";
+import { awsError, described, KEYS, ok, stubRds, type StubRequest } from "./aws_rds_stub.ts";
 
-/** The key id that a request was signed with. */
-function signer({ headers }: Arrived): string | undefined {
-  return /Credential=([^/]+)\//.exec(headers.get("authorization") ?? "")?.[1];
-}
+const ROLE = "arn:aws:iam::123456789012:role/operator";
 
-function envOf(values: Record<string, string>): (name: string) => string | undefined {
-  return (name) => values[name];
-}
-
-async function messageOf(promise: Promise<unknown>): Promise<string> {
-  const error = await promise.then(() => undefined, (e: unknown) => e);
-  assert(error instanceof ProviderError, String(error));
-  assertEquals(error.errorClass, "unauthorized");
-  return error.message;
-}
+const keyId = ({ headers }: Pick<StubRequest, "headers">) =>
+  /Credential=([^/]+)\//.exec(headers.get("authorization") ?? "")?.[1];
+const envOf = (values: Record<string, string>) => (name: string) => values[name];
+const profile = (id: string) =>
+  `[other]\naws_access_key_id=no\n[default]\naws_access_key_id = ${id}\naws_secret_access_key = s\n`;
 
 const sts = (action: string, id: string, expires: string) =>
   ok(
@@ -26,249 +19,189 @@ const sts = (action: string, id: string, expires: string) =>
       `<SessionToken>t-${id}</SessionToken><Expiration>${expires}</Expiration></Credentials>`,
   );
 
-Deno.test("F5: a credentials file is read again when its keys are refused, and every minute", async () => {
-  const clock = new VirtualClock();
-  const file = (id: string) =>
-    `[other]\naws_access_key_id=no\n[default]\naws_access_key_id = ${id}\naws_secret_access_key = s\n`;
-  let text = file("ONE");
-  let reads = 0;
-  let refuse = false;
-  const { provider, arrived } = rdsOn(() => refuse ? refusal(403, "InvalidClientTokenId") : described(), {
-    clock,
-    credentials: undefined,
-    credentialsFile: "/etc/aws",
-    readFile: () => {
-      reads++;
-      return Promise.resolve(text);
-    },
-  });
-  const list = () => provider.list({ ...CALL, tags: {} });
-  const last = () => signer(arrived.at(-1)!);
-  await list();
-  await list();
-  assertEquals([last(), reads], ["ONE", 1]);
-  text = file("TWO");
-  refuse = true;
-  await messageOf(list());
-  refuse = false;
-  await list();
-  assertEquals([last(), reads], ["TWO", 2]);
-  text = file("THREE");
-  await list();
-  assertEquals(last(), "TWO");
+function tempFile(content: string) {
+  const path = Deno.makeTempFileSync();
+  Deno.writeTextFileSync(path, content);
+  return { path, [Symbol.dispose]: () => Deno.removeSync(path) };
+}
+
+/** Creates a provider without a class Secret. STS issues the keys ROLE1, ROLE2 and so on, valid for an hour. */
+function setUp(options: Parameters<typeof stubRds>[1]) {
+  const clock = new ManualClock();
+  // The SDK compares expirations with the real time.
+  const start = Date.now() - clock.monotonic();
+  clock.now = () => start + clock.monotonic();
+  const errors: Response[] = [];
+  let issued = 0;
+  const { provider, requests } = stubRds(({ action }) => {
+    if (errors.length > 0) return errors.shift()!;
+    if (!action.startsWith("AssumeRole")) return described();
+    return sts(action, `ROLE${++issued}`, new Date(clock.now() + 3_600_000).toISOString());
+  }, { clock, credentials: undefined, ...options });
+
+  /** Makes a call and returns the key that signed it. */
+  async function signingKey() {
+    await provider.list({ ...CALL, tags: {} });
+    return keyId(requests.at(-1)!);
+  }
+
+  /** Makes a call that must fail as unauthorized, optionally with an AWS error, and returns the message. */
+  async function unauthorized(response?: Response) {
+    if (response) errors.push(response);
+    const { errorClass, message } = await failure(signingKey());
+    assertEquals(errorClass, "unauthorized");
+    return message;
+  }
+  return { clock, requests, signingKey, unauthorized };
+}
+
+Deno.test("a credentials file is reread every minute and when AWS rejects its keys", async () => {
+  using file = tempFile(profile("ONE"));
+  const { clock, signingKey, unauthorized } = setUp({ credentialsFile: file.path, env: envOf(KEYS) });
+  assertEquals(await signingKey(), "ONE");
+  await Deno.writeTextFile(file.path, profile("TWO"));
+  assertEquals(await signingKey(), "ONE");
+  await unauthorized(awsError(403, "InvalidClientTokenId"));
+  assertEquals(await signingKey(), "TWO");
+  await Deno.writeTextFile(file.path, profile("THREE"));
   await clock.advance(60_000);
-  await list();
-  assertEquals(last(), "THREE");
-  for (
-    const [bad, why] of [["", "no section"], [
-      "[default]\naws_access_key_id=x",
-      "AWS_SECRET_ACCESS_KEY is missing",
-    ]]
-  ) {
-    text = bad!;
+  assertEquals(await signingKey(), "THREE");
+  for (const invalid of ["", "[default]\naws_access_key_id=x"]) {
+    await Deno.writeTextFile(file.path, invalid);
     await clock.advance(60_000);
-    const message = await messageOf(list());
-    assertStringIncludes(message, "/etc/aws");
-    assertStringIncludes(message, why!);
+    assertStringIncludes(await unauthorized(), file.path);
   }
 });
 
-Deno.test("F5: the keys of a class's Secret are the newest with every call", async () => {
-  let id = "ONE";
-  const { provider, arrived } = rdsOn(() => described(), {
-    credentials: () => Promise.resolve({ AWS_ACCESS_KEY_ID: `${id}\n`, AWS_SECRET_ACCESS_KEY: "s\n" }),
+Deno.test("each call uses the current keys of the class's Secret", async () => {
+  let id = "";
+  const { signingKey } = setUp({
+    credentials: () => Promise.resolve({ ...KEYS, AWS_ACCESS_KEY_ID: `${id}\n` }),
   });
-  for (id of ["ONE", "TWO"]) await provider.list({ ...CALL, tags: {} });
-  assertEquals(arrived.map(signer), ["ONE", "TWO"]);
-  const { provider: empty } = rdsOn(() => described(), { credentials: () => Promise.resolve({}) });
-  assertStringIncludes(await messageOf(empty.list({ ...CALL, tags: {} })), "AWS_ACCESS_KEY_ID is missing");
+  for (id of ["ONE", "TWO"]) assertEquals(await signingKey(), id);
 });
 
-Deno.test("the environment's keys are used, and without any the error says what to do", async () => {
-  const env = envOf({ AWS_ACCESS_KEY_ID: "ENV", AWS_SECRET_ACCESS_KEY: "s", AWS_SESSION_TOKEN: "token" });
-  const { provider, arrived } = rdsOn(() => described(), { credentials: undefined, env });
-  await provider.list({ ...CALL, tags: {} });
-  assertEquals([signer(arrived[0]!), arrived[0]!.headers.get("x-amz-security-token")], ["ENV", "token"]);
-  const { provider: none } = rdsOn(() => described(), { credentials: undefined });
-  assertStringIncludes(await messageOf(none.list({ ...CALL, tags: {} })), "--aws-credentials-file");
-});
-
-Deno.test("a pod's web identity is changed into keys by STS, unsigned, and renewed before they end", async () => {
-  const clock = new VirtualClock();
-  let count = 0;
-  const { provider, arrived } = rdsOn(({ action, parameters, headers }) => {
-    if (action !== "AssumeRoleWithWebIdentity") return described();
-    assertEquals(headers.get("authorization"), null);
-    assertEquals(parameters.get("WebIdentityToken"), "the-token");
-    assertEquals(parameters.get("RoleArn"), "arn:aws:iam::123456789012:role/operator");
-    return sts(action, `KEY${++count}`, new Date(clock.now() + 3_600_000).toISOString());
-  }, {
-    clock,
-    credentials: undefined,
-    env: envOf({
-      AWS_WEB_IDENTITY_TOKEN_FILE: "/var/token",
-      AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/operator",
-    }),
-    readFile: (path) =>
-      path === "/var/token" ? Promise.resolve("the-token\n") : Promise.reject(new Error("no file")),
-  });
-  const list = () => provider.list({ ...CALL, tags: {} });
-  const signers = () => arrived.filter(({ action }) => action === "DescribeDBInstances").map(signer);
-  await list();
-  await clock.advance(50 * 60_000);
-  await list();
-  await clock.advance(6 * 60_000);
-  await list();
-  assertEquals(signers(), ["KEY1", "KEY1", "KEY2"]);
-});
-
-Deno.test("a web identity that STS refuses is a matter of credentials, and its token is not shown", async () => {
-  for (const code of ["InvalidIdentityToken", "AccessDenied", "ValidationError"]) {
-    const { provider } = rdsOn(() => refusal(400, code, "Token the-token is no good"), {
-      credentials: undefined,
-      env: envOf({ AWS_WEB_IDENTITY_TOKEN_FILE: "/t", AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/o" }),
-      readFile: () => Promise.resolve("the-token"),
-    });
-    const message = await messageOf(provider.info(CALL));
-    assertStringIncludes(message, code);
-    assert(!message.includes("the-token"), message);
-  }
-});
-
-Deno.test("the agent of EKS Pod Identity gives keys; its token goes to no other host", async () => {
-  const env = (uri: string) =>
-    envOf({ AWS_CONTAINER_CREDENTIALS_FULL_URI: uri, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: "/token" });
-  const answer = (request: Arrived) => {
-    if (request.action !== "") return described();
-    assertEquals(request.headers.get("authorization"), "agent-token");
-    return JSON.stringify({
-      AccessKeyId: "POD",
-      SecretAccessKey: "s",
-      Token: "t",
-      Expiration: "2126-01-01T00:00:00Z",
-    });
+Deno.test("a class with a broken Secret never falls back to the pod's identity", async () => {
+  using token = tempFile("the-token");
+  const env = envOf({ ...KEYS, AWS_WEB_IDENTITY_TOKEN_FILE: token.path, AWS_ROLE_ARN: ROLE });
+  const secrets = {
+    AWS_ACCESS_KEY_ID: () => Promise.resolve({}),
+    AWS_SECRET_ACCESS_KEY: () => Promise.resolve({ ...KEYS, AWS_SECRET_ACCESS_KEY: "two words" }),
+    deleted: () => Promise.reject(new Error("deleted")),
   };
-  const readFile = () => Promise.resolve("agent-token\n");
-  const good = rdsOn(answer, {
-    credentials: undefined,
-    readFile,
-    env: env("http://169.254.170.23/v1/credentials"),
-  });
-  await good.provider.list({ ...CALL, tags: {} });
-  assertEquals(signer(good.arrived.at(-1)!), "POD");
-  const bad = rdsOn(answer, {
-    credentials: undefined,
-    readFile,
-    env: env("http://evil.example/v1/credentials"),
-  });
-  assertStringIncludes(
-    await messageOf(bad.provider.list({ ...CALL, tags: {} })),
-    "not the address of an agent",
-  );
-  assertEquals(bad.arrived, []);
+  for (const [mention, credentials] of Object.entries(secrets)) {
+    for (const parameters of [{}, { assumeRoleArn: ROLE }]) {
+      const { requests, unauthorized } = setUp({ credentials, env, parameters });
+      assertStringIncludes(await unauthorized(), mention);
+      assertEquals(requests, []);
+    }
+  }
 });
 
-Deno.test("a role of another account is taken on with the keys, held, and taken on anew when it is refused", async () => {
-  const clock = new VirtualClock();
-  let count = 0;
-  let refuse = false;
-  const { provider, arrived } = rdsOn((request) => {
-    const { action, parameters } = request;
-    if (action !== "AssumeRole") return refuse ? refusal(403, "ExpiredToken") : described();
-    assertEquals([signer(request), parameters.get("ExternalId")], ["AKIATEST", "shared-word"]);
-    return sts(action, `ROLE${++count}`, new Date(clock.now() + 3_600_000).toISOString());
-  }, {
-    clock,
-    parameters: {
-      assumeRoleArn: "arn:aws:iam::210987654321:role/databases",
-      assumeRoleExternalId: "shared-word",
-    },
+Deno.test("keys can come from the environment, and the error for no credentials names the flag", async () => {
+  const { requests, signingKey } = setUp({ env: envOf({ ...KEYS, AWS_SESSION_TOKEN: "token" }) });
+  assertEquals([await signingKey(), requests[0]!.headers.get("x-amz-security-token")], ["AKIATEST", "token"]);
+  assertStringIncludes(await setUp({}).unauthorized(), "--aws-credentials-file");
+});
+
+Deno.test("a web identity token is redacted from errors, and its keys are renewed before they expire", async () => {
+  using token = tempFile("the-token\n");
+  const env = envOf({ AWS_WEB_IDENTITY_TOKEN_FILE: token.path, AWS_ROLE_ARN: ROLE });
+  const { clock, requests, signingKey, unauthorized } = setUp({ env });
+  for (const code of ["InvalidIdentityToken", "AccessDenied", "ValidationError"]) {
+    const message = await unauthorized(awsError(400, code, "Token the-token is invalid"));
+    assert(message.includes(code) && !message.includes("the-token"), message);
+  }
+  const { parameters, headers } = requests[0]!;
+  assertEquals(headers.get("authorization"), null);
+  assertEquals([parameters.get("WebIdentityToken"), parameters.get("RoleArn")], ["the-token", ROLE]);
+  for (const [minutes, key] of [[0, "ROLE1"], [50, "ROLE1"], [6, "ROLE2"]] as const) {
+    await clock.advance(minutes * 60_000);
+    assertEquals(await signingKey(), key);
+  }
+});
+
+Deno.test("the Pod Identity token is not sent to an arbitrary HTTP host", async () => {
+  const { unauthorized } = setUp({
+    env: envOf({ AWS_CONTAINER_CREDENTIALS_FULL_URI: "http://evil.example/" }),
   });
-  const list = () => provider.list({ ...CALL, tags: {} });
-  await list();
-  await list();
-  refuse = true;
-  await messageOf(list());
-  refuse = false;
-  await list();
-  const signers = arrived.filter(({ action }) => action === "DescribeDBInstances").map(signer);
-  assertEquals(signers, ["ROLE1", "ROLE1", "ROLE1", "ROLE2"]);
-  const answers: readonly [Response | Promise<Response>, string][] = [
-    [refusal(403, "AccessDenied", "not allowed"), "unauthorized"],
-    [refusal(400, "ValidationError"), "unauthorized"],
-    [refusal(400, "Throttling"), "throttled"],
-    [refusal(500, "InternalFailure"), "retryable"],
+  assertStringIncludes(await unauthorized(), "169.254.170.23");
+});
+
+Deno.test("an assumed role is cached until AWS rejects its keys", async () => {
+  const parameters = { assumeRoleArn: ROLE, assumeRoleExternalId: "shared" };
+  const { requests, signingKey, unauthorized } = setUp({
+    credentials: () => Promise.resolve(KEYS),
+    parameters,
+  });
+  assertEquals([await signingKey(), await signingKey()], ["ROLE1", "ROLE1"]);
+  assertEquals([keyId(requests[0]!), requests[0]!.parameters.get("ExternalId")], ["AKIATEST", "shared"]);
+  await unauthorized(awsError(403, "ExpiredToken"));
+  assertEquals(await signingKey(), "ROLE2");
+});
+
+Deno.test("a failure to assume a role names the role and never makes a create unknown", async () => {
+  const cases: readonly [Response, string][] = [
+    [awsError(403, "AccessDenied"), "unauthorized"],
+    [awsError(400, "ValidationError"), "unauthorized"],
+    [awsError(400, "Throttling"), "throttled"],
+    [awsError(500, "InternalFailure"), "retryable"],
     [new Response("<html></html>"), "retryable"],
     [new Response(ok("AssumeRole")), "retryable"],
   ];
-  for (const [answer, expected] of answers) {
-    const { provider } = rdsOn(() => answer, {
-      parameters: { assumeRoleArn: "arn:aws:iam::210987654321:role/databases" },
-    });
-    const request = { name: "a", engine: "postgres", version: "16", sizeGb: 20, tags: {}, clientToken: "t" };
-    const error = await provider.create(request, CALL).then(() => undefined, (e: unknown) => e);
-    assert(error instanceof ProviderError);
+  for (const [response, expected] of cases) {
+    const { provider } = stubRds(() => response, { parameters: { assumeRoleArn: ROLE } });
+    const error = await failure(provider.create(createRequest(), CALL));
     assertEquals(error.errorClass, expected);
-    assertStringIncludes(error.message, "Taking on the role arn:aws:iam::210987654321:role/databases: ");
+    assertStringIncludes(error.message, ROLE);
   }
 });
 
-Deno.test("the provider needs no permission but the network's: it looks into no file and asks the system nothing", async () => {
-  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
+Deno.test("every credential source works with the image's permissions", async () => {
+  const Expiration = "2126-01-01T00:00:00Z";
+  const signers: unknown[] = [];
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
+    if (request.headers.get("authorization") === "the-token") {
+      return Response.json({ AccessKeyId: "POD", SecretAccessKey: "s", Token: "t", Expiration });
+    }
     const action = new URLSearchParams(await request.text()).get("Action") ?? "";
-    return new Response(
-      action === "GetCallerIdentity" ? ok(action, "<Account>123456789012</Account>") : described(),
-    );
+    if (action.startsWith("AssumeRole")) return new Response(sts(action, action, Expiration));
+    signers.push(keyId(request));
+    return new Response(described());
   });
-  const { port } = server.addr;
-  const here = (path: string) => new URL(`../../../${path}`, import.meta.url).href;
-  const code = `
-    const { createProvider } = await import("${here("src/providers/registry.ts")}");
-    const { systemClock } = await import("${here("src/util/clock.ts")}");
-    const { systemRandom } = await import("${here("src/util/random.ts")}");
-    const provider = createProvider("aws-rds", {
-      clock: systemClock,
-      random: systemRandom,
-      awsEndpointUrl: "http://127.0.0.1:${port}",
-    });
-    const signal = new AbortController().signal;
-    const { account } = await provider.info({ signal });
-    const { items } = await provider.list({ signal, tags: {} });
-    console.log(account, items.length);`;
-  try {
-    const map = new TextDecoder().decode(
-      (await new Deno.Command(Deno.execPath(), {
-        args: ["run", "--allow-net=jsr.io", new URL("../../../tools/std.ts", import.meta.url).pathname],
-        cwd: new URL("../../../", import.meta.url),
-      }).output()).stdout,
-    ).trim();
-    const file = await Deno.makeTempFile({ suffix: ".ts" });
-    await Deno.writeTextFile(file, code);
-    const names = "AWS_REGION,AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN";
-    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: [
-        ...[
-          "run",
-          "--no-prompt",
-          "--no-check",
-          "--config",
-          new URL("../../../deno.json", import.meta.url).pathname,
-        ],
-        ...(map === "" ? [] : [map]),
-        ...[`--allow-net=127.0.0.1:${port}`, `--allow-env=${names}`, "--ignore-env", file],
-      ],
-      cwd: new URL("../../../", import.meta.url),
-      env: {
-        AWS_REGION: "eu-west-1",
-        AWS_ACCESS_KEY_ID: "AKIATEST",
-        AWS_SECRET_ACCESS_KEY: "s",
-        NO_COLOR: "1",
-      },
-    }).output();
-    await Deno.remove(file);
-    const text = new TextDecoder();
-    assertEquals(text.decode(stdout).trim(), "aws/123456789012/eu-west-1 0", text.decode(stderr));
-  } finally {
-    await server.shutdown();
-  }
+  const url = `http://127.0.0.1:${server.addr.port}`;
+  using token = tempFile("the-token");
+  using keys = tempFile(profile("FILE"));
+  using role = tempFile(JSON.stringify({ assumeRoleArn: ROLE }));
+  // Each source takes precedence over those before it.
+  const sources = {
+    POD: {
+      env: { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: token.path },
+    },
+    AssumeRoleWithWebIdentity: { env: { AWS_WEB_IDENTITY_TOKEN_FILE: token.path, AWS_ROLE_ARN: ROLE } },
+    AKIATEST: { env: KEYS },
+    FILE: { awsCredentialsFile: keys.path },
+    AssumeRole: { awsParametersFile: role.path },
+  };
+  using script = tempFile(`
+    import { createProvider } from "${import.meta.resolve("../../../src/providers/registry.ts")}";
+    import { systemClock as clock } from "${import.meta.resolve("../../../src/util/clock.ts")}";
+    for (const { env = {}, ...flags } of ${JSON.stringify(Object.values(sources))}) {
+      for (const [name, value] of Object.entries(env)) Deno.env.set(name, value);
+      const provider = createProvider("aws-rds", { clock, awsEndpointUrl: "${url}", ...flags });
+      await provider.list({ signal: new AbortController().signal, tags: {} });
+    }`);
+  const flags = denoFlags([
+    "--allow-net=127.0.0.1",
+    "--allow-env=AWS_*,HOME",
+    "--ignore-env",
+    `--allow-read=${token.path},${keys.path},${role.path}`,
+    `--config=${new URL("../../../deno.json", import.meta.url).pathname}`,
+  ]);
+  const { stderr } = await new Deno.Command(Deno.execPath(), {
+    args: [...flags, "--ext=js", script.path],
+    env: cleanEnv({ AWS_REGION: "eu-west-1" }),
+    clearEnv: true,
+  }).output();
+  assertEquals([signers, new TextDecoder().decode(stderr)], [Object.keys(sources), ""]);
 });

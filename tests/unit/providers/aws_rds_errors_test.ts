@@ -1,16 +1,17 @@
-import { assert, assertEquals, assertInstanceOf } from "@std/assert";
 import fc from "fast-check";
+import { assert, assertEquals } from "@std/assert";
+import type { CallVerb } from "../../../src/providers/classify.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
-import { CALL, described, instance, KEYS, ok, rdsOn, refusal } from "./aws_rds_fake.ts";
-import { serveRaw } from "./raw_server.ts";
 import { createTransport } from "../../../src/providers/transport.ts";
-import { VirtualClock } from "./virtual_clock.ts";
-
-type Verb = "info" | "get" | "list" | "create" | "modify" | "delete";
+import { LONG } from "../../support/long.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
+import { awsError, described, instance, KEYS, ok, stubRds } from "./aws_rds_stub.ts";
+import { serveRaw } from "./raw_server.ts";
 
 const PASSWORD = "never-to-be-seen-0123456789";
 
-function call(provider: DatabaseProvider, verb: Verb, options = CALL): Promise<unknown> {
+function call(provider: DatabaseProvider, verb: CallVerb, options = CALL): Promise<unknown> {
   switch (verb) {
     case "info":
       return provider.info(options);
@@ -18,17 +19,8 @@ function call(provider: DatabaseProvider, verb: Verb, options = CALL): Promise<u
       return provider.get("db-AAAA", options);
     case "list":
       return provider.list({ ...options, tags: {} });
-    case "create": {
-      const request = {
-        name: "a",
-        engine: "postgres",
-        version: "16",
-        sizeGb: 20,
-        tags: {},
-        clientToken: "t-1",
-      };
-      return provider.create({ ...request, password: PASSWORD }, options);
-    }
+    case "create":
+      return provider.create(createRequest({ password: PASSWORD }), options);
     case "modify":
       return provider.modify("db-AAAA", { sizeGb: 30, password: PASSWORD }, options);
     case "delete":
@@ -36,34 +28,28 @@ function call(provider: DatabaseProvider, verb: Verb, options = CALL): Promise<u
   }
 }
 
-async function errorOf(promise: Promise<unknown>): Promise<ProviderError> {
-  const error = await promise.then(() => undefined, (e: unknown) => e);
-  assertInstanceOf(error, ProviderError);
-  return error;
-}
-
-/** A provider whose reads before a mutation are answered, and whose own request of each verb meets `answer`. */
-function meeting(
-  answer: () => Response | string | Promise<Response>,
-  options: Parameters<typeof rdsOn>[1] = {},
+/** Returns a function that makes a call and returns its error. The read before a mutation always succeeds. */
+function failingWith(
+  respond: () => Response | string | Promise<Response>,
+  options: Parameters<typeof stubRds>[1] = {},
 ) {
-  let verb: Verb = "info";
-  const { provider } = rdsOn((request) => {
+  let verb: CallVerb = "info";
+  const { provider } = stubRds((request) => {
     const before = request.action === "DescribeDBInstances" && (verb === "modify" || verb === "delete");
-    return before ? described(instance()) : answer();
+    return before ? described(instance()) : respond();
   }, options);
-  return (of: Verb, how = CALL) => {
+  return (of: CallVerb, how = CALL) => {
     verb = of;
-    return errorOf(call(provider, of, how));
+    return failure(call(provider, of, how));
   };
 }
 
-const MUTATIONS: readonly Verb[] = ["create", "modify", "delete"];
-const READS: readonly Verb[] = ["info", "get", "list"];
+const MUTATIONS: readonly CallVerb[] = ["create", "modify", "delete"];
+const READS: readonly CallVerb[] = ["info", "get", "list"];
 const ALL = [...READS, ...MUTATIONS];
 
-Deno.test("S6: what AWS answers is classified by its code first, then by its status", async () => {
-  const table: readonly [status: number, code: string, verbs: readonly Verb[], expected: string][] = [
+Deno.test("AWS errors are classified by code, then by HTTP status", async () => {
+  const table: readonly [status: number, code: string, verbs: readonly CallVerb[], expected: string][] = [
     [404, "DBInstanceNotFound", ["get", "modify", "delete"], "absent"],
     [404, "DBInstanceNotFoundFault", ["get"], "absent"],
     [404, "DBInstanceNotFound", ["list", "info", "create"], "retryable"],
@@ -89,16 +75,16 @@ Deno.test("S6: what AWS answers is classified by its code first, then by its sta
     [503, "ServiceUnavailable", MUTATIONS, "unknown"],
   ];
   for (const [status, code, verbs, expected] of table) {
-    const meet = meeting(() => refusal(status, code));
+    const errorOf = failingWith(() => awsError(status, code));
     for (const verb of verbs) {
-      const error = await meet(verb);
+      const error = await errorOf(verb);
       assertEquals(error.errorClass, expected, `${verb} ${status} ${code}: ${error.message}`);
       assertEquals(error.code, code.replace(/(Fault|Exception)$/, ""));
     }
   }
 });
 
-Deno.test("S6: a page of somebody else's is never taken for an answer, whatever its status", async () => {
+Deno.test("a response that is not from AWS never counts as success or absence", async () => {
   const pages: readonly [status: number, body: string, reads: string, mutations: string][] = [
     [200, "", "retryable", "unknown"],
     [200, "<html></html>", "retryable", "unknown"],
@@ -113,9 +99,9 @@ Deno.test("S6: a page of somebody else's is never taken for an answer, whatever 
     [503, "", "retryable", "unknown"],
   ];
   for (const [status, body, reads, mutations] of pages) {
-    const meet = meeting(() => new Response(body, { status }));
+    const errorOf = failingWith(() => new Response(body, { status }));
     for (const verb of ALL) {
-      const { errorClass, message } = await meet(verb);
+      const { errorClass, message } = await errorOf(verb);
       assertEquals(
         errorClass,
         MUTATIONS.includes(verb) ? mutations : reads,
@@ -123,19 +109,19 @@ Deno.test("S6: a page of somebody else's is never taken for an answer, whatever 
       );
     }
   }
-  // An answer of the right name that holds no list is no empty list.
-  const meet = meeting(() => ok("DescribeDBInstances"));
-  for (const verb of ["get", "list"] as const) assertEquals((await meet(verb)).errorClass, "retryable");
+  // A missing list must not be read as an empty list.
+  const errorOf = failingWith(() => ok("DescribeDBInstances"));
+  for (const verb of ["get", "list"] as const) assertEquals((await errorOf(verb)).errorClass, "retryable");
 });
 
-Deno.test("S6: an answer that is cut anywhere is none, and one with anything in it is a value or an error of a class", async () => {
+Deno.test("truncated and malformed responses produce classified errors", async () => {
   const whole = described(instance());
-  for (let size = 0; size < whole.length; size += 11) {
-    const meet = meeting(() => whole.slice(0, size));
-    assertEquals((await meet("get")).errorClass, "retryable", whole.slice(0, size));
+  for (let size = 0; size < whole.length; size += LONG ? 11 : 37) {
+    const errorOf = failingWith(() => whole.slice(0, size));
+    assertEquals((await errorOf("get")).errorClass, "retryable", whole.slice(0, size));
     const created = ok("CreateDBInstance", instance());
-    const meetCreate = meeting(() => created.slice(0, Math.min(size, created.length - 1)));
-    assertEquals((await meetCreate("create")).errorClass, "unknown");
+    const errorOfCreate = failingWith(() => created.slice(0, Math.min(size, created.length - 1)));
+    assertEquals((await errorOfCreate("create")).errorClass, "unknown");
   }
   const anything = fc.oneof(
     fc.string({ unit: "binary" }),
@@ -167,74 +153,76 @@ Deno.test("S6: an answer that is cut anywhere is none, and one with anything in 
   );
   await fc.assert(
     fc.asyncProperty(field, anything, async (name, value) => {
-      const { provider } = rdsOn(() => described(instance({ [name]: value })));
+      const { provider } = stubRds(() => described(instance({ [name]: value })));
       for (const read of [() => provider.get("db-AAAA", CALL), () => provider.list({ ...CALL, tags: {} })]) {
         const error = await read().then(() => undefined, (e: unknown) => e);
         assert(error === undefined || error instanceof ProviderError, String(error));
         assert(error === undefined || error.errorClass === "retryable", error?.message);
       }
     }),
-    { numRuns: 300 },
+    { numRuns: LONG ? 300 : 60 },
   );
 });
 
-Deno.test("a list that is empty, and a filter that finds nothing, are definite answers", async () => {
-  const { provider } = rdsOn(() => described());
+Deno.test("an empty list of instances means absence", async () => {
+  const { provider } = stubRds(() => described());
   assertEquals(await provider.list({ ...CALL, tags: {} }), { items: [] });
   for (const verb of ["get", "modify", "delete"] as const) {
-    assertEquals((await errorOf(call(provider, verb))).errorClass, "absent");
+    assertEquals((await failure(call(provider, verb))).errorClass, "absent");
   }
 });
 
-Deno.test("an answer about another instance is none", async () => {
-  const { provider } = rdsOn(() => described(instance({ DbiResourceId: "db-BBBB" })));
+Deno.test("a response about a different instance is a retryable error", async () => {
+  const { provider } = stubRds(() => described(instance({ DbiResourceId: "db-BBBB" })));
   for (const verb of ["get", "modify", "delete"] as const) {
-    assertEquals((await errorOf(call(provider, verb))).errorClass, "retryable");
+    assertEquals((await failure(call(provider, verb))).errorClass, "retryable");
   }
 });
 
-Deno.test("a lost answer is unknown for a mutation and retryable for a read; without a connection nothing left", async () => {
-  const meetReset = meeting(() => Promise.reject(new TypeError("error sending request: connection reset")));
-  const meetRefused = meeting(() => {
+Deno.test("a lost connection makes a mutation unknown, but a failed connect is retryable", async () => {
+  const afterReset = failingWith(() =>
+    Promise.reject(new TypeError("error sending request: connection reset"))
+  );
+  const afterRefusal = failingWith(() => {
     return Promise.reject(new TypeError("error sending request: client error (Connect): tcp connect error"));
   });
   for (const verb of ALL) {
-    const reset = await meetReset(verb);
+    const reset = await afterReset(verb);
     assertEquals([reset.errorClass, reset.code], [
       MUTATIONS.includes(verb) ? "unknown" : "retryable",
       "ConnectionLost",
     ]);
-    const refused = await meetRefused(verb);
+    const refused = await afterRefusal(verb);
     assertEquals([refused.errorClass, refused.code], ["retryable", "Unreachable"]);
   }
 });
 
-Deno.test("a mutation whose connection closes is sent once, over a socket too", async () => {
+Deno.test("a mutation is not resent when its socket closes", async () => {
   const server = serveRaw(() => ({ bytes: "", then: "close" }));
   try {
-    const { provider } = rdsOn(() => "", {
+    const { provider } = stubRds(() => "", {
       fetch: createTransport().mutate,
       parameters: { endpointUrl: server.url },
     });
-    assertEquals((await errorOf(call(provider, "create"))).errorClass, "unknown");
+    assertEquals((await failure(call(provider, "create"))).errorClass, "unknown");
     assertEquals(server.requests.length, 1);
   } finally {
     await server.close();
   }
 });
 
-Deno.test("every call ends in time, whatever AWS does", async () => {
-  const clock = new VirtualClock();
-  let arrived = () => {};
-  const meet = meeting(() => {
-    arrived();
+Deno.test("every call times out if AWS does not respond", async () => {
+  const clock = new ManualClock();
+  let onRequest = () => {};
+  const errorOf = failingWith(() => {
+    onRequest();
     return new Promise<Response>(() => {});
   }, { clock, timeoutMs: 5_000 });
   for (const verb of ALL) {
-    const sent = new Promise<void>((resolve) => arrived = resolve);
-    const met = meet(verb);
+    const sent = new Promise<void>((resolve) => onRequest = resolve);
+    const pending = errorOf(verb);
     await sent;
-    const error = await clock.until(met, 6_000);
+    const error = await clock.resolve(pending, 6_000);
     assertEquals([error.errorClass, error.code], [
       MUTATIONS.includes(verb) ? "unknown" : "retryable",
       "Timeout",
@@ -242,13 +230,13 @@ Deno.test("every call ends in time, whatever AWS does", async () => {
   }
 });
 
-Deno.test("rule 21: the fence is asked before each request that changes something, in the tick that sends it, and what it throws comes out unchanged", async () => {
+Deno.test("beforeSend runs immediately before each mutating request, and its error is rethrown unchanged", async () => {
   const fence = new Error("Not the leader");
   let allowed = 0;
   let fresh = false;
   const sent: [string, boolean][] = [];
   const tags = "<Tag><Key>old</Key><Value>1</Value></Tag>";
-  const { provider } = rdsOn(({ action }) => {
+  const { provider } = stubRds(({ action }) => {
     if (action === "DescribeDBInstances") return described(instance({ TagList: tags }));
     return ok(action, action === "ModifyDBInstance" ? instance() : "");
   }, { onRequest: (_verb, action, mutates) => mutates && sent.push([action, fresh]) });
@@ -274,22 +262,22 @@ Deno.test("rule 21: the fence is asked before each request that changes somethin
   await provider.modify("db-AAAA", change, { ...CALL, beforeSend });
 });
 
-Deno.test("no error shows a key, a session token or a password, however AWS repeats them", async () => {
+Deno.test("keys, session tokens and passwords that AWS echoes are redacted", async () => {
   const session = "session-token-very-secret-0123456789";
   const secret = KEYS.AWS_SECRET_ACCESS_KEY;
   for (
     const code of ["SignatureDoesNotMatch", "InvalidParameterValue", "IncompleteSignature", "AccessDenied"]
   ) {
     const text = `x-amz-security-token:${session} ${PASSWORD} ${secret} The Canonical String`;
-    const meet = meeting(() => refusal(403, code, text), {
+    const errorOf = failingWith(() => awsError(403, code, text), {
       credentials: () => Promise.resolve({ ...KEYS, AWS_SESSION_TOKEN: session }),
     });
     for (const verb of MUTATIONS) {
-      for (let error: unknown = await meet(verb); error instanceof Error; error = error.cause) {
+      for (let error: unknown = await errorOf(verb); error instanceof Error; error = error.cause) {
         const all = `${error.message} ${error.stack} ${JSON.stringify(error)} ${
           Deno.inspect(error, { depth: 9 })
         }`;
-        // Only the calls that send the password know it.
+        // A delete has no password to redact.
         for (const hidden of verb === "delete" ? [session, secret] : [session, secret, PASSWORD]) {
           assert(!all.includes(hidden), `${verb} ${code}: ${all}`);
         }
@@ -298,9 +286,9 @@ Deno.test("no error shows a key, a session token or a password, however AWS repe
   }
 });
 
-Deno.test("a change of storage while the last one is optimised is busy, not refused", async () => {
+Deno.test("a resize during storage optimization fails as busy", async () => {
   const text =
     "You can't currently modify the storage of this DB instance because the previous storage change is being optimized.";
-  const meet = meeting(() => refusal(400, "InvalidParameterCombination", text));
-  assertEquals((await meet("modify")).errorClass, "busy");
+  const errorOf = failingWith(() => awsError(400, "InvalidParameterCombination", text));
+  assertEquals((await errorOf("modify")).errorClass, "busy");
 });

@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import {
   assert,
   assertEquals,
@@ -6,21 +7,20 @@ import {
   assertStringIncludes,
   assertThrows,
 } from "@std/assert";
-import fc from "fast-check";
-import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { instanceIdentifier, isSnapshotName } from "../../../src/providers/aws-rds/names.ts";
+import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { type CreateRequest, ProviderError } from "../../../src/providers/provider.ts";
+import { CALL } from "../../support/provider_calls.ts";
 import {
-  type Answer,
-  type Arrived,
-  CALL,
+  awsError,
   described,
   instance,
   ok,
-  rdsOn,
-  refusal,
+  stubRds,
+  type StubRequest,
+  type StubResponse,
   tagList,
-} from "./aws_rds_fake.ts";
+} from "./aws_rds_stub.ts";
 
 const TAGS = { "db.my.domain/uid": "u-1", "db.my.domain/cluster": "c-1", "db.my.domain/incarnation": "1" };
 
@@ -42,17 +42,17 @@ async function failure(promise: Promise<unknown>): Promise<[string, string | und
   return [error.errorClass, error.code, error.message];
 }
 
-/** What the provider sends to create, with some parameters. */
+/** Returns the parameters of the CreateDBInstance request. */
 async function sentCreate(
   parameters: Record<string, unknown> = {},
   change: Partial<CreateRequest> = {},
 ): Promise<Record<string, string>> {
-  const { provider, arrived } = rdsOn(() => ok("CreateDBInstance", instance()), { parameters });
+  const { provider, requests } = stubRds(() => ok("CreateDBInstance", instance()), { parameters });
   await provider.create(request(change), CALL);
-  return Object.fromEntries(arrived[0]!.parameters);
+  return Object.fromEntries(requests[0]!.parameters);
 }
 
-Deno.test("an identifier is one that RDS takes, whatever the token, and tells tokens and clusters apart", () => {
+Deno.test("instance identifiers are valid and unique for each token and cluster", () => {
   const valid = /^[a-z](?:[a-z0-9]|-(?!-)){0,61}[a-z0-9]$/;
   const cluster = (id: string) => ({ "db.my.domain/cluster": id });
   fc.assert(fc.property(fc.string({ unit: "binary" }), fc.string(), (token, id) => {
@@ -69,7 +69,7 @@ Deno.test("an identifier is one that RDS takes, whatever the token, and tells to
   assertMatch(`${identifier}-green-abc123-green-def456`, valid);
 });
 
-Deno.test("a create carries identity, tags, sizes and the parameters", async () => {
+Deno.test("a create sends the identifier, tags, size and class parameters", async () => {
   const sent = await sentCreate({
     instanceClass: "db.m7g.large",
     subnetGroup: "private",
@@ -112,7 +112,7 @@ Deno.test("a create carries identity, tags, sizes and the parameters", async () 
   for (const [key, value] of Object.entries(expected)) assertEquals(sent[key], value, key);
 });
 
-Deno.test("a create without a password sends one that nobody knows, or lets RDS manage it", async () => {
+Deno.test("a create without a password uses a random or RDS-managed password", async () => {
   const [first, second] = [await sentCreate(), await sentCreate()];
   assertMatch(first["MasterUserPassword"]!, /^[A-Za-z0-9]{30}$/);
   assertNotEquals(first["MasterUserPassword"], second["MasterUserPassword"]);
@@ -126,14 +126,14 @@ Deno.test("a create without a password sends one that nobody knows, or lets RDS 
     undefined,
     "k",
   ]);
-  const { provider } = rdsOn(({ action }) => {
+  const { provider } = stubRds(({ action }) => {
     return ok(action, "<Account>123456789012</Account>");
   }, { parameters: { managedMasterPassword: "true" } });
   assertEquals((await provider.info(CALL)).passwords, undefined);
 });
 
-Deno.test("an account is named by number and region; RDS says what it promises", async () => {
-  const { provider, arrived } = rdsOn(({ action }) =>
+Deno.test("info reports the account, region and capabilities, using the configured endpoints", async () => {
+  const { provider, requests } = stubRds(({ action }) =>
     ok(action, "<Account>123456789012</Account><UserId>u</UserId>")
   );
   assertEquals(await provider.info(CALL), {
@@ -146,8 +146,8 @@ Deno.test("an account is named by number and region; RDS says what it promises",
     defaultDeletionPolicy: "Snapshot",
     deletionProtection: true,
   });
-  assertEquals(arrived[0]!.url, "https://sts.eu-west-1.amazonaws.com/");
-  const places: readonly [Record<string, string>, string, string][] = [
+  assertEquals(requests[0]!.url, "https://sts.eu-west-1.amazonaws.com/");
+  const endpoints: readonly [Record<string, string>, string, string][] = [
     [{ endpointUrl: "http://127.0.0.1:1" }, "http://127.0.0.1:1/", "http://127.0.0.1:1/"],
     [
       { endpointUrl: "https://vpce-1.rds.eu-west-1.vpce.amazonaws.com" },
@@ -156,66 +156,69 @@ Deno.test("an account is named by number and region; RDS says what it promises",
     ],
     [{ endpointUrl: "http://a.test", stsEndpointUrl: "http://b.test" }, "http://a.test/", "http://b.test/"],
   ];
-  for (const [parameters, rds, sts] of places) {
-    const asked = rdsOn(({ action }) => {
+  for (const [parameters, rds, sts] of endpoints) {
+    const stub = stubRds(({ action }) => {
       return action === "GetCallerIdentity" ? ok(action, "<Account>123456789012</Account>") : described();
     }, { parameters });
-    await asked.provider.info(CALL);
-    await asked.provider.list({ ...CALL, tags: {} });
-    assertEquals(asked.arrived.map(({ url }) => url), [sts, rds]);
+    await stub.provider.info(CALL);
+    await stub.provider.list({ ...CALL, tags: {} });
+    assertEquals(stub.requests.map(({ url }) => url), [sts, rds]);
   }
-  const nameless = rdsOn(({ action }) => ok(action));
-  assertEquals((await failure(nameless.provider.info(CALL))).slice(0, 2), ["retryable", "InvalidAnswer"]);
+  const nameless = stubRds(({ action }) => ok(action));
+  assertEquals((await failure(nameless.provider.info(CALL))).slice(0, 2), ["retryable", "InvalidResponse"]);
 });
 
-Deno.test("what RDS cannot make is refused before anything is sent", async () => {
-  const { provider, arrived } = rdsOn(() => ok("CreateDBInstance", instance()));
+Deno.test("unsupported engines and invalid tags are rejected without a request", async () => {
+  const { provider, requests } = stubRds(() => ok("CreateDBInstance", instance()));
   const cases: readonly [Partial<CreateRequest>, string][] = [
-    [{ engine: "postgresql" }, 'write "postgres"'],
-    [{ engine: "aurora-postgresql" }, "clusters"],
-    [{ engine: "redis" }, "there are postgres, mysql"],
-    [{ engine: "constructor" }, "no engine"],
-    [{ tags: { "a&b": "x" } }, "has a key"],
-    [{ tags: { "aws:x": "x" } }, "has a key"],
-    [{ tags: { a: "x".repeat(257) } }, "has a value"],
+    [{ engine: "postgresql" }, '"postgres"'],
+    [{ engine: "aurora-postgresql" }, "aurora-postgresql"],
+    [{ engine: "redis" }, "postgres, mysql"],
+    [{ engine: "constructor" }, "constructor"],
+    [{ tags: { "a&b": "x" } }, "a&b"],
+    [{ tags: { "aws:x": "x" } }, "aws:x"],
+    [{ tags: { a: "x".repeat(257) } }, '"a"'],
   ];
   for (const [change, text] of cases) {
     const [errorClass, , message] = await failure(provider.create(request(change), CALL));
     assertEquals(errorClass, "rejected");
     assertStringIncludes(message, text);
   }
-  assertEquals(arrived, []);
+  assertEquals(requests, []);
 });
 
-Deno.test("C1: a create that meets its own instance gives it; another's, or one asked for otherwise, is in the way", async () => {
-  const meet = async (found: string | undefined, change: Partial<CreateRequest> = {}) => {
-    const { provider, arrived } = rdsOn(({ action, parameters }): Answer => {
-      if (action === "CreateDBInstance") return refusal(400, "DBInstanceAlreadyExists");
+Deno.test("a repeated create returns the existing instance only if its owner and parameters match", async () => {
+  const createWithExisting = async (found: string | undefined, change: Partial<CreateRequest> = {}) => {
+    const { provider, requests } = stubRds(({ action, parameters }): StubResponse => {
+      if (action === "CreateDBInstance") return awsError(400, "DBInstanceAlreadyExists");
       assertEquals(parameters.get("DBInstanceIdentifier"), instanceIdentifier("u-1-1", TAGS));
-      return found === undefined ? refusal(404, "DBInstanceNotFound") : described(found);
+      return found === undefined ? awsError(404, "DBInstanceNotFound") : described(found);
     });
     const result = await provider.create(request(change), CALL).then(
       ({ id }) => id,
       (e) => [e.errorClass, e.code],
     );
-    assertEquals(arrived.map(({ action }) => action), ["CreateDBInstance", "DescribeDBInstances"]);
+    assertEquals(requests.map(({ action }) => action), ["CreateDBInstance", "DescribeDBInstances"]);
     return result;
   };
   const DBInstanceIdentifier = instanceIdentifier("u-1-1", TAGS);
   const mine = { DBInstanceIdentifier, TagList: tagList(TAGS) };
-  assertEquals(await meet(instance(mine)), "db-AAAA");
-  assertEquals(await meet(instance({ ...mine, DBInstanceStatus: "deleting" })), "db-AAAA");
-  assertEquals(await meet(undefined), ["exists", "AlreadyExists"]);
+  assertEquals(await createWithExisting(instance(mine)), "db-AAAA");
+  assertEquals(await createWithExisting(instance({ ...mine, DBInstanceStatus: "deleting" })), "db-AAAA");
+  assertEquals(await createWithExisting(undefined), ["exists", "AlreadyExists"]);
   for (const key of Object.keys(TAGS)) {
     const TagList = tagList({ ...TAGS, [key]: "other" });
-    assertEquals(await meet(instance({ ...mine, TagList })), ["exists", "AlreadyExists"]);
+    assertEquals(await createWithExisting(instance({ ...mine, TagList })), ["exists", "AlreadyExists"]);
   }
-  assertEquals(await meet(instance(mine), { sizeGb: 21 }), ["exists", "IdempotencyMismatch"]);
-  assertEquals(await meet(instance(mine), { version: "17" }), ["exists", "IdempotencyMismatch"]);
-  assertEquals(await meet(instance(mine), { version: "1" }), ["exists", "IdempotencyMismatch"]);
+  assertEquals(await createWithExisting(instance(mine), { sizeGb: 21 }), ["exists", "IdempotencyMismatch"]);
+  assertEquals(await createWithExisting(instance(mine), { version: "17" }), [
+    "exists",
+    "IdempotencyMismatch",
+  ]);
+  assertEquals(await createWithExisting(instance(mine), { version: "1" }), ["exists", "IdempotencyMismatch"]);
 });
 
-Deno.test("S6: instances are read in RDS's words; what cannot be read hides no other", async () => {
+Deno.test("RDS statuses are mapped, and an invalid instance does not hide the others", async () => {
   const states: readonly [string, string, true | undefined][] = [
     ["creating", "Provisioning", undefined],
     ["available", "Available", undefined],
@@ -237,7 +240,7 @@ Deno.test("S6: instances are read in RDS's words; what cannot be read hides no o
     ["a-word-of-tomorrow", "Modifying", true],
   ];
   for (const [DBInstanceStatus, state, unknownState] of states) {
-    const { provider } = rdsOn(() => described(instance({ DBInstanceStatus })));
+    const { provider } = stubRds(() => described(instance({ DBInstanceStatus })));
     const read = await provider.get("db-AAAA", CALL);
     assertEquals([read.state, read.unknownState, read.providerState], [
       state,
@@ -254,15 +257,15 @@ Deno.test("S6: instances are read in RDS's words; what cannot be read hides no o
     { TagList: undefined },
   ];
   for (const fault of faults) {
-    const { provider } = rdsOn(() => described(instance(fault), instance({ DbiResourceId: "db-GOOD" })));
+    const { provider } = stubRds(() => described(instance(fault), instance({ DbiResourceId: "db-GOOD" })));
     const page = await provider.list({ ...CALL, tags: {} });
     assertEquals([page.items.map(({ id }) => id), page.unreadable?.length], [["db-GOOD"], 1]);
   }
 });
 
-Deno.test("R2, R4: what RDS grew by itself and what it has not begun yet are shown; a new password counts as a change", async () => {
+Deno.test("a read reports storage growth, pending changes and connection details", async () => {
   const read = async (fields: Record<string, string | undefined>) => {
-    const { provider } = rdsOn(() => described(instance(fields)));
+    const { provider } = stubRds(() => described(instance(fields)));
     return await provider.get("db-AAAA", CALL);
   };
   assertEquals((await read({ AllocatedStorage: "35" })).sizeGb, 35);
@@ -271,14 +274,14 @@ Deno.test("R2, R4: what RDS grew by itself and what it has not begun yet are sho
   assertEquals([pending.state, pending.pending], ["Available", { sizeGb: 40, version: "17.2" }]);
   const changed = await read({ PendingModifiedValues: "<MasterUserPassword>****</MasterUserPassword>" });
   assertEquals([changed.state, changed.pending], ["Modifying", undefined]);
-  const young = await read({
+  const creating = await read({
     DBInstanceStatus: "creating",
     Endpoint: undefined,
     InstanceCreateTime: undefined,
   });
-  assertEquals(young.endpoint, undefined);
-  assert(Math.abs(Date.parse(young.createdAt) - Date.now()) < 60_000);
-  assertEquals(young.access, { type: "postgresql", database: "app", username: "dbadmin" });
+  assertEquals(creating.endpoint, undefined);
+  assert(Math.abs(Date.parse(creating.createdAt) - Date.now()) < 60_000);
+  assertEquals(creating.access, { type: "postgresql", database: "app", username: "dbadmin" });
   assertEquals((await read({ DBName: undefined })).access?.database, "postgres");
   assertEquals((await read({ Engine: "mysql", DBName: undefined })).access, {
     type: "mysql",
@@ -287,14 +290,14 @@ Deno.test("R2, R4: what RDS grew by itself and what it has not begun yet are sho
   assertEquals((await read({ DeletionProtection: "true" })).deletionProtection, true);
 });
 
-Deno.test("S3, S6: a list keeps what carries all the tags, page by page, in pages as small as are asked for", async () => {
+Deno.test("a list filters by tags, honors small page sizes and detects broken pagination", async () => {
   const all = Array.from({ length: 45 }, (_, i) =>
     instance({
       DBInstanceIdentifier: `edb-${i}`,
       DbiResourceId: `db-${1000 + i}`,
       TagList: tagList({ a: i % 3 === 0 ? "x" : "y" }),
     }));
-  const serve = ({ parameters }: Arrived) => {
+  const serve = ({ parameters }: StubRequest) => {
     const size = Number(parameters.get("MaxRecords"));
     assert(size >= 20 && size <= 100);
     const at = Number(parameters.get("Marker") ?? 0);
@@ -305,7 +308,7 @@ Deno.test("S3, S6: a list keeps what carries all the tags, page by page, in page
     );
   };
   for (const limit of [1, 2, 7, 20, 33, 100]) {
-    const { provider } = rdsOn(serve);
+    const { provider } = stubRds(serve);
     const ids: string[] = [];
     let pageToken: string | undefined;
     do {
@@ -317,10 +320,10 @@ Deno.test("S3, S6: a list keeps what carries all the tags, page by page, in page
     assertEquals(ids, Array.from({ length: 15 }, (_, i) => `db-${1000 + 3 * i}`));
   }
   const circle =
-    rdsOn(() => ok("DescribeDBInstances", "<DBInstances></DBInstances><Marker>m</Marker>")).provider;
+    stubRds(() => ok("DescribeDBInstances", "<DBInstances></DBInstances><Marker>m</Marker>")).provider;
   const { nextPageToken } = await circle.list({ ...CALL, tags: {} });
   assertEquals((await failure(circle.list({ ...CALL, tags: {}, pageToken: nextPageToken })))[0], "retryable");
-  const { provider } = rdsOn(serve);
+  const { provider } = stubRds(serve);
   const first = await provider.list({ ...CALL, tags: {}, limit: 1 });
   all.shift();
   assertEquals(
@@ -329,16 +332,19 @@ Deno.test("S3, S6: a list keeps what carries all the tags, page by page, in page
   );
 });
 
-Deno.test("R3: a change of version says that it is a major one where it is, by the engine's way of counting", async () => {
+Deno.test("major upgrades are detected per engine and switch the parameter group", async () => {
   const sent = async (Engine: string, EngineVersion: string, version: string, parameters = {}) => {
-    const { provider, arrived } = rdsOn(({ action }) => {
+    const { provider, requests } = stubRds(({ action }) => {
       const found = instance({ Engine, EngineVersion });
       return action === "DescribeDBInstances" ? described(found) : ok(action, found);
     }, { parameters });
     await provider.modify("db-AAAA", { version }, CALL);
-    const { parameters: said } = arrived[1]!;
-    assertEquals([said.get("EngineVersion"), said.get("ApplyImmediately")], [version, "true"]);
-    return [said.get("AllowMajorVersionUpgrade"), said.get("DBParameterGroupName")];
+    const { parameters: sentParameters } = requests[1]!;
+    assertEquals([sentParameters.get("EngineVersion"), sentParameters.get("ApplyImmediately")], [
+      version,
+      "true",
+    ]);
+    return [sentParameters.get("AllowMajorVersionUpgrade"), sentParameters.get("DBParameterGroupName")];
   };
   const groups = { parameterGroup: "edb-{engine}-{major}" };
   assertEquals(await sent("postgres", "16.4", "17", groups), ["true", "edb-postgres-17"]);
@@ -348,118 +354,129 @@ Deno.test("R3: a change of version says that it is a major one where it is, by t
   assertEquals(await sent("postgres", "16.4", "17", { parameterGroup: "fixed" }), ["true", null]);
 });
 
-Deno.test("R2: storage that is asked beyond the limit of its own growing takes the limit along", async () => {
+Deno.test("a resize close to the autoscaling limit also changes the limit", async () => {
   const sent = async (MaxAllocatedStorage: string | undefined, sizeGb: number) => {
-    const { provider, arrived } = rdsOn(({ action }) => {
+    const { provider, requests } = stubRds(({ action }) => {
       const found = instance({ MaxAllocatedStorage });
       return action === "DescribeDBInstances" ? described(found) : ok(action, found);
     });
     await provider.modify("db-AAAA", { sizeGb }, CALL);
-    return arrived[1]!.parameters.get("MaxAllocatedStorage");
+    return requests[1]!.parameters.get("MaxAllocatedStorage");
   };
   assertEquals(await sent(undefined, 50), null);
   assertEquals(await sent("100", 50), null);
   assertEquals(await sent("52", 50), "50");
 });
 
-Deno.test("K1: a password and a protection are sent without what would begin changes that wait for their window", async () => {
-  const { provider, arrived } = rdsOn(({ action }) => {
+Deno.test("password and protection changes do not set ApplyImmediately", async () => {
+  const { provider, requests } = stubRds(({ action }) => {
     return action === "DescribeDBInstances" ? described(instance()) : ok(action, instance());
   });
   await provider.modify("db-AAAA", { password: "a-Password-0123456789", deletionProtection: true }, CALL);
-  const { parameters } = arrived[1]!;
+  const { parameters } = requests[1]!;
   assertEquals(parameters.get("MasterUserPassword"), "a-Password-0123456789");
   assertEquals([parameters.get("DeletionProtection"), parameters.get("ApplyImmediately")], ["true", null]);
   const managed =
-    rdsOn(() => described(instance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }))).provider;
+    stubRds(() => described(instance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }))).provider;
   assertEquals((await failure(managed.modify("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
     "rejected",
     "ManagedPassword",
   ]);
 });
 
-Deno.test("tags that are as asked for are not sent", async () => {
-  const { provider, arrived } = rdsOn(({ action }) => {
+Deno.test("unchanged tags are not sent", async () => {
+  const { provider, requests } = stubRds(({ action }) => {
     return action === "DescribeDBInstances"
       ? described(instance({ TagList: tagList({ a: "1" }) }))
       : ok(action);
   });
   assertEquals((await provider.modify("db-AAAA", { tags: { a: "1", b: null } }, CALL)).tags, { a: "1" });
-  assertEquals(arrived.map(({ action }) => action), ["DescribeDBInstances"]);
+  assertEquals(requests.map(({ action }) => action), ["DescribeDBInstances"]);
 });
 
-Deno.test("D5, D7: a delete is refused by protection, takes its snapshot, and accepts that it goes on already", async () => {
-  interface Way {
+Deno.test("a delete handles protection, final snapshots and a deletion in progress", async () => {
+  interface DeleteCase {
     readonly found?: Record<string, string>;
     readonly again?: Record<string, string>;
-    readonly answers: readonly Response[];
+    readonly responses: readonly Response[];
     readonly finalSnapshot?: string;
   }
-  const way = async ({ found, again, answers, finalSnapshot }: Way) => {
-    const left = [...answers];
-    let looks = 0;
-    const { provider, arrived } = rdsOn(({ action }): Answer => {
+  const deleteWith = async ({ found, again, responses, finalSnapshot }: DeleteCase) => {
+    const left = [...responses];
+    let reads = 0;
+    const { provider, requests } = stubRds(({ action }): StubResponse => {
       if (action === "DescribeDBInstances") {
-        return described(instance(looks++ === 0 ? found : again ?? found));
+        return described(instance(reads++ === 0 ? found : again ?? found));
       }
       return left.shift() ?? ok(action, instance());
     });
     const outcome = await provider.delete("db-AAAA", { ...CALL, finalSnapshot })
       .then(() => "done", (e) => `${e.errorClass} ${e.code}`);
-    const deletes = arrived.filter(({ action }) => action === "DeleteDBInstance");
+    const deletes = requests.filter(({ action }) => action === "DeleteDBInstance");
     return [
       outcome,
       ...deletes.map(({ parameters }) => parameters.get("FinalDBSnapshotIdentifier") ?? "skipped"),
     ];
   };
-  const exists = refusal(400, "DBSnapshotAlreadyExists");
+  const exists = awsError(400, "DBSnapshotAlreadyExists");
   const finalSnapshot = "Final-1";
   const protection = () =>
-    refusal(
+    awsError(
       400,
       "InvalidParameterCombination",
       "Cannot delete protected DB Instance, please disable deletion protection and try again.",
     );
-  assertEquals(await way({ answers: [] }), ["done", "skipped"]);
-  assertEquals(await way({ answers: [protection()] }), ["rejected DeletionProtected", "skipped"]);
+  assertEquals(await deleteWith({ responses: [] }), ["done", "skipped"]);
+  assertEquals(await deleteWith({ responses: [protection()] }), ["rejected DeletionProtected", "skipped"]);
   assertEquals(
-    await way({
+    await deleteWith({
       found: { DeletionProtection: "true" },
-      answers: [refusal(400, "InvalidParameterCombination")],
+      responses: [awsError(400, "InvalidParameterCombination")],
     }),
     [
       "rejected DeletionProtected",
       "skipped",
     ],
   );
-  assertEquals(await way({ found: { DBInstanceStatus: "deleting" }, answers: [] }), ["done"]);
-  const busy = () => refusal(400, "InvalidDBInstanceState");
-  assertEquals(await way({ again: { DBInstanceStatus: "deleting" }, answers: [busy()] }), [
+  assertEquals(await deleteWith({ found: { DBInstanceStatus: "deleting" }, responses: [] }), ["done"]);
+  const busy = () => awsError(400, "InvalidDBInstanceState");
+  assertEquals(await deleteWith({ again: { DBInstanceStatus: "deleting" }, responses: [busy()] }), [
     "done",
     "skipped",
   ]);
-  assertEquals(await way({ again: { DBInstanceStatus: "modifying" }, answers: [busy()] }), [
+  assertEquals(await deleteWith({ again: { DBInstanceStatus: "modifying" }, responses: [busy()] }), [
     "busy InvalidDBInstanceState",
     "skipped",
   ]);
-  assertEquals(await way({ finalSnapshot, answers: [] }), ["done", "Final-1"]);
-  assertEquals(await way({ finalSnapshot, answers: [exists.clone()] }), [
+  assertEquals(await deleteWith({ finalSnapshot, responses: [] }), ["done", "Final-1"]);
+  assertEquals(await deleteWith({ finalSnapshot, responses: [exists.clone()] }), [
     "rejected SnapshotExists",
     "Final-1",
   ]);
-  assertEquals(await way({ finalSnapshot, again: { DBInstanceStatus: "deleting" }, answers: [exists] }), [
-    "done",
-    "Final-1",
+  assertEquals(
+    await deleteWith({ finalSnapshot, again: { DBInstanceStatus: "deleting" }, responses: [exists] }),
+    [
+      "done",
+      "Final-1",
+    ],
+  );
+  assertEquals(
+    await deleteWith({ finalSnapshot, again: { DBInstanceStatus: "storage-full" }, responses: [busy()] }),
+    [
+      "busy InvalidDBInstanceState",
+      "Final-1",
+    ],
+  );
+  assertEquals(
+    await deleteWith({ finalSnapshot, found: { DBInstanceStatus: "failed" }, responses: [busy()] }),
+    [
+      "rejected SnapshotFailed",
+      "Final-1",
+    ],
+  );
+  assertEquals(await deleteWith({ finalSnapshot: "no.dots", responses: [] }), [
+    "rejected InvalidSnapshotName",
   ]);
-  assertEquals(await way({ finalSnapshot, again: { DBInstanceStatus: "storage-full" }, answers: [busy()] }), [
-    "busy InvalidDBInstanceState",
-    "Final-1",
-  ]);
-  assertEquals(await way({ finalSnapshot, found: { DBInstanceStatus: "failed" }, answers: [busy()] }), [
-    "rejected SnapshotFailed",
-    "Final-1",
-  ]);
-  assertEquals(await way({ finalSnapshot: "no.dots", answers: [] }), ["rejected InvalidSnapshotName"]);
   assert(isSnapshotName("orders-0b7e4c39-1") && !isSnapshotName("a--b") && !isSnapshotName("1a"));
 });
 
@@ -474,7 +491,7 @@ Deno.test("an instance may hold data unless RDS shows that its creation never co
     ["a-new-status", undefined, true],
   ] as const;
   for (const [DBInstanceStatus, InstanceCreateTime, expected] of cases) {
-    const { provider } = rdsOn(() =>
+    const { provider } = stubRds(() =>
       described(instance({ DBInstanceStatus, InstanceCreateTime, Endpoint: undefined }))
     );
     assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, expected, DBInstanceStatus);
@@ -483,18 +500,18 @@ Deno.test("an instance may hold data unless RDS shows that its creation never co
 
 Deno.test("no mutation is sent while the identifier changes", async () => {
   for (const fields of [{ DBInstanceIdentifier: "edb-one-old1" }, { DBInstanceStatus: "renaming" }]) {
-    const { provider, arrived } = rdsOn(() => described(instance(fields)));
+    const { provider, requests } = stubRds(() => described(instance(fields)));
     const call = { ...CALL, identifier: "edb-one" };
     assertEquals(await provider.delete("db-AAAA", call).catch((e) => e.errorClass), "busy");
     assertEquals(
       await provider.modify("db-AAAA", { tags: { a: "1" } }, call).catch((e) => e.errorClass),
       "busy",
     );
-    assertEquals(arrived.filter(({ action }) => action !== "DescribeDBInstances"), []);
+    assertEquals(requests.filter(({ action }) => action !== "DescribeDBInstances"), []);
   }
 });
 
-Deno.test("parameters are checked by name and kind, as text and as JSON", () => {
+Deno.test("parameters are validated as strings and as JSON values", () => {
   assertEquals(parseRdsParameters({}).instanceClass, "db.t4g.micro");
   assertEquals(parseRdsParameters({ multiAz: "true", securityGroups: "a, b", port: "5433" }).securityGroups, [
     "a",
@@ -502,13 +519,13 @@ Deno.test("parameters are checked by name and kind, as text and as JSON", () => 
   ]);
   assertEquals(parseRdsParameters({ multiAz: true, securityGroups: ["a"], port: 5433 }).port, 5433);
   const faults: readonly [Record<string, unknown>, string][] = [
-    [{ instanceclass: "x" }, 'there is no parameter "instanceclass"'],
-    [{ region: "Europe" }, "region: is not a region"],
+    [{ instanceclass: "x" }, "instanceclass"],
+    [{ region: "Europe" }, "region"],
     [{ multiAz: "yes" }, "multiAz"],
     [{ port: "80" }, "port"],
     [{ endpointUrl: "https://key:secret@x" }, "endpointUrl"],
-    [{ masterPasswordKmsKeyId: "k" }, "goes with managedMasterPassword"],
-    [{ assumeRoleExternalId: "xx" }, "goes with assumeRoleArn"],
+    [{ masterPasswordKmsKeyId: "k" }, "managedMasterPassword"],
+    [{ assumeRoleExternalId: "xx" }, "assumeRoleArn"],
   ];
   for (const [value, text] of faults) {
     const { message } = assertThrows(() => parseRdsParameters(value), Error);

@@ -1,8 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { type CallVerb, printable, refusalClass, retryAfterMs } from "../../../src/providers/classify.ts";
-import { toState } from "../../../src/providers/words.ts";
-
-const VERBS: CallVerb[] = ["info", "get", "list", "create", "modify", "delete"];
+import { classifyHttpError, printable, retryAfterMs, VERBS } from "../../../src/providers/classify.ts";
+import { toState } from "../../../src/providers/states.ts";
 
 /** Status and code → classes of info, get, list, create, modify, delete. */
 const TABLE: [number, string | undefined, string][] = [
@@ -34,12 +32,12 @@ const TABLE: [number, string | undefined, string][] = [
 ];
 
 for (const [status, code, expected] of TABLE) {
-  Deno.test(`a ${status} ${code ?? "without a code"} has one class for each call`, () => {
-    assertEquals(VERBS.map((verb) => refusalClass({ verb, status, code })).join(" "), expected);
+  Deno.test(`classifies HTTP ${status} ${code ?? "without a code"} for each call`, () => {
+    assertEquals(VERBS.map((verb) => classifyHttpError({ verb, status, code })).join(" "), expected);
   });
 }
 
-Deno.test("L3: Retry-After is read as seconds or a date and clamped to 1 s … 5 min", () => {
+Deno.test("Retry-After accepts seconds or a date and is clamped", () => {
   const now = Date.UTC(2026, 0, 1);
   const cases: [string | null | undefined, number][] = [
     ["7", 7_000],
@@ -60,17 +58,17 @@ Deno.test("L3: Retry-After is read as seconds or a date and clamped to 1 s … 5
   for (const [header, expected] of cases) assertEquals(retryAfterMs(header, now), expected, String(header));
 });
 
-Deno.test("text of a stranger is bounded and carries no control or direction characters", () => {
+Deno.test("printable truncates text and escapes control characters", () => {
   assertEquals(printable("a\u001b[31mb\nc\u202ed\u0000"), "a\\u001b[31mb\\u000ac\\u202ed\\u0000");
   assertEquals(printable("\n".repeat(1_000)).length, 300);
   assertEquals(printable("Größe ≥ 3"), "Größe ≥ 3");
   for (const pad of [0, 1]) {
-    const told = printable("x".repeat(pad) + "😀".repeat(200));
-    assert(told.isWellFormed() && told.length <= 300, "a character of two units is not cut in two");
+    const text = printable("x".repeat(pad) + "😀".repeat(200));
+    assert(text.isWellFormed() && text.length <= 300, "a surrogate pair was split");
   }
 });
 
-Deno.test("no unknown word is Failed or Deleting: neither replaced nor taken for leaving", () => {
+Deno.test("an unrecognized status never maps to Failed or Deleting", () => {
   for (
     const word of [
       "",
@@ -87,6 +85,6 @@ Deno.test("no unknown word is Failed or Deleting: neither replaced nor taken for
     assertEquals(toState(word), { state: word });
   }
   for (const word of ["backing-up", "Maintenance", "configuring-log-exports", "storage_initialization"]) {
-    assertEquals(toState(word), { state: "Modifying" }, "upkeep is known");
+    assertEquals(toState(word), { state: "Modifying" }, `${word} should be recognized`);
   }
 });

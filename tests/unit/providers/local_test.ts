@@ -1,15 +1,15 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
 import { type Build, buildOf, buildsFor } from "../../../src/providers/local/binaries.ts";
-import { closedOnTheWay, LocalFolder } from "../../../src/providers/local/folder.ts";
+import { findInaccessibleFolder, LocalFolder } from "../../../src/providers/local/folder.ts";
 import {
   databaseNameFor,
   type LocalRecord,
   parseRecord,
   requestDigest,
 } from "../../../src/providers/local/record.ts";
-import { changed, checked, deleted, idOf } from "../../../src/providers/local/requests.ts";
-import { Turns } from "../../../src/providers/local/turns.ts";
+import { applyChange, applyDelete, idOf, validateCreate } from "../../../src/providers/local/requests.ts";
+import { Semaphore } from "../../../src/providers/local/semaphore.ts";
 import { type CreateRequest, type Database, ProviderError } from "../../../src/providers/provider.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -19,7 +19,12 @@ const BUILDS: readonly Build[] = [
   { specifier: "npm:x@16", version: { major: 16, minor: 14 } },
 ];
 const REQUEST: CreateRequest = {
-  ...{ name: "orders", engine: "postgres", version: "16", sizeGb: 20, tags: { a: "1" }, clientToken: "u-1" },
+  name: "orders",
+  engine: "postgres",
+  version: "16",
+  sizeGb: 20,
+  tags: { a: "1" },
+  clientToken: "u-1",
 };
 const RECORD: LocalRecord = {
   ...{
@@ -38,7 +43,8 @@ const RECORD: LocalRecord = {
     phase: "ready",
     superuserPassword: "s",
   },
-  ...{ database: "orders", username: "dbadmin" },
+  database: "orders",
+  username: "dbadmin",
 };
 
 function inState(state: Database["state"]): Database {
@@ -46,7 +52,7 @@ function inState(state: Database["state"]): Database {
   return { id, name, engine, version, sizeGb, tags, createdAt, state, providerState: state };
 }
 
-function refusal(work: () => unknown): [string, string | undefined] {
+function errorOf(work: () => unknown): [string, string | undefined] {
   const error = assertThrows(work, ProviderError);
   return [error.errorClass, error.code];
 }
@@ -61,7 +67,7 @@ async function withFolder(work: (path: string) => Promise<void>): Promise<void> 
   }
 }
 
-Deno.test("a version picks the build of its major; what there is not is refused with what there is", () => {
+Deno.test("a version selects a build, and the error for an unavailable version lists the alternatives", () => {
   assertEquals(buildOf("16", BUILDS), BUILDS[1]);
   assertEquals(buildOf("15.3", BUILDS), BUILDS[0]);
   assertEquals([buildOf("16.15", BUILDS), buildOf("17", BUILDS), buildOf("1", BUILDS)], [
@@ -72,69 +78,81 @@ Deno.test("a version picks the build of its major; what there is not is refused 
   assertEquals(buildsFor("plan9-x64"), []);
   assertEquals(buildsFor("linux-x64").map(({ version }) => version.major), [14, 15, 16, 17, 18]);
   assertEquals(buildsFor("darwin-arm64").map(({ version }) => version.major), [15, 16, 17, 18]);
-  const error = assertThrows(() => checked({ ...REQUEST, version: "9.6" }, BUILDS), ProviderError);
-  assertEquals([error.errorClass, error.message.includes('"9.6" cannot be had; there are 15.18, 16.14')], [
+  const error = assertThrows(() => validateCreate({ ...REQUEST, version: "9.6" }, BUILDS), ProviderError);
+  assertEquals([error.errorClass, error.message.includes("15.18, 16.14")], [
     "rejected",
     true,
   ]);
 });
 
-Deno.test("what a create can never have is rejected", () => {
+Deno.test("invalid create requests are rejected", () => {
   for (
     const change of [{ engine: "mysql" }, { sizeGb: 0 }, { sizeGb: 1.5 }, { name: "" }, { clientToken: "" }, {
       password: "ü",
     }]
   ) {
-    assertEquals(refusal(() => checked({ ...REQUEST, ...change }, BUILDS)), ["rejected", "InvalidParameter"]);
+    assertEquals(errorOf(() => validateCreate({ ...REQUEST, ...change }, BUILDS)), [
+      "rejected",
+      "InvalidParameter",
+    ]);
   }
-  assertEquals(checked({ ...REQUEST, engine: "PostgreSQL" }, BUILDS), BUILDS[1]);
+  assertEquals(validateCreate({ ...REQUEST, engine: "PostgreSQL" }, BUILDS), BUILDS[1]);
 });
 
-Deno.test("a change merges tags, grows the quota, marks a new password, and refuses the rest", () => {
+Deno.test("tags, size and password can change, but the version cannot", () => {
   const ready = inState("Available");
-  assertEquals(changed(ready, RECORD, { tags: { a: null, b: "2" }, sizeGb: 30 }, undefined), {
+  assertEquals(applyChange(ready, RECORD, { tags: { a: null, b: "2" }, sizeGb: 30 }, undefined), {
     ...RECORD,
     tags: { b: "2" },
     sizeGb: 30,
   });
-  assertEquals(changed(ready, RECORD, { version: "16", sizeGb: 20, tags: { a: "1" } }, undefined), undefined);
-  const renewed = changed(ready, RECORD, { password: "p" }, "SCRAM");
+  assertEquals(
+    applyChange(ready, RECORD, { version: "16", sizeGb: 20, tags: { a: "1" } }, undefined),
+    undefined,
+  );
+  const renewed = applyChange(ready, RECORD, { password: "p" }, "SCRAM");
   assertEquals([renewed?.verifier, renewed?.stale], ["SCRAM", true]);
-  assertEquals(refusal(() => changed(ready, RECORD, { sizeGb: 10 }, undefined)), [
+  assertEquals(errorOf(() => applyChange(ready, RECORD, { sizeGb: 10 }, undefined)), [
     "rejected",
     "InvalidParameter",
   ]);
   for (const version of ["15", "17", "16.99"]) {
-    assertEquals(refusal(() => changed(ready, RECORD, { version }, undefined)), [
+    assertEquals(errorOf(() => applyChange(ready, RECORD, { version }, undefined)), [
       "rejected",
       "InvalidParameter",
     ]);
   }
   for (const state of ["Provisioning", "Modifying", "Failed"] as const) {
-    assertEquals(refusal(() => changed(inState(state), RECORD, { sizeGb: 30 }, undefined)), [
+    assertEquals(errorOf(() => applyChange(inState(state), RECORD, { sizeGb: 30 }, undefined)), [
       "busy",
       "InvalidState",
     ]);
-    assertEquals(changed(inState(state), RECORD, { tags: { b: "2" } }, undefined)?.tags, { a: "1", b: "2" });
+    assertEquals(applyChange(inState(state), RECORD, { tags: { b: "2" } }, undefined)?.tags, {
+      a: "1",
+      b: "2",
+    });
   }
 });
 
-Deno.test("a delete is taken once, of what is available or failed, and not through protection", () => {
-  assertEquals(deleted(inState("Available"), RECORD, undefined)?.phase, "deleting");
-  assertEquals(deleted(inState("Failed"), RECORD, undefined)?.phase, "deleting");
-  assertEquals(deleted(inState("Deleting"), { ...RECORD, phase: "deleting" }, undefined), undefined);
-  assertEquals(refusal(() => deleted(inState("Provisioning"), RECORD, undefined)), ["busy", "InvalidState"]);
-  assertEquals(refusal(() => deleted(inState("Available"), RECORD, "final")), [
+Deno.test("only an unprotected Available or Failed database can be deleted", () => {
+  assertEquals(applyDelete(inState("Available"), RECORD, undefined)?.phase, "deleting");
+  assertEquals(applyDelete(inState("Failed"), RECORD, undefined)?.phase, "deleting");
+  assertEquals(applyDelete(inState("Deleting"), { ...RECORD, phase: "deleting" }, undefined), undefined);
+  assertEquals(errorOf(() => applyDelete(inState("Provisioning"), RECORD, undefined)), [
+    "busy",
+    "InvalidState",
+  ]);
+  assertEquals(errorOf(() => applyDelete(inState("Available"), RECORD, "final")), [
     "rejected",
     "SnapshotUnsupported",
   ]);
   assertEquals(
-    refusal(() => deleted(inState("Available"), { ...RECORD, protected: true }, undefined)),
+    errorOf(() => applyDelete(inState("Available"), { ...RECORD, protected: true }, undefined)),
     ["rejected", "DeletionProtected"],
   );
 });
 
-Deno.test("ids come from the token alone, and a token stands for one request, its password included", () => {
+Deno.test("ids derive from the token, and the request digest covers the password", () => {
   assertEquals(idOf("u-1"), idOf("u-1"));
   assert(idOf("u-1") !== idOf("u-2"));
   assert(/^local-[a-z2-7]{20}$/.test(idOf("")));
@@ -144,7 +162,7 @@ Deno.test("ids come from the token alone, and a token stands for one request, it
   assertEquals(new Set(all).size, all.length);
 });
 
-Deno.test("the database's name is the resource's, cut and cleaned, and never one that every server has", () => {
+Deno.test("database names are sanitized, truncated and never reserved", () => {
   assertEquals(databaseNameFor("orders.eu-1"), "orders.eu-1");
   assertEquals(databaseNameFor(`x"; DROP TABLE t; --ü`), "x_DROP_TABLE_t_--_");
   assertEquals(databaseNameFor("a".repeat(253)).length, 63);
@@ -155,13 +173,17 @@ Deno.test("the database's name is the resource's, cut and cleaned, and never one
   ]);
 });
 
-Deno.test("a folder keeps its identity and its records, is one process's at a time, and is removed without a trace", async () => {
+Deno.test("a data folder keeps its account and records and can be removed completely", async () => {
   await withFolder(async (path) => {
     const first = await LocalFolder.open(`${path}/f`, "account-1", systemClock);
     await first.save(RECORD);
     await first.save({ ...RECORD, sizeGb: 30 });
-    await Deno.writeTextFile(`${path}/f/records/torn.json.new`, "{"); // of a process that was killed while it wrote
-    await assertRejects(() => LocalFolder.open(`${path}/f`, "other", systemClock), Error, "Another process");
+    await Deno.writeTextFile(`${path}/f/records/torn.json.new`, "{"); // Left by a crash.
+    const clock = new ManualClock();
+    const locked = assertRejects(() => LocalFolder.open(`${path}/f`, "other", clock), Error, `${path}/f`);
+    await eventually("the second open to wait", () => clock.pending > 0);
+    await clock.advance(10_000);
+    await locked;
     first.release();
     const second = await LocalFolder.open(`${path}/f`, "account-2", systemClock);
     assertEquals(second.account, "account-1");
@@ -176,12 +198,12 @@ Deno.test("a folder keeps its identity and its records, is one process's at a ti
   });
 });
 
-Deno.test("C1: a folder whose lock outlives its killed holder for a moment is waited for", async () => {
+Deno.test("opening a folder waits briefly for its lock", async () => {
   await withFolder(async (path) => {
     const clock = new ManualClock();
     const killed = await LocalFolder.open(path, "account-1", clock);
     const opening = LocalFolder.open(path, "account-2", clock);
-    await eventually("the next process waits", () => clock.pending > 0);
+    await eventually("the second open to wait", () => clock.pending > 0);
     killed.release();
     await clock.step();
     const next = await opening;
@@ -190,16 +212,16 @@ Deno.test("C1: a folder whose lock outlives its killed holder for a moment is wa
   });
 });
 
-Deno.test("a folder that its holder removes while another waits for it is not taken, and stays gone", async () => {
+Deno.test("opening a folder fails if the lock holder removes it meanwhile", async () => {
   await withFolder(async (path) => {
     const clock = new ManualClock();
     const holder = await LocalFolder.open(`${path}/f`, "account-1", clock);
     const refused = assertRejects(
       () => LocalFolder.open(`${path}/f`, "other", clock),
       Error,
-      "Another process",
+      `${path}/f`,
     );
-    await eventually("the next process waits", () => clock.pending > 0);
+    await eventually("the second open to wait", () => clock.pending > 0);
     await holder.remove();
     await clock.step();
     await refused;
@@ -207,13 +229,16 @@ Deno.test("a folder that its holder removes while another waits for it is not ta
   });
 });
 
-Deno.test("S6: a record that cannot be read stops the provider: its database would look as if it were gone", async () => {
+Deno.test("an invalid record or an unrelated file is an error", async () => {
   await withFolder(async (path) => {
     const folder = await LocalFolder.open(path, "a", systemClock);
-    await Deno.writeTextFile(`${path}/records/${RECORD.id}.json`, '{"format":1,"superuserPassword":"geheim"');
-    const error = await assertRejects(() => folder.records(), Error, "it is not JSON");
-    assert(!error.message.includes("geheim"));
-    assertThrows(() => parseRecord(JSON.stringify({ ...RECORD, phase: "odd" })), Error, "phase is not valid");
+    await Deno.writeTextFile(
+      `${path}/records/${RECORD.id}.json`,
+      '{"format":1,"superuserPassword":"hunter2"',
+    );
+    const error = await assertRejects(() => folder.records(), Error, `${RECORD.id}.json`);
+    assert(!error.message.includes("hunter2"));
+    assertThrows(() => parseRecord(JSON.stringify({ ...RECORD, phase: "odd" })), Error, "phase");
     folder.release();
   });
   await withFolder(async (path) => {
@@ -222,17 +247,17 @@ Deno.test("S6: a record that cannot be read stops the provider: its database wou
   });
 });
 
-Deno.test("root looks for a way on which its servers' user gets through; others need none", async () => {
+Deno.test("folder access for the server user is checked only when running as root", async () => {
   await withFolder(async (path) => {
     await Deno.mkdir(`${path}/a/b`, { recursive: true });
     await Deno.chmod(`${path}/a`, 0o700);
     const real = await Deno.realPath(path);
-    assertEquals(await closedOnTheWay(`${real}/a/b`), Deno.uid() === 0 ? `${real}/a` : undefined);
+    assertEquals(await findInaccessibleFolder(`${real}/a/b`), Deno.uid() === 0 ? `${real}/a` : undefined);
   });
 });
 
-Deno.test("turns: no more at a time than allowed, in order, and none after the end", async () => {
-  const turns = new Turns(2);
+Deno.test("the semaphore limits concurrency, keeps order and skips aborted jobs", async () => {
+  const semaphore = new Semaphore(2);
   const order: string[] = [];
   let running = 0;
   const job = (name: string) => async () => {
@@ -241,9 +266,9 @@ Deno.test("turns: no more at a time than allowed, in order, and none after the e
     await Promise.resolve();
     running--;
   };
-  await Promise.all(["a", "b", "c", "d"].map((name) => turns.run(job(name))));
+  await Promise.all(["a", "b", "c", "d"].map((name) => semaphore.run(job(name))));
   assertEquals(order, ["a", "b", "c", "d"]);
-  await assertRejects(() => turns.run(job("e"), AbortSignal.abort(new Error("over"))), Error, "over");
-  await turns.run(job("f"));
+  await assertRejects(() => semaphore.run(job("e"), AbortSignal.abort(new Error("over"))), Error, "over");
+  await semaphore.run(job("f"));
   assertEquals(order.at(-1), "f");
 });

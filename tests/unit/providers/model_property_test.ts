@@ -1,13 +1,14 @@
-/** What holds of the simulated cloud whatever is asked of it: operations in any order, with any fault. */
-import { assert, assertEquals } from "@std/assert";
+/** Property tests of the simulated cloud with random calls and faults. */
 import fc from "fast-check";
+import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { seededRandom } from "../../../src/util/random.ts";
+import type { CloudCall } from "../../../src/providers/http/protocol.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import type { Fault } from "../../../src/providers/simulated/faults.ts";
-import type { CloudCall } from "../../../src/providers/simulated/types.ts";
 import { compareVersions } from "../../../src/providers/simulated/versions.ts";
-import { VirtualClock } from "./virtual_clock.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { LONG } from "../../support/long.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
 
 const UIDS = ["u1", "u2", "u3"];
 
@@ -43,20 +44,20 @@ const step: fc.Arbitrary<Step & { fault?: Fault | undefined }> = fc.oneof(
 ).chain((s: Step) =>
   fc.option(
     fc.record({
-      answer: fc.constantFrom("lost" as const, undefined),
+      response: fc.constantFrom("lost" as const, undefined),
       effect: fc.constantFrom("none" as const, "done" as const, "late" as const),
     }),
     { nil: undefined },
   ).map((fault) => ({
     ...s,
-    fault: fault?.effect === "none" ? { answer: "lost" as const, effect: "none" as const } : fault,
+    fault: fault?.effect === "none" ? { response: "lost" as const, effect: "none" as const } : fault,
   }))
 );
 
-Deno.test("one effect per token, no shrink, no downgrade, no effect past the bound, whatever is asked", async () => {
+Deno.test("the cloud deduplicates tokens, never shrinks or downgrades, and applies calls within effectBoundMs", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, seed) => {
-      const clock = new VirtualClock();
+      const clock = new ManualClock();
       const cloud = new SimulatedCloud({
         clock,
         random: seededRandom(seed),
@@ -65,7 +66,7 @@ Deno.test("one effect per token, no shrink, no downgrade, no effect past the bou
       });
       const ids: string[] = [];
       const seen = new Map<string, { sizeGb: number; version: string }>();
-      const look = () => {
+      const check = () => {
         for (const r of cloud.databases()) {
           const before = seen.get(r.id);
           if (before !== undefined) {
@@ -80,26 +81,29 @@ Deno.test("one effect per token, no shrink, no downgrade, no effect past the bou
         else {
           if (s.fault !== undefined) cloud.faults.add({ times: 1, fault: s.fault });
           const call = toCall(s, ids);
-          await clock.until(cloud.call(call)).catch(() => {}); // the ledger says what became of it
+          await clock.resolve(cloud.call(call)).catch(() => {}); // The ledger is checked below.
         }
-        look();
+        check();
       }
       await clock.advance(60_000);
-      look();
+      check();
       assertEquals(cloud.pendingEffects(), 0);
       const { ledger } = cloud;
       for (const uid of UIDS) {
-        assert(ledger.createEffects(uid).length <= 1, `two effects of the token of ${uid}`);
+        assert(ledger.createEffects(uid).length <= 1, `the token of ${uid} created two databases`);
       }
       for (const call of ledger.mutatingCalls()) {
         if (call.effectAt === undefined) continue;
-        assert(call.effectAt - call.at <= 6_000 && call.effectAt >= call.at, "an effect out of its time");
+        assert(
+          call.effectAt - call.at <= 6_000 && call.effectAt >= call.at,
+          "a call was applied outside effectBoundMs",
+        );
       }
       const done = ledger.mutatingCalls().filter((c) => c.effect === "done").length;
       assertEquals(ledger.effects().filter((e) => e.kind !== "gone").length, done);
       for (const r of cloud.databases()) assert(r.state === "Available", `${r.id} is left in ${r.state}`);
     }),
-    { numRuns: 200 },
+    { numRuns: LONG ? 200 : 50 },
   );
 });
 
@@ -114,11 +118,11 @@ function toCall(s: Exclude<Step, { kind: "wait" }>, ids: string[]): CloudCall {
     : { verb: "modify", id, body: { sizeGb: s.size, version: s.version } };
 }
 
-Deno.test("a dump put into a new cloud goes on as if nothing had happened", async () => {
+Deno.test("saving and loading after every step does not change the result", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
       const run = async (restart: boolean) => {
-        const clock = new VirtualClock();
+        const clock = new ManualClock();
         const make = () =>
           new SimulatedCloud({
             clock,
@@ -147,6 +151,6 @@ Deno.test("a dump put into a new cloud goes on as if nothing had happened", asyn
       };
       assertEquals(await run(true), await run(false));
     }),
-    { numRuns: 100 },
+    { numRuns: LONG ? 100 : 30 },
   );
 });

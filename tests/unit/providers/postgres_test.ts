@@ -1,25 +1,26 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
-import { seed } from "../../fuzz/settings.ts";
-import { DeadlineError } from "../../../src/util/wait.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Call } from "../../../src/providers/postgres/call.ts";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
 import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/postgres/names.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { formatRecord, parseRecord, tagFragment } from "../../../src/providers/postgres/record.ts";
-import { maskUrls } from "../../../src/telemetry/mask.ts";
+import { toEntry } from "../../../src/providers/postgres/rows.ts";
+import { Server } from "../../../src/providers/postgres/servers.ts";
 import { parseServers } from "../../../src/providers/postgres/servers_file.ts";
 import { identifier, literal } from "../../../src/providers/postgres/statements.ts";
 import { satisfies, versionOf } from "../../../src/providers/postgres/versions.ts";
-import { VirtualClock } from "./virtual_clock.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
+import { maskUrls } from "../../../src/telemetry/mask.ts";
+import { DeadlineError } from "../../../src/util/wait.ts";
+import { seed } from "../../fuzz/settings.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
 
-// The same values in every run, unless FUZZ_SEED asks for others.
 fc.configureGlobal({ seed: seed() });
 
 const text = fc.string({ unit: "binary", maxLength: 300 });
 
-Deno.test("names are plain identifiers of at most 63 bytes, whatever they are derived from", () => {
+Deno.test("derived names are plain identifiers of at most 63 bytes", () => {
   fc.assert(fc.property(text, text, text, (namespace, name, clientToken) => {
     const derived = databaseName({ namespace, name, clientToken });
     assert(/^db_[a-z0-9_]*_[a-z2-7]{20}$/.test(derived), derived);
@@ -27,7 +28,7 @@ Deno.test("names are plain identifiers of at most 63 bytes, whatever they are de
   }));
 });
 
-Deno.test("names never collide: the token alone tells them apart, also where the front is cut or replaced", () => {
+Deno.test("different tokens give different names, even if the prefixes collide", () => {
   const long = "n".repeat(63);
   const parts = [
     { namespace: long, name: "x".repeat(253) },
@@ -48,7 +49,7 @@ Deno.test("names never collide: the token alone tells them apart, also where the
   }));
 });
 
-Deno.test("ids have one spelling each, printable, and what is no id is none", () => {
+Deno.test("ids round-trip, and only the canonical form is accepted", () => {
   fc.assert(fc.property(fc.string({ unit: "grapheme", minLength: 1, maxLength: 15 }), (name) => {
     fc.pre(new TextEncoder().encode(name).length <= MAX_NAME_BYTES && !name.includes("\0"));
     const id = formatId({ server: "7713740980298947754", name });
@@ -68,7 +69,7 @@ Deno.test("ids have one spelling each, printable, and what is no id is none", ()
   assertEquals(parseId(`${server}/${"é".repeat(32)}`), undefined); // 64 bytes
 });
 
-Deno.test("quoted text is one token of SQL with the same meaning, and what cannot be quoted is refused", () => {
+Deno.test("SQL quoting preserves any text and rejects NUL", () => {
   fc.assert(fc.property(text, (value) => {
     if (value.includes("\0")) {
       assertThrows(() => identifier(value));
@@ -88,7 +89,7 @@ Deno.test("quoted text is one token of SQL with the same meaning, and what canno
   }));
 });
 
-Deno.test("a record comes back as it was written, and each of its tags stands in it to be found", () => {
+Deno.test("records round-trip and contain a searchable fragment for each tag", () => {
   fc.assert(fc.property(text, fc.dictionary(text, text), text, text, (name, tags, key, value) => {
     const record = {
       name,
@@ -102,7 +103,7 @@ Deno.test("a record comes back as it was written, and each of its tags stands in
     assertEquals(parseRecord(comment), record);
     for (const [k, v] of Object.entries(tags)) assert(comment.includes(tagFragment(k, v)));
     const has = Object.hasOwn(tags, key) && tags[key] === value;
-    // Nothing else looks like a tag, save the record's own field of that name.
+    // Only the record's own string fields can be mistaken for a tag.
     if (!has && comment.includes(tagFragment(key, value))) assert(["name", "createdAt"].includes(key));
   }));
   assertEquals(parseRecord(null), undefined);
@@ -112,7 +113,7 @@ Deno.test("a record comes back as it was written, and each of its tags stands in
   }
 });
 
-Deno.test("the servers' file: one URL a line; what is wrong is told by line, never quoted", () => {
+Deno.test("the server list is parsed, and errors give the line number without the password", () => {
   const servers = parseServers(
     "# ours\r\n\npostgres://op:p%40ss%23@db1:6432/admin\n postgresql://op@[::1]?sslmode=verify-full&sslrootcert=/ca.pem\n",
   );
@@ -123,7 +124,7 @@ Deno.test("the servers' file: one URL a line; what is wrong is told by line, nev
       ["::1", 5432, "op", undefined, "postgres"],
     ],
   );
-  assertEquals(servers.map(({ tls, tlsAuthorities }) => [tls, tlsAuthorities]), [[false, undefined], [
+  assertEquals(servers.map(({ tls, caFile: tlsAuthorities }) => [tls, tlsAuthorities]), [[false, undefined], [
     true,
     "/ca.pem",
   ]]);
@@ -144,11 +145,11 @@ Deno.test("the servers' file: one URL a line; what is wrong is told by line, nev
   ) {
     const error = assertThrows(() => parseServers(line), Error);
     assert(!error.message.includes("hunter2") && /line|no server/.test(error.message), error.message);
-    assertEquals(maskUrls(error.message), error.message, "what is told is not taken for a credential");
+    assertEquals(maskUrls(error.message), error.message, "log redaction would garble the message");
   }
 });
 
-Deno.test("versions: a major, or a minor that is that or newer", () => {
+Deno.test("a server satisfies its major version and older minor versions", () => {
   const have = versionOf(160_014);
   const cases: [string, boolean][] = [
     ["16", true],
@@ -166,10 +167,10 @@ Deno.test("versions: a major, or a minor that is that or newer", () => {
 
 /** An error as the driver throws it. */
 function serverError(code: string): Error {
-  return Object.assign(new Error(`the server says ${code}`), { code, severity: "ERROR" });
+  return Object.assign(new Error(`server error ${code}`), { code, severity: "ERROR" });
 }
 
-Deno.test("errors come in the class that their SQLSTATE and the moment mean", () => {
+Deno.test("errors are classified by SQLSTATE and by whether a mutation was sent", () => {
   const cases: [code: string, before: string, after: string][] = [
     ["42P04", "exists", "exists"],
     ["42710", "exists", "exists"],
@@ -213,22 +214,22 @@ Deno.test("errors come in the class that their SQLSTATE and the moment mean", ()
   }
 });
 
-Deno.test("what can no longer end within the call is not sent: retryable at first, unknown between two steps", () => {
+Deno.test("a statement is not sent if it could outlast the call's timeout", () => {
   let late = true;
-  let told = 0;
-  const call = new Call("create", new AbortController().signal, () => told++, () => late);
+  let checks = 0;
+  const call = new Call("create", new AbortController().signal, () => checks++, () => late);
   assertEquals(assertThrows(() => call.send(), ProviderError).errorClass, "retryable");
-  assertEquals([told, call.sent], [0, false]);
+  assertEquals([checks, call.sent], [0, false]);
   late = false;
   call.send();
   call.send();
-  assertEquals([told, call.sent], [1, true]);
+  assertEquals([checks, call.sent], [1, true]);
   late = true;
   assertEquals(assertThrows(() => call.send(), ProviderError).errorClass, "unknown");
 });
 
-Deno.test("a servers' file that cannot be used: unauthorized, named and not quoted; nothing is connected to", async () => {
-  const clock = new VirtualClock();
+Deno.test("an unusable server list fails as unauthorized and names the file", async () => {
+  const clock = new ManualClock();
   const call = { signal: new AbortController().signal };
   const files: (() => Promise<string>)[] = [
     () => Promise.resolve("postgres://op:hunter2@"),
@@ -237,8 +238,108 @@ Deno.test("a servers' file that cannot be used: unauthorized, named and not quot
   ];
   for (const readFile of files) {
     const provider = createPostgresProvider({ clock, urlFile: "/x/servers", readFile });
-    const error = await clock.until(provider.info(call).catch((e) => e)) as ProviderError;
+    const error = await clock.resolve(provider.info(call).catch((e) => e)) as ProviderError;
     assertEquals(error.errorClass, "unauthorized");
     assert(error.message.includes("/x/servers") && !error.message.includes("hunter2"), error.message);
   }
+});
+
+const MINUTE = 60_000;
+const CANCELED = { severity: "ERROR", code: "57014" };
+
+/** A scripted server whose size queries can be slow. */
+class StubServer {
+  readonly clock = new ManualClock();
+  sizes: Record<string, number> = { db_a: 3, db_b: 5 };
+  /** The duration of a size query, and the first database that it skips. */
+  slow: { ms: number; from: string } | undefined;
+  canceled = false;
+  recorded = true;
+  sizeQueries = 0;
+
+  readonly server = new Server(
+    { host: "pg", port: 5432, user: "operator", database: "postgres", line: 1, tls: false } as never,
+    {
+      run: (_call, work) => work(new Proxy({}, { get: () => this.#query }) as never),
+      close: () => Promise.resolve(),
+    },
+    this.clock,
+  );
+
+  readonly #query = async (text: string, [name]: readonly unknown[] = []) => {
+    const measured = text.includes("pg_database_size(");
+    if (measured) {
+      this.sizeQueries++;
+      if (this.canceled) throw Object.assign(new Error("canceling statement"), CANCELED);
+      await this.clock.advance(this.slow?.ms ?? 0);
+    }
+    const names = text.includes("LIMIT $2") ? Object.keys(this.sizes) : [String(name)];
+    return names.map((name) => ({
+      identity: "42",
+      version: 160_004,
+      standby: false,
+      now: new Date(0),
+      name,
+      role: false,
+      database: true,
+      template: false,
+      connectable: true,
+      limit: -1,
+      role_comment: null,
+      database_comment: this.recorded ? RECORD : null,
+      locked: false,
+      size: !measured || (this.slow !== undefined && name >= this.slow.from) ? null : this.sizes[name],
+    }));
+  };
+
+  async listed(): Promise<(number | undefined)[]> {
+    const { rows, identity } = await this.server.page(newCall(), "", 100, []);
+    return rows.map((row) => toEntry(row, { identity, host: "pg", port: 5432 })?.database.usedGb);
+  }
+
+  async read(name: string) {
+    const found = await this.server.run(
+      newCall(),
+      (session) => this.server.read(newCall(), session, name, "42"),
+    );
+    return found?.database;
+  }
+}
+
+const newCall = () => new Call("get", new AbortController().signal);
+const RECORD = formatRecord({
+  name: "orders",
+  sizeGb: 20,
+  tags: {},
+  createdAt: "2025-01-01T00:00:00.000Z",
+  ready: true,
+} as never);
+
+Deno.test("the previous size is reported when a measurement times out", async () => {
+  const stub = new StubServer();
+  assertEquals(await stub.listed(), [3, 5]);
+  stub.sizes = { db_a: 4, db_b: 9 };
+  stub.slow = { ms: 2_500, from: "db_b" };
+  assertEquals(await stub.listed(), [4, 5], "the skipped database keeps its size");
+  stub.canceled = true;
+  assertEquals(await stub.listed(), [4, 5]);
+  assertEquals((await stub.read("db_b"))?.usedGb, 5);
+  await stub.clock.advance(11 * MINUTE);
+  stub.canceled = false;
+  stub.slow = undefined;
+  assertEquals(await stub.listed(), [4, 9]);
+  stub.slow = { ms: 10, from: "db_b" };
+  assertEquals(await stub.listed(), [4, undefined], "an inaccessible database has no size");
+});
+
+Deno.test("an unmanaged database is measured even while measuring is paused", async () => {
+  const stub = new StubServer();
+  stub.recorded = false;
+  stub.canceled = true;
+  await stub.listed();
+  await assertRejects(() => stub.read("db_a"), Error, "canceling statement");
+  stub.canceled = false;
+  const sizeQueries = stub.sizeQueries;
+  assertEquals((await stub.read("db_a"))?.sizeGb, 3);
+  assertEquals(stub.sizeQueries, sizeQueries + 1);
 });

@@ -1,37 +1,36 @@
 /**
- * A server on bare TCP that answers whatever bytes a test wants.
+ * A TCP server that replies with scripted bytes, for testing malformed HTTP.
  *
  * @module
  */
+import { delay } from "@std/async";
+import { writeAll } from "../../support/fault_proxy.ts";
 
-/** One request as it came. */
 export interface RawRequest {
   /** Such as `POST /v1/databases`. */
   readonly line: string;
-  /** Head and body. */
+  /** Headers and body. */
   readonly text: string;
   /** Counts requests on all connections, from 1. */
   readonly count: number;
 }
 
-/** What a test does with a request: the bytes to send, and what comes after them. */
-export interface RawAnswer {
+export interface RawResponse {
   readonly bytes?: string | Uint8Array;
-  /** `keep`: more requests may come; `close`: end the connection; `hang`: say nothing more. @default "keep" */
+  /** What to do with the connection after sending. @default "keep" */
   readonly then?: "keep" | "close" | "hang";
   /** Sends one byte at a time, this many milliseconds apart. */
   readonly dripMs?: number;
 }
 
-/** A running raw server. */
 export interface RawServer {
   readonly url: string;
   readonly requests: readonly RawRequest[];
   close(): Promise<void>;
 }
 
-/** Serves on a port of the system's choice. */
-export function serveRaw(answer: (request: RawRequest) => RawAnswer): RawServer {
+/** Starts a server on a free port. */
+export function serveRaw(respond: (request: RawRequest) => RawResponse): RawServer {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const requests: RawRequest[] = [];
   const connections = new Set<Deno.TcpConn>();
@@ -50,13 +49,13 @@ export function serveRaw(answer: (request: RawRequest) => RawAnswer): RawServer 
       const request = { line: text.slice(0, text.indexOf(" HTTP/")), text, count: requests.length + 1 };
       requests.push(request);
       text = "";
-      const { bytes = "", then = "keep", dripMs } = answer(request);
+      const { bytes = "", then = "keep", dripMs } = respond(request);
       const data = typeof bytes === "string" ? new TextEncoder().encode(bytes) : bytes;
       if (dripMs === undefined) await writeAll(connection, data);
       else {
         for (const byte of data) {
           await writeAll(connection, Uint8Array.of(byte));
-          await new Promise((resolve) => setTimeout(resolve, dripMs));
+          await delay(dripMs);
         }
       }
       if (then === "close") return;
@@ -66,13 +65,13 @@ export function serveRaw(answer: (request: RawRequest) => RawAnswer): RawServer 
   const accept = (async () => {
     for await (const connection of listener) {
       connections.add(connection);
-      const done = serve(connection).catch(() => {}) // the client went, or the test is over
+      const done = serve(connection).catch(() => {}) // The connection was closed.
         .finally(() => {
           connections.delete(connection);
           work.delete(done);
           try {
             connection.close();
-          } catch { /* closed by the end of the test */ }
+          } catch { /* Already closed. */ }
         });
       work.add(done);
     }
@@ -90,11 +89,7 @@ export function serveRaw(answer: (request: RawRequest) => RawAnswer): RawServer 
   };
 }
 
-async function writeAll(connection: Deno.TcpConn, data: Uint8Array): Promise<void> {
-  for (let done = 0; done < data.length;) done += await connection.write(data.subarray(done));
-}
-
-/** An HTTP answer as bytes. `length` may lie. */
+/** Builds an HTTP response. `length` can differ from the real body length. */
 export function http(
   status: number,
   body: string,

@@ -1,30 +1,21 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import type { Clock } from "../../../src/util/clock.ts";
-import { seededRandom } from "../../../src/util/random.ts";
-import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import { REFUSALS } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
-import { VirtualClock } from "./virtual_clock.ts";
+import type { Clock } from "../../../src/util/clock.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { CALL } from "../../support/provider_calls.ts";
 
-const SIGNAL = new AbortController().signal;
-const OPTIONS = { signal: SIGNAL };
-
-interface Stage {
-  clock: VirtualClock;
-  cloud: SimulatedCloud;
-  provider: DatabaseProvider;
-  create(uid: string, change?: Record<string, unknown>): ReturnType<DatabaseProvider["create"]>;
-}
-
-function stage(settings: Partial<CloudSettings> = {}, seed = 1): Stage {
-  const clock = new VirtualClock();
+function setUp(settings: Partial<CloudSettings> = {}, seed = 1) {
+  const clock = new ManualClock();
   const cloud = new SimulatedCloud({ clock, random: seededRandom(seed), ...settings });
   const provider = createSimulatedProvider(cloud, { clock, timeoutMs: 5_000 });
   const create = (uid: string, change: Record<string, unknown> = {}) =>
-    clock.until(provider.create({
+    clock.resolve(provider.create({
       name: "orders",
       engine: "postgres",
       version: "14.2",
@@ -32,7 +23,7 @@ function stage(settings: Partial<CloudSettings> = {}, seed = 1): Stage {
       tags: { [TAG.uid]: uid },
       clientToken: `${uid}-1`,
       ...change,
-    }, OPTIONS));
+    }, CALL));
   return { clock, cloud, provider, create };
 }
 
@@ -41,28 +32,28 @@ async function classOf(promise: Promise<unknown>): Promise<string> {
   return error.errorClass + (error.code === undefined ? "" : ` ${error.code}`);
 }
 
-Deno.test("a database is provisioned, changed and deleted in its time", async () => {
-  const { clock, cloud, provider, create } = stage();
+Deno.test("provisioning, updating and deleting take the configured time", async () => {
+  const { clock, cloud, provider, create } = setUp();
   const made = await create("u1");
   assertEquals([made.state, made.endpoint], ["Provisioning", undefined]);
-  assertEquals(await classOf(clock.until(provider.delete(made.id, OPTIONS))), "busy InvalidState");
+  assertEquals(await classOf(clock.resolve(provider.delete(made.id, CALL))), "busy InvalidState");
   await clock.advance(6_000);
-  const ready = await clock.until(provider.get(made.id, OPTIONS));
+  const ready = await clock.resolve(provider.get(made.id, CALL));
   assertEquals(ready.state, "Available");
   assert(ready.endpoint?.includes(":5432"));
-  const changing = await clock.until(provider.modify(made.id, { sizeGb: 50 }, OPTIONS));
+  const changing = await clock.resolve(provider.modify(made.id, { sizeGb: 50 }, CALL));
   assertEquals([changing.state, changing.sizeGb], ["Modifying", 20]);
   assertEquals(
-    await classOf(clock.until(provider.modify(made.id, { sizeGb: 60 }, OPTIONS))),
+    await classOf(clock.resolve(provider.modify(made.id, { sizeGb: 60 }, CALL))),
     "busy InvalidState",
   );
   await clock.advance(3_000);
-  assertEquals((await clock.until(provider.get(made.id, OPTIONS))).sizeGb, 50);
-  await clock.until(provider.delete(made.id, OPTIONS));
-  await clock.until(provider.delete(made.id, OPTIONS));
+  assertEquals((await clock.resolve(provider.get(made.id, CALL))).sizeGb, 50);
+  await clock.resolve(provider.delete(made.id, CALL));
+  await clock.resolve(provider.delete(made.id, CALL));
   assertEquals(cloud.get(made.id)?.state, "Deleting");
   await clock.advance(3_000);
-  assertEquals(await classOf(clock.until(provider.get(made.id, OPTIONS))), "absent NotFound");
+  assertEquals(await classOf(clock.resolve(provider.get(made.id, CALL))), "absent NotFound");
   assertEquals(cloud.ledger.effects({ uid: "u1" }).map((e) => e.kind), [
     "create",
     "modify",
@@ -72,22 +63,22 @@ Deno.test("a database is provisioned, changed and deleted in its time", async ()
   assertEquals(clock.pending, 0);
 });
 
-Deno.test("a repeated create with the same token gives the first database, in whatever state", async () => {
-  const { clock, cloud, provider, create } = stage();
+Deno.test("a repeated create returns the original database in any state", async () => {
+  const { clock, cloud, provider, create } = setUp();
   const first = await create("u1");
   assertEquals((await create("u1")).id, first.id);
   assertEquals(await classOf(create("u1", { sizeGb: 30 })), "exists IdempotencyMismatch");
   await clock.advance(6_000);
   assertEquals((await create("u1")).state, "Available");
-  await clock.until(provider.delete(first.id, OPTIONS));
+  await clock.resolve(provider.delete(first.id, CALL));
   assertEquals((await create("u1")).state, "Deleting");
   await clock.advance(3_000);
   assertEquals(await classOf(create("u1")), "exists TokenUsed");
   assertEquals(cloud.ledger.createEffects("u1").length, 1);
 });
 
-Deno.test("a token is forgotten after its memory, never before the effect bound", async () => {
-  const { clock, cloud, create } = stage({ tokenMemoryMs: 1_000, effectBoundMs: 10_000 });
+Deno.test("a token expires, but not before effectBoundMs", async () => {
+  const { clock, cloud, create } = setUp({ tokenMemoryMs: 1_000, effectBoundMs: 10_000 });
   const first = await create("u1");
   await clock.advance(9_000);
   assertEquals((await create("u1")).id, first.id);
@@ -97,38 +88,38 @@ Deno.test("a token is forgotten after its memory, never before the effect bound"
 });
 
 Deno.test("a cloud without tokens makes a new database for each create", async () => {
-  const { cloud, create } = stage({ clientTokens: false });
+  const { cloud, create } = setUp({ clientTokens: false });
   await create("u1");
   await create("u1");
   assertEquals(cloud.ledger.createEffects("u1").length, 2);
 });
 
 Deno.test("a new database is missing from lists for the read lag, and never longer", async () => {
-  const { clock, provider, create } = stage({ readLagMs: 1_000, latencyMs: 0 });
+  const { clock, provider, create } = setUp({ readLagMs: 1_000, latencyMs: 0 });
   await create("u1");
-  const list = () => clock.until(provider.list({ ...OPTIONS, tags: { [TAG.uid]: "u1" } }));
+  const list = () => clock.resolve(provider.list({ ...CALL, tags: { [TAG.uid]: "u1" } }));
   assertEquals((await list()).items.length, 0);
   await clock.advance(1_000);
   assertEquals((await list()).items.length, 1);
 });
 
-Deno.test("C1: a lost answer leaves the effect; a lost request leaves none", async () => {
-  const { cloud, create } = stage();
-  cloud.faults.loseAnswer("create");
+Deno.test("faults can fail a call before or after it is applied", async () => {
+  const { cloud, create } = setUp();
+  cloud.faults.loseResponse("create");
   assertEquals(await classOf(create("u1")), "unknown");
   assertEquals(cloud.ledger.createEffects("u1").length, 1);
-  cloud.faults.refuse("create", REFUSALS.unavailable);
+  cloud.faults.refuse("create", API_ERRORS.unavailable);
   assertEquals(await classOf(create("u2")), "unknown Unavailable");
   assertEquals(cloud.ledger.createEffects("u2").length, 0);
-  cloud.faults.refuse("create", REFUSALS.internalError, 1, "done");
+  cloud.faults.refuse("create", API_ERRORS.internalError, 1, "done");
   assertEquals(await classOf(create("u3")), "unknown InternalError");
   assertEquals(cloud.ledger.createEffects("u3").length, 1);
   await create("u4");
 });
 
-Deno.test("D2b: a late effect comes after the caller's time-out and within the effect bound", async () => {
+Deno.test("a late call is applied after the caller fails and within effectBoundMs", async () => {
   for (let seed = 0; seed < 20; seed++) {
-    const { clock, cloud, create } = stage({ effectBoundMs: 60_000 }, seed);
+    const { clock, cloud, create } = setUp({ effectBoundMs: 60_000 }, seed);
     cloud.faults.lateEffect("create");
     const sent = clock.monotonic();
     assertEquals(await classOf(create("u1")), "unknown");
@@ -139,8 +130,8 @@ Deno.test("D2b: a late effect comes after the caller's time-out and within the e
   }
 });
 
-Deno.test("a call goes on when its caller leaves, and takes effect once", async () => {
-  const { clock, cloud, provider } = stage({ latencyMs: 4_000, jitter: 0 });
+Deno.test("an aborted call is still applied once", async () => {
+  const { clock, cloud, provider } = setUp({ latencyMs: 4_000, jitter: 0 });
   const abort = new AbortController();
   const body = {
     name: "x",
@@ -151,7 +142,7 @@ Deno.test("a call goes on when its caller leaves, and takes effect once", async 
     clientToken: "u-1",
   };
   const call = provider.create(body, { signal: abort.signal });
-  call.catch(() => {}); // looked at below
+  call.catch(() => {}); // Checked below.
   await clock.advance(1_000);
   abort.abort();
   assertEquals(await classOf(call), "unknown");
@@ -161,100 +152,100 @@ Deno.test("a call goes on when its caller leaves, and takes effect once", async 
   assertEquals(cloud.ledger.calls()[0]?.outcome, "aborted");
 });
 
-Deno.test("an answer shows the cloud as it was at the call's effect, however late it comes", async () => {
-  const { clock, cloud, provider, create } = stage({ latencyMs: 1_000, jitter: 0 });
+Deno.test("a response reflects the state at the time the call was applied", async () => {
+  const { clock, cloud, provider, create } = setUp({ latencyMs: 1_000, jitter: 0 });
   const { id } = await create("u1");
   await clock.advance(6_000);
-  const read = provider.get(id, OPTIONS);
+  const read = provider.get(id, CALL);
   await clock.advance(600);
   cloud.edit(id, { sizeGb: 99 });
-  assertEquals((await clock.until(read)).sizeGb, 20);
+  assertEquals((await clock.resolve(read)).sizeGb, 20);
 });
 
-Deno.test("Q2: calls over the rate are throttled with a wait that suffices", async () => {
-  const { clock, cloud, provider } = stage({ ratePerSecond: 1, burst: 2, latencyMs: 0 });
-  await clock.until(provider.info(OPTIONS));
-  await clock.until(provider.info(OPTIONS));
-  const error = await assertRejects(() => clock.until(provider.info(OPTIONS)), ProviderError);
+Deno.test("calls over the rate limit get a sufficient Retry-After", async () => {
+  const { clock, cloud, provider } = setUp({ ratePerSecond: 1, burst: 2, latencyMs: 0 });
+  await clock.resolve(provider.info(CALL));
+  await clock.resolve(provider.info(CALL));
+  const error = await assertRejects(() => clock.resolve(provider.info(CALL)), ProviderError);
   assertEquals([error.errorClass, error.retryAfterMs], ["throttled", 1_000]);
   await clock.advance(error.retryAfterMs!);
-  await clock.until(provider.info(OPTIONS));
+  await clock.resolve(provider.info(CALL));
   assertEquals(cloud.ledger.calls().map((c) => c.outcome), ["ok", "ok", "Throttled", "ok"]);
 });
 
-Deno.test("A2: another account is empty and knows no id of the first", async () => {
-  const { clock, cloud, provider, create } = stage();
+Deno.test("accounts are isolated", async () => {
+  const { clock, cloud, provider, create } = setUp();
   const { id } = await create("u1");
   await clock.advance(6_000);
   cloud.configure({ account: "other" });
-  assertEquals((await clock.until(provider.info(OPTIONS))).account, "other");
-  assertEquals(await classOf(clock.until(provider.get(id, OPTIONS))), "absent NotFound");
-  assertEquals((await clock.until(provider.list({ ...OPTIONS, tags: {} }))).items, []);
+  assertEquals((await clock.resolve(provider.info(CALL))).account, "other");
+  assertEquals(await classOf(clock.resolve(provider.get(id, CALL))), "absent NotFound");
+  assertEquals((await clock.resolve(provider.list({ ...CALL, tags: {} }))).items, []);
   cloud.configure({ account: "simulated" });
-  assertEquals((await clock.until(provider.get(id, OPTIONS))).id, id);
+  assertEquals((await clock.resolve(provider.get(id, CALL))).id, id);
 });
 
-Deno.test("A3: an account that answers 404 to everything never says that lists or creates are absent", async () => {
-  const { clock, cloud, provider, create } = stage();
-  const end = cloud.faults.outage(REFUSALS.notFound);
-  assertEquals((await clock.until(provider.info(OPTIONS))).account, undefined);
-  assertEquals(await classOf(clock.until(provider.list({ ...OPTIONS, tags: {} }))), "retryable NotFound");
+Deno.test("a 404 for a list or create is retryable, not absent", async () => {
+  const { clock, cloud, provider, create } = setUp();
+  const end = cloud.faults.outage(API_ERRORS.notFound);
+  assertEquals((await clock.resolve(provider.info(CALL))).account, undefined);
+  assertEquals(await classOf(clock.resolve(provider.list({ ...CALL, tags: {} }))), "retryable NotFound");
   assertEquals(await classOf(create("u1")), "retryable NotFound");
-  assertEquals(await classOf(clock.until(provider.get("db-1", OPTIONS))), "absent NotFound");
+  assertEquals(await classOf(clock.resolve(provider.get("db-1", CALL))), "absent NotFound");
   end();
   await create("u1");
 });
 
-Deno.test("R2, R3: storage and minor version change by themselves once, and a shrink or downgrade is refused", async () => {
-  const { clock, provider, create } = stage({ autogrowAfterMs: 10_000, minorUpgradeAfterMs: 20_000 });
+Deno.test("storage and minor version can increase automatically and cannot be reduced", async () => {
+  const { clock, provider, create } = setUp({ autogrowAfterMs: 10_000, minorUpgradeAfterMs: 20_000 });
   const { id } = await create("u1");
   await clock.advance(60_000);
-  const now = await clock.until(provider.get(id, OPTIONS));
+  const now = await clock.resolve(provider.get(id, CALL));
   assertEquals([now.sizeGb, now.version], [35, "14.3"]);
   assertEquals(
-    await classOf(clock.until(provider.modify(id, { sizeGb: 20 }, OPTIONS))),
+    await classOf(clock.resolve(provider.modify(id, { sizeGb: 20 }, CALL))),
     "rejected InvalidParameter",
   );
-  const lower = provider.modify(id, { version: "14.2" }, OPTIONS);
-  assertEquals(await classOf(clock.until(lower)), "rejected InvalidParameter");
-  await clock.until(provider.modify(id, { version: "15", sizeGb: 50 }, OPTIONS));
+  const lower = provider.modify(id, { version: "14.2" }, CALL);
+  assertEquals(await classOf(clock.resolve(lower)), "rejected InvalidParameter");
+  await clock.resolve(provider.modify(id, { version: "15", sizeGb: 50 }, CALL));
   await clock.advance(3_000);
-  const then = await clock.until(provider.get(id, OPTIONS));
+  const then = await clock.resolve(provider.get(id, CALL));
   assertEquals([then.sizeGb, then.version], [50, "15"]);
 });
 
-Deno.test("R6: values are reported in the cloud's own form, and stubborn fields never change", async () => {
-  const { clock, provider, create } = stage({ engineCase: "upper", minorVersion: 2, stubborn: ["version"] });
+Deno.test("the cloud can normalize values and ignore changes", async () => {
+  const { clock, provider, create } = setUp({ engineCase: "upper", minorVersion: 2, stubborn: ["version"] });
   const made = await create("u1", { version: "14" });
   assertEquals([made.engine, made.version], ["POSTGRES", "14.2"]);
   await clock.advance(6_000);
-  await clock.until(provider.modify(made.id, { version: "15" }, OPTIONS));
+  await clock.resolve(provider.modify(made.id, { version: "15" }, CALL));
   await clock.advance(3_000);
-  const now = await clock.until(provider.get(made.id, OPTIONS));
+  const now = await clock.resolve(provider.get(made.id, CALL));
   assertEquals([now.version, now.state], ["14.2", "Available"]);
 });
 
-Deno.test("tags merge by key, null removes, and they alone do not leave Available", async () => {
-  const { clock, provider, create } = stage();
+Deno.test("a tag change requires Available and does not change the state", async () => {
+  const { clock, provider, create } = setUp();
   const { id } = await create("u1");
-  const early = provider.modify(id, { tags: { a: "1" } }, OPTIONS);
-  assertEquals(await classOf(clock.until(early)), "busy InvalidState");
+  const early = provider.modify(id, { tags: { a: "1" } }, CALL);
+  assertEquals(await classOf(clock.resolve(early)), "busy InvalidState");
   await clock.advance(6_000);
-  const tagged = await clock.until(provider.modify(id, { tags: { a: "1", [TAG.uid]: null } }, OPTIONS));
+  const tagged = await clock.resolve(provider.modify(id, { tags: { a: "1", [TAG.uid]: null } }, CALL));
   assertEquals([tagged.state, tagged.tags], ["Available", { a: "1" }]);
 });
 
-Deno.test("D5, D7: deletion protection and snapshots stand before a delete", async () => {
-  const { clock, cloud, provider, create } = stage({ deletionProtection: true });
+Deno.test("deletion protection and snapshot failures block a delete", async () => {
+  const { clock, cloud, provider, create } = setUp({ deletionProtection: true });
   const first = await create("u1");
   const second = await create("u2");
   await clock.advance(6_000);
   const remove = (id: string, finalSnapshot?: string) =>
-    clock.until(provider.delete(id, { ...OPTIONS, finalSnapshot }));
+    clock.resolve(provider.delete(id, { ...CALL, finalSnapshot }));
   assertEquals(await classOf(remove(first.id)), "rejected DeletionProtected");
   cloud.edit(first.id, { protected: false });
   cloud.edit(second.id, { protected: false });
-  cloud.faults.refuse("delete", REFUSALS.snapshotFailed);
+  cloud.faults.refuse("delete", API_ERRORS.snapshotFailed);
   assertEquals(await classOf(remove(first.id, "snap")), "rejected SnapshotFailed");
   assertEquals(cloud.get(first.id)?.state, "Available");
   await remove(first.id, "snap");
@@ -263,15 +254,15 @@ Deno.test("D5, D7: deletion protection and snapshots stand before a delete", asy
   assertEquals(cloud.snapshots().length, 1);
 });
 
-Deno.test("pages are complete and without repeats, with cursors", async () => {
-  const { clock, cloud, provider } = stage({ latencyMs: 0 });
+Deno.test("pagination returns each database once", async () => {
+  const { clock, cloud, provider } = setUp({ latencyMs: 0 });
   const ids = Array.from({ length: 250 }, () => cloud.insert({ tags: { k: "=v&ü" } }).id);
   cloud.insert({ tags: { k: "other" } });
   const seen: string[] = [];
   let pageToken: string | undefined;
   let pages = 0;
   do {
-    const page = await clock.until(provider.list({ ...OPTIONS, tags: { k: "=v&ü" }, pageToken }));
+    const page = await clock.resolve(provider.list({ ...CALL, tags: { k: "=v&ü" }, pageToken }));
     seen.push(...page.items.map((d) => d.id));
     pageToken = page.nextPageToken;
     pages++;
@@ -279,46 +270,46 @@ Deno.test("pages are complete and without repeats, with cursors", async () => {
   assertEquals([pages, seen], [3, ids]);
 });
 
-Deno.test("provisioning can fail, storage can be full, and a person at the console can do anything", async () => {
-  const { clock, cloud, provider, create } = stage({ provisionFailures: 1 });
+Deno.test("failed provisioning, full storage and manual deletion can be simulated", async () => {
+  const { clock, cloud, provider, create } = setUp({ provisionFailures: 1 });
   const { id } = await create("u1");
   await clock.advance(6_000);
-  assertEquals((await clock.until(provider.get(id, OPTIONS))).state, "Failed");
+  assertEquals((await clock.resolve(provider.get(id, CALL))).state, "Failed");
   cloud.edit(id, { state: "Available", word: "storage-full" });
-  const full = await clock.until(provider.get(id, OPTIONS));
+  const full = await clock.resolve(provider.get(id, CALL));
   assertEquals([full.state, full.providerState], ["Available", "storage-full"]);
-  await clock.until(provider.modify(id, { sizeGb: 40 }, OPTIONS));
+  await clock.resolve(provider.modify(id, { sizeGb: 40 }, CALL));
   await clock.advance(3_000);
-  assertEquals((await clock.until(provider.get(id, OPTIONS))).providerState, "Available");
+  assertEquals((await clock.resolve(provider.get(id, CALL))).providerState, "Available");
   cloud.remove(id);
-  assertEquals(await classOf(clock.until(provider.get(id, OPTIONS))), "absent NotFound");
+  assertEquals(await classOf(clock.resolve(provider.get(id, CALL))), "absent NotFound");
   assertEquals(cloud.ledger.effects({ by: "console" }).map((e) => e.kind), ["change", "gone"]);
 });
 
-Deno.test("an operation that a person cut short does not end the next one", async () => {
-  const { clock, cloud, provider, create } = stage({ modifyMs: 10_000, jitter: 0 });
+Deno.test("a canceled operation does not complete the next operation early", async () => {
+  const { clock, cloud, provider, create } = setUp({ modifyMs: 10_000, jitter: 0 });
   const { id } = await create("u1");
   await clock.advance(6_000);
-  await clock.until(provider.modify(id, { sizeGb: 30 }, OPTIONS));
+  await clock.resolve(provider.modify(id, { sizeGb: 30 }, CALL));
   await clock.advance(5_000);
   cloud.edit(id, { state: "Available" });
-  await clock.until(provider.modify(id, { sizeGb: 40 }, OPTIONS));
+  await clock.resolve(provider.modify(id, { sizeGb: 40 }, CALL));
   await clock.advance(6_000);
   assertEquals(cloud.get(id)?.state, "Modifying");
   await clock.advance(6_000);
   assertEquals([cloud.get(id)?.state, cloud.get(id)?.sizeGb], ["Available", 40]);
 });
 
-Deno.test("a slow call takes effect within the bound, however late its answer", async () => {
-  const { clock, cloud, create } = stage({ effectBoundMs: 8_000 });
+Deno.test("an injected delay is capped by effectBoundMs", async () => {
+  const { clock, cloud, create } = setUp({ effectBoundMs: 8_000 });
   cloud.faults.add({ fault: { delayMs: 60_000 } });
   assertEquals(await classOf(create("u1")), "unknown");
   await clock.advance(3_000);
   assertEquals(cloud.ledger.createEffects("u1").length, 1);
 });
 
-Deno.test("state is loaded with the time between counted, whatever the new process's monotonic clock says", async () => {
-  const { clock, cloud, create } = stage({ provisionMs: 5_000, jitter: 0 });
+Deno.test("loading accounts for downtime and a different monotonic clock", async () => {
+  const { clock, cloud, create } = setUp({ provisionMs: 5_000, jitter: 0 });
   const { id } = await create("u1");
   const text = cloud.dump();
   await clock.advance(3_000);
@@ -336,8 +327,8 @@ Deno.test("state is loaded with the time between counted, whatever the new proce
   assertEquals(next.get(id)?.state, "Available");
 });
 
-Deno.test("state survives a process: databases, tokens, and what was still to happen", async () => {
-  const { clock, cloud, create } = stage();
+Deno.test("databases, tokens and pending calls survive a restart", async () => {
+  const { clock, cloud, create } = setUp();
   const first = await create("u1");
   cloud.faults.lateEffect("create", 1, 5_000);
   await assertRejects(() => create("u2"), ProviderError);
@@ -350,13 +341,13 @@ Deno.test("state survives a process: databases, tokens, and what was still to ha
   assertEquals(next.get(first.id)?.state, "Available");
   assertEquals(next.liveByUid().get("u2")?.length, 1);
   const body = { name: "orders", engine: "postgres", version: "14.2", sizeGb: 20 };
-  const again = provider.create({ ...body, tags: { [TAG.uid]: "u1" }, clientToken: "u1-1" }, OPTIONS);
-  assertEquals((await clock.until(again)).id, first.id);
+  const again = provider.create({ ...body, tags: { [TAG.uid]: "u1" }, clientToken: "u1-1" }, CALL);
+  assertEquals((await clock.resolve(again)).id, first.id);
 });
 
-Deno.test("the same seed gives the same cloud", async () => {
+Deno.test("the same seed gives the same results", async () => {
   const run = async () => {
-    const { clock, cloud, create } = stage({ loseAnswers: 0.3, failBefore: 0.2, lateEffects: 0.2 }, 42);
+    const { clock, cloud, create } = setUp({ loseAnswers: 0.3, failBefore: 0.2, lateEffects: 0.2 }, 42);
     for (let i = 0; i < 30; i++) await create(`u${i}`).catch(() => {});
     await clock.advance(60_000);
     return JSON.stringify([cloud.ledger.calls(), cloud.ledger.effects()]);

@@ -1,21 +1,16 @@
 /**
- * An AWS that says what a test wants, in process: the query protocol of RDS and STS behind a `fetch`.
+ * Scripted RDS and STS responses for unit tests.
  *
  * @module
  */
-import { systemClock } from "../../../src/util/clock.ts";
 import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { createRdsProvider, type RdsProviderOptions } from "../../../src/providers/aws-rds/provider.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
 
-/** Calls without an end of their own. */
-export const CALL = { signal: new AbortController().signal };
-
-/** Keys of the tests; the secret must never be seen. */
 export const KEYS = { AWS_ACCESS_KEY_ID: "AKIATEST", AWS_SECRET_ACCESS_KEY: "very-secret-key-0123456789" };
 
-/** A request as it arrives. */
-export interface Arrived {
+export interface StubRequest {
   readonly action: string;
   readonly url: string;
   readonly parameters: URLSearchParams;
@@ -23,55 +18,54 @@ export interface Arrived {
   readonly signal: AbortSignal | null | undefined;
 }
 
-/** What is answered: a body with status 200, a response, or nothing (the promise rejects). */
-export type Answer = string | Response | Promise<string | Response>;
+/** A string is sent with status 200. */
+export type StubResponse = string | Response | Promise<string | Response>;
 
-/** A provider on an AWS that answers with `answer`; `arrived` holds what was asked. */
-export function rdsOn(
-  answer: (request: Arrived) => Answer,
+/** Creates a provider whose requests go to `respond` and are recorded in `requests`. */
+export function stubRds(
+  respond: (request: StubRequest) => StubResponse,
   options: Partial<Omit<RdsProviderOptions, "parameters">> & { parameters?: Record<string, unknown> } = {},
-): { readonly provider: DatabaseProvider; readonly arrived: Arrived[] } {
-  const arrived: Arrived[] = [];
+): { readonly provider: DatabaseProvider; readonly requests: StubRequest[] } {
+  const requests: StubRequest[] = [];
   const { parameters, ...rest } = options;
   const provider = createRdsProvider({
     clock: systemClock,
     credentials: () => Promise.resolve(KEYS),
     env: () => undefined,
-    readFile: (path) => Promise.reject(new Error(`no file ${path}`)),
     fetch: async (url, init) => {
       const body = new URLSearchParams(String(init.body ?? ""));
-      const request: Arrived = {
+      const request: StubRequest = {
         action: body.get("Action") ?? "",
         url,
         parameters: body,
         headers: new Headers(init.headers),
         signal: init.signal,
       };
-      arrived.push(request);
-      const given = await answer(request);
+      requests.push(request);
+      const given = await respond(request);
       return typeof given === "string" ? new Response(given) : given;
     },
     ...rest,
     parameters: parseRdsParameters({ region: "eu-west-1", ...parameters }),
   });
-  return { provider, arrived };
+  return { provider, requests };
 }
 
-/** The envelope of a good answer. */
+/** Builds the body of a successful response. */
 export function ok(action: string, result = ""): string {
   return `<${action}Response xmlns="http://rds.amazonaws.com/doc/2014-10-31/"><${action}Result>${result}</${action}Result>` +
     `<ResponseMetadata><RequestId>r</RequestId></ResponseMetadata></${action}Response>`;
 }
 
-/** A refusal as AWS words it. */
-export function refusal(status: number, code: string, message = "No."): Response {
+/** Builds an AWS error response. */
+export function awsError(status: number, code: string, message = "No."): Response {
   const body =
     `<ErrorResponse><Error><Type>Sender</Type><Code>${code}</Code><Message>${message}</Message></Error>` +
     `<RequestId>r</RequestId></ErrorResponse>`;
   return new Response(body, { status });
 }
 
-/** An instance in XML: `fields` replace or (`undefined`) drop what a plain one has. */
+/** Builds an instance's XML. `fields` override the defaults, and `undefined` omits a field. */
 export function instance(fields: Readonly<Record<string, string | undefined>> = {}): string {
   const all: Record<string, string | undefined> = {
     DBInstanceIdentifier: "edb-one",
@@ -103,7 +97,7 @@ export function tagList(tags: Readonly<Record<string, string>>): string {
     .join("");
 }
 
-/** The answer to a description. */
+/** Builds a DescribeDBInstances response. */
 export function described(...instances: readonly string[]): string {
   return ok("DescribeDBInstances", `<DBInstances>${instances.join("")}</DBInstances>`);
 }

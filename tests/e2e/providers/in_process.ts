@@ -1,0 +1,151 @@
+/**
+ * Runs the operator in the test process against a real provider.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { createOperator } from "../../../src/controller/manager.ts";
+import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
+import { createCluster } from "../../../src/kube/client/cluster.ts";
+import { createSecrets } from "../../../src/kube/client/secrets.ts";
+import { Transport } from "../../../src/kube/transport/transport.ts";
+import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
+import { silentLogger } from "../../../src/telemetry/log.ts";
+import { noMetrics } from "../../../src/telemetry/metrics.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { systemRandom } from "../../../src/util/random.ts";
+import { CALL, listAll } from "../../support/provider_calls.ts";
+import { loopbackConfig } from "../../unit/kube/support.ts";
+import { TestCluster } from "./cluster.ts";
+
+/** A real provider with an empty account, and ways to change its databases outside the operator. */
+export interface Backend {
+  readonly provider: DatabaseProvider;
+  /** The same kind of provider for a different, empty account. */
+  readonly other: DatabaseProvider;
+  readonly version: string;
+  /** Whether final snapshots are supported. */
+  readonly snapshots: boolean;
+  /** Returns true if a client can log in with the connection Secret. */
+  logsIn(secret: Readonly<Record<string, string>>, database: Database): Promise<boolean>;
+  drop(database: Database): Promise<void>;
+  /** Changes a database's endpoint. */
+  move(database: Database): Promise<void>;
+  /** Backs up the account while it is still empty. */
+  backUp?(): Promise<void>;
+  /** Restores the empty account, so that all databases disappear. Returns a function that undoes this. */
+  restore(): Promise<() => Promise<void>>;
+  /** Upgrades a database to a newer minor version. */
+  upgrade?(database: Database): Promise<void>;
+  /** Cleans up, and fails if any database is left. */
+  close(): Promise<void>;
+}
+
+/** Runs the operator in the test process, which allows a one-second poll interval. */
+export class InProcessCluster extends TestCluster {
+  /** The mutations that the operator sent. */
+  changes: string[] = [];
+  /** The provider that receives the operator's calls. */
+  account: DatabaseProvider;
+
+  private constructor(served: ServedApi, readonly backend: Backend) {
+    super(served);
+    this.account = backend.provider;
+    this.version = backend.version;
+  }
+
+  /** Runs a scenario, then closes the backend. */
+  static async run(backend: Backend, scenario: (cluster: InProcessCluster) => Promise<void>): Promise<void> {
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(() => backend.close());
+    const cluster = cleanup.use(await new InProcessCluster(await serveEmbeddedApi(), backend).installCrds());
+    const transport = new Transport({ config: loopbackConfig(cluster.served.url), clock: systemClock });
+    const operator = createOperator({
+      cluster: createCluster(transport),
+      secrets: createSecrets(transport),
+      provider: cluster.#recordingProvider(),
+      recorder: { record: () => {} },
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
+      metrics: noMetrics,
+      pollIntervalMs: 1_000,
+      cacheTtlMs: 500,
+      callTimeoutMs: 20_000,
+      missingGraceMs: 1_000,
+    });
+    const abort = new AbortController();
+    const running = operator.run(abort.signal);
+    cleanup.defer(async () => {
+      abort.abort();
+      await operator.drain(10_000);
+      await running;
+      transport.close();
+    });
+    await scenario(cluster);
+  }
+
+  #recordingProvider(): DatabaseProvider {
+    const record = (change: string) => {
+      this.changes.push(change);
+      return this.account;
+    };
+    return {
+      name: this.account.name,
+      info: (call) => this.account.info(call),
+      get: (id, call) => this.account.get(id, call),
+      list: (call) => this.account.list(call),
+      create: (request, call) => record("create").create(request, call),
+      modify: (id, request, call) =>
+        record(`modify ${Object.keys(request).sort()}`).modify(id, request, call),
+      delete: (id, call) => record("delete").delete(id, call),
+    };
+  }
+
+  /** Returns a condition as `status/reason`. */
+  async condition(name: string, type: "Ready" | "Synced"): Promise<string> {
+    const found = (await this.get(name))?.status?.conditions?.find((each) => each.type === type);
+    return `${found?.status}/${found?.reason}`;
+  }
+
+  /** Waits until both conditions have the reason Available, and returns the resource. */
+  async available(name: string): Promise<ExternalDatabase> {
+    await this.ready(
+      name,
+      ({ conditions }) =>
+        ["Ready", "Synced"].every((type) => conditions?.find((c) => c.type === type)?.reason === "Available"),
+    );
+    return (await this.get(name))!;
+  }
+
+  /** Waits for a reason on the Synced condition. */
+  syncReason(name: string, reason: string): Promise<void> {
+    return this.until(
+      `${name}: ${reason}`,
+      async () => (await this.condition(name, "Synced")).endsWith(reason),
+    );
+  }
+
+  /** Reads a resource's database directly from the provider. */
+  async database(name: string): Promise<Database> {
+    return await this.backend.provider.get((await this.get(name))?.status?.providerId ?? "", CALL);
+  }
+
+  async databases(): Promise<readonly Database[]> {
+    return (await listAll(this.backend.provider)).items;
+  }
+
+  async logsIn(name: string): Promise<boolean> {
+    const secret = await this.secret(name);
+    return secret["password"] !== undefined && await this.backend.logsIn(secret, await this.database(name));
+  }
+
+  /** Checks that the operator sends no mutation for three polls. */
+  async assertIdle(): Promise<void> {
+    const before = [...this.changes];
+    await delay(3_500);
+    assertEquals(this.changes, before);
+  }
+}

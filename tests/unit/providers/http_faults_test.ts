@@ -1,0 +1,319 @@
+import { assert, assertEquals, assertInstanceOf, assertMatch, assertThrows } from "@std/assert";
+import { createHttpProvider } from "../../../src/providers/http/provider.ts";
+import { throwIfUnreadable } from "../../../src/providers/paging.ts";
+import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { CALL, classOf, createRequest, listAll } from "../../support/provider_calls.ts";
+import { http, type RawRequest, type RawResponse, serveRaw } from "./raw_server.ts";
+
+const REQUEST = createRequest();
+const DATABASE = {
+  id: "db-1",
+  name: "o",
+  engine: "postgres",
+  version: "14",
+  sizeGb: 1,
+  state: "Available",
+  endpoint: "h:1",
+  tags: { t: "1" },
+  createdAt: "2026-01-01T00:00:00Z",
+  updatedAt: "2026-01-01T00:00:00Z",
+};
+
+async function withServer(
+  respond: (request: RawRequest) => RawResponse,
+  body: (provider: DatabaseProvider, requests: readonly RawRequest[]) => Promise<void>,
+  timeoutMs?: number,
+): Promise<void> {
+  const server = serveRaw(respond);
+  try {
+    await body(createHttpProvider({ url: server.url, clock: systemClock, timeoutMs }), server.requests);
+  } finally {
+    await server.close();
+  }
+}
+
+/** Returns the outcomes of create, modify, delete, get, list and info. */
+async function outcomes(provider: DatabaseProvider): Promise<string> {
+  const all = [
+    () => provider.create(REQUEST, CALL),
+    () => provider.modify("db-1", { sizeGb: 2 }, CALL),
+    () => provider.delete("db-1", CALL),
+    () => provider.get("db-1", CALL),
+    () => provider.list({ ...CALL, tags: { t: "1" } }),
+    () => provider.info(CALL),
+  ];
+  const result: string[] = [];
+  for (const send of all) result.push(await classOf(send()));
+  return result.join(" ");
+}
+
+const LOST = "unknown unknown unknown retryable retryable retryable";
+
+const BROKEN: Record<string, () => RawResponse> = {
+  "closes without a response": () => ({ then: "close" }),
+  "closes in the middle of the headers": () => ({ bytes: "HTTP/1.1 200 OK\r\ncontent-le", then: "close" }),
+  "closes in the middle of the body": () => ({ bytes: http(200, '{"id": "db-', {}, 500), then: "close" }),
+  "does not speak HTTP": () => ({ bytes: "SSH-2.0-OpenSSH_9.2\r\n", then: "close" }),
+  "returns truncated JSON": () => ({ bytes: http(200, '{"id": "db-1", "na') }),
+  "returns a JSON array": () => ({ bytes: http(200, "[1,2,3]") }),
+  "returns null": () => ({ bytes: http(200, "null") }),
+  "returns garbage": () => ({ bytes: http(200, "\u0000\u001b[31m\u0007{{{") }),
+  "returns HTML with 200": () => ({
+    bytes: http(200, "<html>Sign in</html>", { "content-type": "text/html" }),
+  }),
+  "returns HTML with 502": () => ({
+    bytes: http(502, "<html>Bad gateway</html>", { "content-type": "text/html" }),
+  }),
+  "returns an empty 500": () => ({ bytes: http(500, "") }),
+  "declares a huge body": () => ({ bytes: http(200, "{", {}, 50_000_000) }),
+};
+
+for (const [what, respond] of Object.entries(BROKEN)) {
+  Deno.test(`if the cloud ${what}, mutations are unknown and reads are retryable`, async () => {
+    await withServer(respond, async (provider) => {
+      assertEquals(await outcomes(provider), LOST);
+    });
+  });
+}
+
+Deno.test("calls time out if the cloud never responds", async () => {
+  await withServer(() => ({ then: "hang" }), async (provider) => {
+    assertEquals(await outcomes(provider), LOST);
+  }, 100);
+});
+
+Deno.test("calls time out if the cloud sends its response too slowly", async () => {
+  await withServer(() => ({ bytes: http(200, JSON.stringify(DATABASE)), dripMs: 5 }), async (provider) => {
+    assertEquals(await classOf(provider.get("db-1", CALL)), "retryable");
+    assertEquals(await classOf(provider.create(REQUEST, CALL)), "unknown");
+  }, 150);
+});
+
+Deno.test("a mutation is not resent when its connection closes", async () => {
+  let good = true;
+  const respond = (): RawResponse =>
+    good ? { bytes: http(200, JSON.stringify(DATABASE)) } : { then: "close" };
+  await withServer(respond, async (provider, requests) => {
+    const mutations = [
+      () => provider.create(REQUEST, CALL),
+      () => provider.modify("db-1", { sizeGb: 2 }, CALL),
+      () => provider.delete("db-1", CALL),
+    ];
+    for (const send of mutations) {
+      good = true; // Successful calls leave connections that fetch could reuse.
+      assertEquals(await classOf(provider.get("db-1", CALL)), "ok");
+      assertEquals(await classOf(send()), "ok");
+      good = false;
+      assertEquals(await classOf(send()), "unknown");
+    }
+    for (const method of ["POST", "PATCH", "DELETE"]) {
+      assertEquals(requests.filter((r) => r.line.startsWith(method)).length, 2, method);
+    }
+  });
+});
+
+Deno.test("the size limit applies to chunked responses", async () => {
+  const chunk = `fffff\r\n${" ".repeat(0xfffff)}\r\n`;
+  const bytes = `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${chunk.repeat(11)}`;
+  await withServer(() => ({ bytes, then: "hang" }), async (provider) => {
+    const error = await provider.get("db-1", CALL).catch((e: ProviderError) => e);
+    assertInstanceOf(error, ProviderError);
+    assertEquals(error.code, "InvalidResponse");
+  });
+});
+
+Deno.test("redirects are not followed", async () => {
+  const elsewhere = serveRaw(() => ({ bytes: http(201, JSON.stringify(DATABASE)) }));
+  try {
+    for (const status of [301, 302, 303, 307, 308]) {
+      await withServer(
+        () => ({ bytes: http(status, "", { location: `${elsewhere.url}/v1/databases` }) }),
+        async (provider) => {
+          assertEquals(await outcomes(provider), Array(6).fill("retryable").join(" "));
+        },
+      );
+    }
+    assertEquals(elsewhere.requests.length, 0);
+  } finally {
+    await elsewhere.close();
+  }
+});
+
+Deno.test("a refused connection is retryable, even for mutations", async () => {
+  const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const url = `http://127.0.0.1:${listener.addr.port}`;
+  listener.close();
+  const provider = createHttpProvider({ url, clock: systemClock });
+  assertEquals(await outcomes(provider), Array(6).fill("retryable").join(" "));
+});
+
+Deno.test("only a 404 with the code NotFound means that a database is absent", async () => {
+  for (
+    const [body, info] of [
+      ["<h1>Not found</h1>", "retryable"],
+      ["", "retryable"],
+      ["{}", "retryable"],
+      ['{"error":"NotFound"}', "retryable"],
+      ['{"error":{"message":"no Route matched"}}', "retryable"],
+      ['{"error":{"code":"NoSuchRoute"}}', "ok"],
+    ] as const
+  ) {
+    await withServer(() => ({ bytes: http(404, body) }), async (provider) => {
+      assertEquals(
+        await outcomes(provider),
+        `retryable retryable retryable retryable retryable ${info}`,
+        body,
+      );
+    });
+  }
+  const contract = '{"error":{"code":"NotFound","message":"gone"}}';
+  await withServer(() => ({ bytes: http(404, contract) }), async (provider) => {
+    assertEquals(await outcomes(provider), "retryable absent absent absent retryable ok");
+  });
+});
+
+Deno.test("a page of 10,000 items is accepted, but a page over the size limit is not", async () => {
+  const items = (n: number) => Array.from({ length: n }, (_, i) => ({ ...DATABASE, id: `db-${i}` }));
+  for (const [n, expected] of [[100_000, "retryable"], [10_000, "ok"]] as const) {
+    await withServer(() => ({ bytes: http(200, JSON.stringify({ items: items(n) })) }), async (provider) => {
+      assertEquals(await classOf(provider.list({ ...CALL, tags: { t: "1" } })), expected);
+    });
+  }
+});
+
+Deno.test("the content type is ignored", async () => {
+  const bytes = http(200, JSON.stringify(DATABASE), { "content-type": "text/plain; charset=latin1" });
+  await withServer(() => ({ bytes }), async (provider) => {
+    assertEquals((await provider.get("db-1", CALL)).endpoint, "h:1");
+  });
+});
+
+Deno.test("a repeated page token fails the list", async () => {
+  const circle: Record<string, string> = { none: "a", a: "b", b: "a" };
+  const respond = (request: RawRequest): RawResponse => {
+    const token = /pageToken=(\w+)/.exec(request.line)?.[1] ?? "none";
+    return { bytes: http(200, JSON.stringify({ items: [], nextPageToken: circle[token] })) };
+  };
+  await withServer(respond, async (provider, requests) => {
+    assertEquals(await classOf(listAll(provider)), "retryable");
+    assert(requests.length <= 4);
+  });
+  await withServer(() => ({ bytes: http(200, '{"items":[],"nextPageToken":"x"}') }), async (provider) => {
+    assertEquals(await classOf(provider.list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");
+  });
+});
+
+Deno.test("an invalid record is reported as unreadable unless its tags do not match", async () => {
+  const page = (bad: unknown) => http(200, JSON.stringify({ items: [DATABASE, bad] }));
+  const list = (provider: DatabaseProvider) => provider.list({ ...CALL, tags: { t: "1" } });
+  const ours: readonly (readonly [unknown, string | undefined, RegExp])[] = [
+    [{ ...DATABASE, id: "db-2", sizeGb: "20" }, "db-2", /"db-2" .*sizeGb: /],
+    [{ ...DATABASE, id: "db-2", tags: { t: "1", odd: 7 } }, "db-2", /"db-2" .*tags\.odd: /],
+    [{ ...DATABASE, id: 7 }, undefined, /\(id: /],
+    [{ ...DATABASE, id: "db\u0000" }, undefined, /\(id: /],
+    [{}, undefined, /\(id: /],
+  ];
+  for (const [bad, id, message] of ours) {
+    await withServer(() => ({ bytes: page(bad) }), async (provider) => {
+      const { items, unreadable = [] } = await provider.list({ ...CALL, tags: {} });
+      assertEquals([items.map((d) => d.id), unreadable.map((u) => u.id)], [["db-1"], [id]]);
+      assertMatch(unreadable[0]!.message, message);
+      assertThrows(() => throwIfUnreadable({ items, unreadable }), ProviderError);
+    });
+  }
+  for (const bad of [null, 7, "db-2", [DATABASE]]) {
+    await withServer(() => ({ bytes: page(bad) }), async (provider) => {
+      assertEquals(await classOf(provider.list({ ...CALL, tags: {} })), "retryable", JSON.stringify(bad));
+    });
+  }
+  await withServer(
+    () => ({ bytes: page({ ...DATABASE, sizeGb: "20", tags: { t: "2" } }) }),
+    async (provider) => {
+      assertEquals((await list(provider)).items.map((d) => d.id), ["db-1"]);
+    },
+  );
+});
+
+Deno.test("results are filtered by tag even if the cloud ignores the filter", async () => {
+  const items = [
+    { ...DATABASE, id: "foreign", tags: {} },
+    { ...DATABASE, id: "other", tags: { t: "2" } },
+    DATABASE,
+  ];
+  await withServer(() => ({ bytes: http(200, JSON.stringify({ items })) }), async (provider) => {
+    assertEquals((await provider.list({ ...CALL, tags: { t: "1" } })).items.map((d) => d.id), ["db-1"]);
+  });
+});
+
+Deno.test("a database with an invalid field or the wrong id is rejected", async () => {
+  const wrong = [
+    { id: "" },
+    { id: 7 },
+    { id: "x".repeat(254) },
+    { id: "db\u0000" },
+    { id: "db-2" },
+    { version: 14 },
+    { sizeGb: 20.5 },
+    { sizeGb: null },
+    { state: "" },
+    { tags: [] },
+    { tags: { t: 1 } },
+    { engine: undefined },
+  ];
+  for (const change of wrong) {
+    await withServer(
+      () => ({ bytes: http(200, JSON.stringify({ ...DATABASE, ...change })) }),
+      async (provider) => {
+        assertEquals(await classOf(provider.get("db-1", CALL)), "retryable", JSON.stringify(change));
+        assertEquals(
+          await classOf(provider.modify("db-1", { sizeGb: 2 }, CALL)),
+          "unknown",
+          JSON.stringify(change),
+        );
+      },
+    );
+  }
+});
+
+Deno.test("an invalid creation time does not make a database unreadable", async () => {
+  const made: [unknown, string][] = [
+    ["2026-01-01T00:00:00.123456789+05:30", "2026-01-01T00:00:00.123456789+05:30"],
+    ["2026-01-01t00:00:00z", "2026-01-01t00:00:00z"],
+    ["2016-12-31T23:59:60Z", "2016-12-31T23:59:59Z"],
+    ["2017-01-01T05:29:60.5+05:30", "2017-01-01T05:29:59+05:30"],
+    ["yesterday", "1970-01-01T00:00:00Z"],
+    [1767225600, "1970-01-01T00:00:00Z"],
+    [null, "1970-01-01T00:00:00Z"],
+    [undefined, "1970-01-01T00:00:00Z"],
+  ];
+  for (const [createdAt, expected] of made) {
+    await withServer(
+      () => ({ bytes: http(200, JSON.stringify({ ...DATABASE, createdAt })) }),
+      async (provider) => {
+        const read = await provider.get("db-1", CALL);
+        assertEquals(read.createdAt, expected);
+        assert(!Number.isNaN(Date.parse(read.createdAt)));
+      },
+    );
+  }
+});
+
+Deno.test("unrecognized states are flagged, and optional fields may be missing", async () => {
+  const words = { "AVAILABLE": "Available", "storage-full": "Available", "Creating": "Provisioning" };
+  for (
+    const [word, state] of Object.entries({
+      ...words,
+      "hibernating": "Modifying",
+      "incompatible-restore": "Modifying",
+    })
+  ) {
+    const body = { ...DATABASE, state: word, endpoint: null, tags: undefined };
+    await withServer(() => ({ bytes: http(200, JSON.stringify(body)) }), async (provider) => {
+      const database = await provider.get("db-1", CALL);
+      assertEquals([database.state, database.providerState], [state, word]);
+      assertEquals(database.unknownState, state === "Modifying" ? true : undefined);
+      assertEquals([database.endpoint, database.tags], [undefined, {}]);
+    });
+  }
+});
