@@ -1,22 +1,22 @@
 /**
- * What the flags of the tools have in common.
+ * Flag parsing for the simulation and soak commands.
  *
  * @module
  */
 import { InvalidArgumentError } from "commander";
 
-/** Reads a whole number from `min`. */
-export function whole(min: number): (text: string) => number {
+/** Returns a parser that accepts integers of at least `min`. */
+export function integerAtLeast(min: number): (text: string) => number {
   return (text) => {
     const n = Number(text);
     if (!Number.isInteger(n) || n < min) {
-      throw new InvalidArgumentError(`it must be a whole number from ${min}.`);
+      throw new InvalidArgumentError(`Use a whole number of at least ${min}.`);
     }
     return n;
   };
 }
 
-/** The exit code for what reading the flags threw: 0 after a help that was asked for, else 2. */
+/** Returns the exit code for a Commander error: 0 for `--help`, and 2 for invalid usage. */
 export function exitCodeOf(error: unknown): 0 | 2 {
   return (error as { readonly exitCode?: number }).exitCode === 0 ? 0 : 2;
 }

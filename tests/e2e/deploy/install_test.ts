@@ -70,7 +70,7 @@ Deno.test("installing with kubectl", async (t) => {
         `the ${example} example is valid and meets the restricted Pod Security Standard`,
         async () => {
           const objects = await renderChart(exampleValues(example), "--set=crds.install=false");
-          await applyAll(kube, objects, "--server-side", "--force-conflicts", "--dry-run=server");
+          await applyAll(kube, objects, "--dry-run=server");
           const { spec } = findKind(objects, "Deployment").spec.template;
           await post(kube, `/api/v1/namespaces/${SYSTEM}/pods?dryRun=All`, {
             metadata: { name: "operator" },

@@ -37,14 +37,23 @@ export async function installOperator(kube: Kube, cloudUrl: string, ...flags: st
   await succeeds(
     helm(["upgrade", "--install", NAME, CHART, "-n", SYSTEM, "--create-namespace", ...flags], kube),
   );
-  return await startDeployed(kube, SYSTEM, NAME, { [CLOUD_HOST]: new URL(cloudUrl).host });
+  const operator = await startDeployed(kube, SYSTEM, NAME, { [CLOUD_HOST]: new URL(cloudUrl).host });
+  try {
+    await operator.line((line) => line.includes('"OperatorStarted"'));
+    return operator;
+  } catch (error) {
+    await operator.end();
+    throw error;
+  }
 }
 
 /** Applies a resource, waits until it is Ready, and checks the keys of its connection Secret. */
 export async function createDatabase(kube: Kube, namespace: string, name: string): Promise<void> {
   await apply(kube, manifest(namespace, name, { connectionSecretRef: {} }));
   const isReady = async () => conditionOf(await read(kube, namespace, name), "Ready") === "True/Available";
-  await eventually(`${namespace}/${name} is Ready`, isReady, 60_000, 100);
+  await eventually(`${namespace}/${name} is Ready`, isReady, 60_000, 100).catch(async (cause) => {
+    throw new Error(`Last status: ${JSON.stringify((await read(kube, namespace, name))?.status)}`, { cause });
+  });
   const response = await kube.fetch(`/api/v1/namespaces/${namespace}/secrets/${name}-connection`);
   assertEquals(
     Object.keys((await response.json()).data).toSorted(),

@@ -1,20 +1,18 @@
 /**
- * What the kernel says of a process, on Linux.
+ * Reads the memory and CPU use of a process on Linux.
  *
  * @module
  */
 
-/** Memory in MiB and processor time in seconds. */
 export interface Usage {
   readonly rssMiB: number;
   readonly peakMiB: number;
   readonly cpuSeconds: number;
 }
 
-/** Clock ticks a second (`getconf CLK_TCK`): 100 on every Linux that Deno runs on. */
+/** Clock ticks per second (`getconf CLK_TCK`). */
 const TICKS = 100;
 
-/** Reads `/proc/PID`. */
 export function usageOf(pid: number): Usage {
   const status = Deno.readTextFileSync(`/proc/${pid}/status`);
   const kib = (key: string) => Number(new RegExp(`^${key}:\\s+(\\d+)`, "m").exec(status)?.[1] ?? Number.NaN);
