@@ -1,5 +1,5 @@
 /**
- * The program: `start`, `demo`, `cloud` and `statechart`. See `--help`.
+ * The entry point. Run it with `--help` to list the commands.
  *
  * @module
  */

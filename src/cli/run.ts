@@ -1,5 +1,5 @@
 /**
- * Runs one command: parses, loads the command's own code alone, and turns what happens into an exit code.
+ * Runs a command and converts its outcome to an exit code.
  *
  * @module
  */
@@ -18,37 +18,61 @@ import { INTERACTIVE_SIGNALS, untilSignal } from "./signals.ts";
 /** Exit code of a command that failed. */
 export const EXIT_FAILED = 1;
 
+/** Where a command writes its output. */
+export interface Output {
+  readonly stdout: (text: string) => Promise<void>;
+  readonly stderr: (text: string) => Promise<void>;
+}
+
+const PROCESS_OUTPUT: Output = {
+  stdout: (text) => writeAll(Deno.stdout, text),
+  stderr: (text) => writeAll(Deno.stderr, text),
+};
+
+const DEMO_DIRECTORY = ".demo";
+
+const DEMO_TOOLS = {
+  kubectl: () => import("../demo/tools/kubectl.ts"),
+  psql: () => import("../demo/tools/psql.ts"),
+  console: () => import("../demo/tools/console.ts"),
+};
+
 /**
- * Runs what `args` ask for and resolves with the exit code: 0, 1 (failed) or 2 (wrong command line). Of `plan`, 2 means
- * that something would be done, and a wrong command line is a failure.
+ * Runs a command and returns its exit code: 0 for success, 1 for failure and 2 for an invalid command line.
+ * `plan` uses 2 to report changes, so it returns 1 for an invalid command line.
  */
-export async function run(args: readonly string[]): Promise<number> {
+export async function run(
+  args: readonly string[],
+  { stdout, stderr }: Output = PROCESS_OUTPUT,
+): Promise<number> {
   try {
     const inPod = Deno.env.get("KUBERNETES_SERVICE_HOST") !== undefined;
     const invocation = await parseCommandLine(args, { inPod, version: project.version });
     if (invocation.command === "usage") {
-      await print(Deno.stderr, invocation.text);
+      await stderr(invocation.text);
       return args[0] === "plan" ? EXIT_FAILED : EXIT_USAGE;
     }
-    return await dispatch(invocation) ?? 0;
+    return await dispatch(invocation, stdout) ?? 0;
   } catch (error) {
-    await print(Deno.stderr, `error: ${describeFailure(error)}\n`);
+    await stderr(`error: ${describeFailure(error)}\n`);
     return EXIT_FAILED;
   }
 }
 
-/** Commands are imported when they run: `statechart` does not pay for the Kubernetes client. */
-async function dispatch(invocation: Exclude<Invocation, { command: "usage" }>): Promise<number | void> {
+/** Imports each command on demand, because loading the Kubernetes client is slow. */
+async function dispatch(
+  invocation: Exclude<Invocation, { command: "usage" }>,
+  print: Output["stdout"],
+): Promise<number | void> {
   switch (invocation.command) {
     case "help":
-      return await print(Deno.stdout, invocation.text);
+      return await print(invocation.text);
     case "plan": {
       const { runPlan } = await import("./commands/plan.ts");
-      const say = (text: string) => print(Deno.stdout, text);
       const terminal = Deno.stdout.isTerminal() && !Deno.env.get("NO_COLOR");
       let code: number | undefined;
-      await untilSignal(AMBIENT.clock, async (signal) => {
-        code = await runPlan(invocation.options, { ...AMBIENT, signal, say, terminal });
+      await untilSignal(SYSTEM.clock, async (signal) => {
+        code = await runPlan(invocation.options, { ...SYSTEM, signal, print, terminal });
       });
       return code ?? EXIT_FAILED;
     }
@@ -56,44 +80,48 @@ async function dispatch(invocation: Exclude<Invocation, { command: "usage" }>): 
       const { of } = invocation.options;
       if (of !== undefined) {
         const { showStatechart } = await import("./commands/statechart_of.ts");
-        return await print(Deno.stdout, await showStatechart(of, { clock: AMBIENT.clock, fetch }));
+        return await print(await showStatechart(of, { clock: SYSTEM.clock, fetch }));
       }
       const { drawStatechart } = await import("./commands/statechart.ts");
-      return await print(Deno.stdout, await drawStatechart(invocation.options));
+      return await print(await drawStatechart(invocation.options));
     }
     case "start": {
       const { runStart } = await import("./commands/start.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
       return await untilSignal(
-        AMBIENT.clock,
-        (signal) => runStart(invocation.options, { ...AMBIENT, log, signal, tracing }),
+        SYSTEM.clock,
+        (signal) => runStart(invocation.options, { ...SYSTEM, log, signal, tracing }),
       );
     }
     case "demo": {
       const { runDemo } = await import("./commands/demo.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
-      const say = (text: string) => print(Deno.stdout, text);
       return await untilSignal(
-        AMBIENT.clock,
-        (signal) => runDemo(invocation.options, { ...AMBIENT, log, signal, say, tracing }),
+        SYSTEM.clock,
+        (signal) =>
+          runDemo(invocation.options, { ...SYSTEM, log, signal, print, tracing, directory: DEMO_DIRECTORY }),
         INTERACTIVE_SIGNALS,
       );
+    }
+    case "demo-tool": {
+      const { runTool } = await DEMO_TOOLS[invocation.tool]();
+      return await runTool(invocation.args, { directory: DEMO_DIRECTORY, print });
     }
     case "cloud": {
       const { runCloud } = await import("./commands/cloud.ts");
       const log = logger({ logFormat: "text", logLevel: "info" });
       return await untilSignal(
-        AMBIENT.clock,
-        (signal) => runCloud(invocation.options, { ...AMBIENT, log, signal }),
+        SYSTEM.clock,
+        (signal) => runCloud(invocation.options, { ...SYSTEM, log, signal }),
         INTERACTIVE_SIGNALS,
       );
     }
   }
 }
 
-const AMBIENT = { clock: systemClock, random: systemRandom } as const;
+const SYSTEM = { clock: systemClock, random: systemRandom } as const;
 
 function logger(options: LogOptions, tracing: Tracing = noTracing) {
   return createLogger({
@@ -105,8 +133,8 @@ function logger(options: LogOptions, tracing: Tracing = noTracing) {
   });
 }
 
-/** Writes all of `text`; a reader that has gone (`| head`) is no failure. */
-async function print(to: typeof Deno.stdout | typeof Deno.stderr, text: string): Promise<void> {
+/** Writes the whole text. A closed pipe, as with `| head`, is not an error. */
+async function writeAll(to: typeof Deno.stdout | typeof Deno.stderr, text: string): Promise<void> {
   const bytes = new TextEncoder().encode(text);
   try {
     for (let at = 0; at < bytes.length;) at += await to.write(bytes.subarray(at));

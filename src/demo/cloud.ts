@@ -14,8 +14,14 @@ import { handleAdmin } from "../providers/simulated/admin.ts";
 import { SimulatedCloud } from "../providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../providers/simulated/provider.ts";
 import type { DemoDirectory } from "./directory.ts";
-import type { DemoOptions } from "../cli/flags/start.ts";
 import { LOCAL_VERSION } from "./samples.ts";
+
+/** Options of {@linkcode openDemoCloud}. */
+export interface DemoCloudOptions {
+  readonly cloud?: "local" | "simulated" | undefined;
+  readonly provisioningMs: number;
+  readonly samples: number;
+}
 
 /** A provider and the handlers for its HTTP API. */
 export interface DemoCloud {
@@ -24,7 +30,7 @@ export interface DemoCloud {
   /** Handles requests to the cloud API. */
   readonly backend: CloudBackend;
   /** Handles `/admin/` requests, on the simulated cloud only. The caller must check the token. */
-  readonly admin?: ((request: Request, url: URL) => Promise<Response>) | undefined;
+  readonly admin?: ((request: Request) => Promise<Response>) | undefined;
   /** The reason for falling back to the simulated cloud. */
   readonly fallbackReason?: string | undefined;
   /** Stops and deletes all databases. */
@@ -48,7 +54,7 @@ const DOWNLOAD_TIMEOUT_MS = 40_000;
 
 /** Opens the provider. Falls back to the simulated cloud unless `local` was explicitly requested. */
 export async function openDemoCloud(
-  options: DemoOptions,
+  options: DemoCloudOptions,
   environment: DemoCloudEnvironment,
 ): Promise<DemoCloud> {
   if (options.cloud !== "simulated") {
@@ -65,7 +71,7 @@ export async function openDemoCloud(
   return openSimulated(options, environment);
 }
 
-function openSimulated(options: DemoOptions, environment: DemoCloudEnvironment): DemoCloud {
+function openSimulated(options: DemoCloudOptions, environment: DemoCloudEnvironment): DemoCloud {
   const { clock, random, callTimeoutMs: timeoutMs } = environment;
   const cloud = new SimulatedCloud({ clock, random, provisionMs: options.provisioningMs, account: "demo" });
   return {
@@ -77,7 +83,7 @@ function openSimulated(options: DemoOptions, environment: DemoCloudEnvironment):
   };
 }
 
-async function openLocal(options: DemoOptions, environment: DemoCloudEnvironment): Promise<DemoCloud> {
+async function openLocal(options: DemoCloudOptions, environment: DemoCloudEnvironment): Promise<DemoCloud> {
   const { clock, random, log, signal, directory, print, callTimeoutMs: timeoutMs } = environment;
   await checkPermissions();
   const { openLocalProvider } = await import("../providers/local/provider.ts");

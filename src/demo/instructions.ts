@@ -1,81 +1,76 @@
 /**
- * What the demo tells the person in front of the terminal.
+ * The text that the demo prints.
  *
  * @module
  */
 import type { FleetRow } from "../dashboard/server/fleet.ts";
+import type { DemoCloud } from "./cloud.ts";
+import { alignColumns } from "./columns.ts";
 
-/** Where everything of a demo is. */
-export interface DemoPlaces {
+/** The URLs and credential files of a running demo. */
+export interface DemoEndpoints {
   readonly api: string;
   readonly kubeconfig: string;
-  readonly page: string;
+  readonly dashboard: string;
   readonly cloud: string;
   readonly tokenFile: string;
-  readonly kind: "local" | "simulated";
-  /** Why the cloud is not the local one. */
-  readonly instead?: string | undefined;
 }
 
-/** Rows of the table at most. */
 const MAX_ROWS = 20;
+/** Runs the demo task even if Deno is not installed. */
+const DEMO = `npx --yes deno@${Deno.version.deno} task -q demo`;
 
-/** The first words: what there is, and what to type next. */
-export function introduction(places: DemoPlaces): string {
-  const { api, kubeconfig, page, cloud, tokenFile, kind, instead } = places;
-  const where = kind === "local"
-    ? "Each database is a PostgreSQL server of its own on this machine; nothing is installed."
-    : `Everything runs in this process; nothing is installed.${
-      instead === undefined ? "" : `\nThe cloud is simulated: ${instead}.`
-    }`;
-  return `ExternalDatabase operator, demo. ${where}
+/** Returns the welcome text, which lists the endpoints and some commands to try. */
+export function introduction(endpoints: DemoEndpoints, { kind, fallbackReason }: DemoCloud): string {
+  const { api, kubeconfig, dashboard, cloud, tokenFile } = endpoints;
+  const databases = kind === "local"
+    ? "Each database is a real PostgreSQL server on this machine."
+    : `The databases are simulated${fallbackReason === undefined ? "" : ` (${fallbackReason})`}.`;
+  return `ExternalDatabase operator demo. ${databases}
 
   Kubernetes API   ${api}   (kubeconfig: ${kubeconfig})
-  Page             ${page}
-  Metrics          ${page}metrics
-  ${kind === "local" ? "Local cloud     " : "Simulated cloud "} ${cloud}/v1/databases   (token: ${tokenFile})
+  Dashboard        ${dashboard}
+  Metrics          ${dashboard}metrics
+  Cloud API        ${cloud}/v1/databases   (token: ${tokenFile})
 
-Type next, in another terminal of this directory:
+Open another terminal in this directory and try:
 
   export KUBECONFIG=$PWD/${kubeconfig}
+  kubectl get externaldatabases
+  kubectl describe externaldatabase inventory
+  kubectl patch externaldatabase inventory --type=merge -p '{"spec":{"sizeGb":40}}'
+  kubectl delete externaldatabase analytics
+
+If you do not have kubectl, define this substitute first:
+
+  kubectl() { ${DEMO} kubectl "$@"; }
+
+Delete a database directly in the cloud, and watch the operator recreate it:
+
+  ${DEMO} console delete catalog
   kubectl get externaldatabases --watch
-  kubectl describe externaldatabase orders
-  kubectl patch externaldatabase orders --type=merge -p '{"spec":{"sizeGb":40}}'
-  kubectl delete externaldatabase orders
 
-Without kubectl, let a stand-in take its place first:
-
-  kubectl() { npx --yes deno@2.9.6 task -q kubectl "$@"; }
-
-Delete a database behind the operator's back, and watch it come back:
-
-  curl -X DELETE -H "Authorization: Bearer $(cat ${tokenFile})" \\
-    ${cloud}/v1/databases/$(kubectl get externaldatabase catalogue -o jsonpath='{.status.providerId}')
-
-Ctrl-C ends it all and removes .demo.
+Press Ctrl-C to stop the demo and delete its data.
 
 `;
 }
 
-/** How to log in to a database by its connection Secret. */
-export function login(name: string): string {
-  return `
-Log in to one, with what its Secret says:
+/** Explains how to connect to a sample database. */
+export const CONNECT_INSTRUCTIONS = `
+Connect to a database with the credentials in its Secret:
 
-  psql "$(kubectl get secret ${name}-connection -o jsonpath='{.data.uri}' | base64 -d)" -c 'SELECT version()'
+  psql "$(kubectl get secret inventory-connection -o jsonpath='{.data.uri}' | base64 -d)" -c 'SELECT version()'
 
-or without psql and kubectl:
+If you do not have psql:
 
-  npx --yes deno@2.9.6 task psql ${name} 'SELECT version()'
+  ${DEMO} psql inventory 'SELECT version()'
 `;
-}
 
-/** `rows` as kubectl would print them, under a heading. */
-export function table(rows: readonly FleetRow[], heading: string): string {
-  const sorted = [...rows].sort((a, b) => a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
-  const cells = [
+/** Formats resources as a table under a heading. */
+export function resourceTable(rows: readonly FleetRow[], heading: string): string {
+  const lines = alignColumns([
     ["NAMESPACE", "NAME", "ENGINE", "VERSION", "SIZE", "STATE", "READY", "SYNCED", "ENDPOINT"],
-    ...sorted.slice(0, MAX_ROWS).map((row) => [
+    ...rows.toSorted((a, b) => a.name.localeCompare(b.name)).slice(0, MAX_ROWS).map((row) => [
       row.namespace,
       row.name,
       row.engine,
@@ -86,10 +81,7 @@ export function table(rows: readonly FleetRow[], heading: string): string {
       row.synced?.status ?? "",
       row.endpoint ?? row.reason,
     ]),
-  ];
-  const widths = cells[0]?.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0))) ??
-    [];
-  const lines = cells.map((row) => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join("   ").trimEnd());
-  if (sorted.length > MAX_ROWS) lines.push(`… and ${sorted.length - MAX_ROWS} more`);
-  return `${heading}\n\n${lines.map((line) => `  ${line}`).join("\n")}\n`;
+  ]);
+  if (rows.length > MAX_ROWS) lines.push(`... and ${rows.length - MAX_ROWS} more\n`);
+  return `${heading}\n\n${lines.map((line) => `  ${line}`).join("")}`;
 }

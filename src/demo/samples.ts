@@ -1,34 +1,45 @@
 /**
- * The demo's sample resources.
+ * Populates the demo's cluster with the CRDs and sample resources.
  *
  * @module
  */
-import { API_VERSION, KIND } from "../api/constants.ts";
-import type { ExternalDatabaseSpec } from "../api/schema.ts";
+import { API_VERSION, KIND, PLURAL } from "../api/constants.ts";
+import { classResourceDefinition, customResourceDefinition } from "../api/crd.ts";
+import { CRDS } from "./kube_api/resources/custom.ts";
+import { pathOf } from "./kube_api/resources/resource.ts";
+import type { DemoClient } from "./tools/tool.ts";
 
-/** A resource as a person applies it. */
-export interface Manifest {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly metadata: { readonly name: string; readonly namespace: string };
-  readonly spec: ExternalDatabaseSpec;
-}
+/** The PostgreSQL version of all local samples, so that only one version is downloaded. */
+export const LOCAL_VERSION = "16";
 
-const NAMED: readonly (ExternalDatabaseSpec & { readonly name: string })[] = [
-  { name: "orders", engine: "postgres", version: "14.2", sizeGb: 20 },
-  { name: "catalogue", engine: "mysql", version: "8.0", sizeGb: 50 },
+// These names must differ from those in the documentation, whose manifests users apply to the demo.
+const SAMPLES = [
+  { name: "inventory", engine: "postgres", version: "16", sizeGb: 20 },
+  { name: "catalog", engine: "mysql", version: "8.0", sizeGb: 50 },
   { name: "analytics", engine: "postgres", version: "15.4", sizeGb: 100 },
 ];
 
-/** What the samples ask the local cloud for: one version, so that one is fetched. */
-export const LOCAL_VERSION = "16";
+/** Installs the ExternalDatabase and ExternalDatabaseClass CRDs. */
+export async function installCrds(api: DemoClient): Promise<void> {
+  for (const crd of [customResourceDefinition(), classResourceDefinition()]) {
+    await api.request("POST", pathOf(CRDS), crd);
+  }
+}
 
-/** `count` manifests in the namespace `default`, for the simulated cloud or for one that has PostgreSQL alone. */
-export function sampleDatabases(count: number, cloud: "local" | "simulated" = "simulated"): Manifest[] {
-  return Array.from({ length: count }, (_, index) => {
-    const { name, ...other } = NAMED[index] ??
-      { name: `sample-${index + 1}`, engine: "postgres", version: "14.2", sizeGb: 10 };
-    const spec = cloud === "simulated" ? other : { ...other, engine: "postgres", version: LOCAL_VERSION };
-    return { apiVersion: API_VERSION, kind: KIND, metadata: { name, namespace: "default" }, spec };
-  });
+/** Creates sample resources in the `default` namespace. The local cloud supports only PostgreSQL. */
+export async function createSamples(
+  api: DemoClient,
+  count: number,
+  cloud: "local" | "simulated",
+): Promise<void> {
+  const postgres = { engine: "postgres", version: LOCAL_VERSION };
+  for (let index = 0; index < count; index++) {
+    const { name, ...spec } = SAMPLES[index] ?? { name: `sample-${index + 1}`, ...postgres, sizeGb: 10 };
+    await api.request("POST", `/apis/${API_VERSION}/namespaces/default/${PLURAL}`, {
+      apiVersion: API_VERSION,
+      kind: KIND,
+      metadata: { name },
+      spec: cloud === "local" ? { ...spec, ...postgres } : spec,
+    });
+  }
 }

@@ -15,13 +15,7 @@ import { serveCloud } from "../../providers/simulated/server.ts";
 import { type CloudSettings, DEFAULT_SETTINGS } from "../../providers/simulated/settings.ts";
 import type { Flag, FlagValues } from "../flags/flag.ts";
 import { listenOn } from "../runtime/listen.ts";
-import {
-  durationBetween,
-  integerBetween,
-  type ListenAddress,
-  listenAddress,
-  numberBetween,
-} from "../flags/values.ts";
+import { durationBetween, integerBetween, listenAddress, numberBetween } from "../flags/values.ts";
 
 /** Options of the `cloud` command. */
 export interface CloudOptions {

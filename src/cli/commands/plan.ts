@@ -1,7 +1,6 @@
 /**
- * `plan`: what the operator would do now, and why, without doing it.
- *
- * Nothing is changed: provider and cluster are reached through ports that can only read (`src/cli/plan/read_only.ts`).
+ * The `plan` command, which shows what the operator would do and why. It only reads from the cluster and
+ * providers.
  *
  * @module
  */
@@ -18,6 +17,7 @@ import { Accounts } from "../plan/accounts.ts";
 import { Forecast, type PlanInput } from "../plan/forecast.ts";
 import { ForecastCluster } from "../plan/forecast_cluster.ts";
 import { Applier, type Manifests, readManifests, validateName } from "../plan/manifests.ts";
+import { findOperatorNamespace } from "../plan/operator_namespace.ts";
 import { planText } from "../plan/text.ts";
 import type { Plan, PlannedAction, PlannedResource } from "../plan/types.ts";
 import { createClassProvider } from "../../providers/from_class.ts";
@@ -25,47 +25,51 @@ import { createProvider } from "../../providers/registry.ts";
 import type { Reason } from "../../statechart/vocabulary.ts";
 import type { PlanOptions } from "../flags/plan.ts";
 
-/** What comes from outside. */
+/** Dependencies of {@linkcode runPlan}. */
 export interface PlanEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly signal: AbortSignal;
-  /** Prints. */
-  readonly say: (text: string) => Promise<void>;
-  /** Whether what is printed is seen by a person at a terminal. */
+  readonly print: (text: string) => Promise<void>;
+  /** Whether stdout is a terminal that supports color. */
   readonly terminal: boolean;
-  readonly readFile?: (path: string) => Promise<string>;
+
   /** Reads an environment variable. @default Deno.env.get */
   readonly env?: (name: string) => string | undefined;
 }
 
-/** Exit code where nothing would be done. */
-export const EXIT_NOTHING = 0;
-/** Exit code where a manifest is invalid, or a provider did not answer; as where the plan cannot be made. */
+/** The exit code if there are no changes. */
+export const EXIT_NO_CHANGES = 0;
+/** The exit code if a manifest is invalid or the plan is incomplete. */
 export const EXIT_INVALID = 1;
-/** Exit code where something would be done. */
+/** The exit code if there are changes. */
 export const EXIT_CHANGES = 2;
 
-/** Reasons for which nobody knows what would be done. */
-const SILENT: ReadonlySet<string> = new Set<Reason>(["ProviderUnavailable", "Throttled", "Unauthorized"]);
+/** Condition reasons that mean the provider could not be read. */
+const PROVIDER_UNREADABLE: ReadonlySet<string> = new Set<Reason>([
+  "ProviderUnavailable",
+  "Throttled",
+  "Unauthorized",
+]);
 
-/** Objects a page of a list of the cluster. */
-const PAGE = 500;
+const PAGE_SIZE = 500;
 
-/** Prints the plan and resolves with the exit code. Rejects where it cannot be made. */
+/** Prints the plan and returns the exit code. */
 export async function runPlan(options: PlanOptions, environment: PlanEnvironment): Promise<number> {
   const plan = await makePlan(options, environment);
   const text = options.output === "json"
     ? `${JSON.stringify(plan, null, 2)}\n`
     : planText(plan, environment.terminal);
-  await environment.say(text);
-  const unknown = ({ outcome, reason }: PlannedResource) =>
-    outcome === "invalid" || outcome === "cannot" && SILENT.has(reason);
-  if (plan.resources.some(unknown)) return EXIT_INVALID;
-  return plan.resources.some((r) => r.outcome === "change") ? EXIT_CHANGES : EXIT_NOTHING;
+  await environment.print(text);
+  const isIncomplete = (resource: PlannedResource) => {
+    if (resource.outcome !== "cannot") return resource.outcome === "invalid";
+    const lacksProvider = resource.reason === "ClassMissing" && resource.class === null;
+    return lacksProvider || PROVIDER_UNREADABLE.has(resource.reason);
+  };
+  if (plan.resources.some(isIncomplete)) return EXIT_INVALID;
+  return plan.resources.some((r) => r.outcome === "change") ? EXIT_CHANGES : EXIT_NO_CHANGES;
 }
 
-/** Makes the plan. */
 async function makePlan(options: PlanOptions, environment: PlanEnvironment): Promise<Plan> {
   const { clock, random, signal, env = (name: string) => Deno.env.get(name) } = environment;
   const { start } = options;
@@ -73,42 +77,23 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
   const transport = config && new Transport({ config, clock });
   try {
     const cluster = transport && createCluster(transport);
-    const { manifests, skipped } = await readFiles(options, config, environment);
+    const { manifests, skipped } = await readFiles(options, config);
     const clusterId = start.clusterId ?? await cluster?.clusterId({ signal }) ?? "none";
     let forecast: Forecast | undefined;
-    const tell = (action: PlannedAction) => forecast?.record(action);
+    const record = (action: PlannedAction) => forecast?.record(action);
+    const providerOptions = { clock, random, timeoutMs: start.callTimeoutMs, caller: "plan", readOnly: true };
+    let operatorNamespace = start.operatorNamespace ?? env("POD_NAMESPACE");
     const accounts = new Accounts({
       clock,
-      provider: createProvider(start.provider, {
-        clock,
-        random,
-        cloudUrl: start.cloudUrl,
-        cloudTokenFile: start.cloudTokenFile,
-        postgresUrlFile: start.postgresUrlFile,
-        awsRegion: start.awsRegion,
-        awsEndpointUrl: start.awsEndpointUrl,
-        awsParametersFile: start.awsParametersFile,
-        awsCredentialsFile: start.awsCredentialsFile,
-        localFolder: start.localFolder,
-        timeoutMs: start.callTimeoutMs,
-        caller: "plan",
-        readOnly: true,
-      }),
-      provide: (request) => {
-        return createClassProvider(request, {
-          clock,
-          random,
-          timeoutMs: start.callTimeoutMs,
-          caller: "plan",
-          readOnly: true,
-        });
-      },
+      provider: createProvider(start.provider, { ...start, ...providerOptions }),
+      provide: (request) => createClassProvider(request, providerOptions),
       classes: transport && createClasses(transport),
-      ownNamespace: env("POD_NAMESPACE") || config?.namespace || "default",
+      ownNamespace: async () =>
+        operatorNamespace ||= transport ? await findOperatorNamespace(transport, signal) : "default",
       callTimeoutMs: start.callTimeoutMs,
       concurrency: start.concurrency,
       ratePerSecond: start.rate,
-      record: tell,
+      record,
       signal,
     });
     try {
@@ -116,7 +101,7 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
       const inCluster = options.all && cluster !== undefined
         ? await listAll(cluster, start.namespaces, signal)
         : [];
-      const { asked, invalid } = await applied(manifests, inCluster, cluster, environment);
+      const { inputs, invalid } = await applyManifests(manifests, inCluster, cluster, environment);
       forecast = new Forecast({
         allowAdoption: start.allowAdoption,
         clock,
@@ -126,14 +111,14 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
           cluster,
           secrets: transport && createSecrets(transport),
           clusterId,
-          record: tell,
+          record,
         }),
         accounts,
         clusterId,
         pollIntervalMs: start.pollIntervalMs,
         signal,
       });
-      const planned = [...await forecast.plan(asked.toSorted(byName)), ...invalid];
+      const planned = [...await forecast.plan(inputs.toSorted(byName)), ...invalid];
       const { info, error } = await accounts.flagAccount();
       return {
         formatVersion: 1,
@@ -150,27 +135,28 @@ async function makePlan(options: PlanOptions, environment: PlanEnvironment): Pro
   }
 }
 
-/** The cluster that flags and environment name; none is needed where manifests are given and none is named. */
+/** Loads the cluster configuration. It is optional when only manifest files are planned. */
 async function findCluster(
-  { start, files, all }: PlanOptions,
+  { start, all }: PlanOptions,
   clock: Clock,
   env: (name: string) => string | undefined,
 ): Promise<ClusterConfig | undefined> {
-  const named = start.kubeconfig ?? start.context ?? env("KUBECONFIG") ?? env("KUBERNETES_SERVICE_HOST");
-  if (!named && files.length > 0 && !all) return undefined;
+  const configured = start.kubeconfig || start.context || env("KUBECONFIG") ||
+    env("KUBERNETES_SERVICE_HOST") ||
+    await Deno.stat(`${env("HOME")}/.kube/config`).catch(() => undefined);
+  if (!configured && !all) return undefined;
   return await loadClusterConfig({ clock, kubeconfig: start.kubeconfig, context: start.context, env });
 }
 
 async function readFiles(
   { files, start }: PlanOptions,
   config: ClusterConfig | undefined,
-  { readFile = readPath }: PlanEnvironment,
 ): Promise<Manifests> {
   const namespace = start.namespaces[0] ?? config?.namespace ?? "default";
   const read: Manifests[] = [];
   for (const file of files) {
-    const text = await readFile(file).catch((cause: unknown) => {
-      throw new Error(`Reading the manifests of --file ${JSON.stringify(file)}`, { cause });
+    const text = await readPath(file).catch((cause: unknown) => {
+      throw new Error(`Cannot read --file ${JSON.stringify(file)}`, { cause });
     });
     read.push(readManifests(text, file, namespace));
   }
@@ -178,7 +164,9 @@ async function readFiles(
   const seen = new Set<string>();
   for (const manifest of manifests) {
     const key = keyText(manifest);
-    if (seen.has(key)) throw new Error(`Two manifests are of ${JSON.stringify(key)}: leave one of them out`);
+    if (seen.has(key)) {
+      throw new Error(`Found more than one manifest for ${JSON.stringify(key)}. Remove the duplicates.`);
+    }
     seen.add(key);
   }
   return { manifests, skipped: read.reduce((sum, r) => sum + r.skipped, 0) };
@@ -197,7 +185,7 @@ async function listAll(
   for (const namespace of namespaces.length === 0 ? [undefined] : namespaces) {
     let continueToken: string | undefined;
     do {
-      const page = await cluster.list({ namespace, limit: PAGE, continueToken, signal });
+      const page = await cluster.list({ namespace, limit: PAGE_SIZE, continueToken, signal });
       objects.push(...page.items);
       continueToken = page.continueToken;
     } while (continueToken !== undefined);
@@ -205,46 +193,44 @@ async function listAll(
   return objects;
 }
 
-/** The resources as they would be with the manifests applied, and the manifests that cannot be. */
-async function applied(
+/** Applies the manifests in memory. Returns the resulting resources and the manifests that are invalid. */
+async function applyManifests(
   manifests: Manifests["manifests"],
   inCluster: readonly ExternalDatabase[],
   cluster: Cluster | undefined,
   { clock, random, signal }: PlanEnvironment,
-): Promise<{ readonly asked: PlanInput[]; readonly invalid: PlannedResource[] }> {
-  const asked = new Map<string, PlanInput>(
+): Promise<{ readonly inputs: PlanInput[]; readonly invalid: PlannedResource[] }> {
+  const inputs = new Map<string, PlanInput>(
     inCluster.map((object) => [keyText(object.metadata), { object, from: "cluster", live: true }]),
   );
-  if (manifests.length === 0) return { asked: [...asked.values()], invalid: [] };
+  if (manifests.length === 0) return { inputs: [...inputs.values()], invalid: [] };
   const invalid: PlannedResource[] = [];
   const applier = new Applier({ clock, random });
-  try {
-    for (const manifest of manifests) {
-      const { namespace, name, file } = manifest;
-      // No path is made of what no resource can be called.
-      const live = asked.get(keyText(manifest))?.object ??
-        (validateName(manifest) === undefined ? await find(cluster, manifest, signal) : undefined);
-      const result = await applier.apply(manifest, live);
-      if (result.refused === undefined) {
-        asked.set(keyText(manifest), { object: result.object, from: file, live: live !== undefined });
-        continue;
-      }
-      asked.delete(keyText(manifest));
-      invalid.push({
-        namespace,
-        name,
-        uid: live?.metadata.uid ?? null,
-        class: null,
-        from: file,
-        outcome: "invalid",
-        actions: [],
-        reason: "Invalid",
-        message: result.refused,
-      });
+  for (const manifest of manifests) {
+    const { namespace, name, file } = manifest;
+    // An invalid name must not end up in a request URL.
+    const live = inputs.get(keyText(manifest))?.object ??
+      (validateName(manifest) === undefined ? await find(cluster, manifest, signal) : undefined);
+    const result = applier.apply(manifest, live);
+    if (result.refused === undefined) {
+      inputs.set(keyText(manifest), { object: result.object, from: file, live: live !== undefined });
+      continue;
     }
-  } finally {
+    inputs.delete(keyText(manifest));
+    invalid.push({
+      namespace,
+      name,
+      uid: live?.metadata.uid ?? null,
+      class: null,
+      from: file,
+      outcome: "invalid",
+      actions: [],
+      reason: "Invalid",
+      message: result.refused,
+    });
   }
-  return { asked: [...asked.values()], invalid };
+
+  return { inputs: [...inputs.values()], invalid };
 }
 
 async function find(

@@ -1,42 +1,53 @@
 /**
- * `start`: the operator against a cluster.
+ * The `start` command, which runs the operator against a cluster.
  *
  * @module
  */
 import { OPERATOR_NAME } from "../../api/constants.ts";
-import { loadClusterConfig } from "../../kube/config/load.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import type { Clock } from "../../util/clock.ts";
+import { type ClusterConfig, loadClusterConfig } from "../../kube/config/load.ts";
 import { createClassProvider } from "../../providers/from_class.ts";
 import { readTokenFile } from "../../providers/http/token.ts";
 import { createProvider } from "../../providers/registry.ts";
 import { type HostEnvironment, hostOperator } from "../runtime/host.ts";
 import type { StartOptions } from "../flags/start.ts";
 
-/** Runs until the signal aborts. Rejects with one clear error when the configuration does not do. */
+/** Runs the operator until the signal aborts. Rejects if the configuration is invalid. */
 export async function runStart(options: StartOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log } = environment;
   const config = await loadClusterConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
-  if (config.skipTlsVerify) {
-    log.log("warn", "The kubeconfig asks to skip TLS verification, which is not done", {
-      code: "InsecureTlsIgnored",
-      cluster: config.source,
-    });
+  await checkProviderSettings(options, clock);
+  logConfiguration(options, config, log);
+
+  const identity = `${Deno.env.get("POD_NAME") || OPERATOR_NAME}_${crypto.randomUUID()}`;
+  const podNamespace = Deno.env.get("POD_NAMESPACE") || (config.inCluster ? config.namespace : undefined);
+  const ownNamespace = options.operatorNamespace ?? podNamespace ?? "default";
+  // The caller name lets the cloud's request log distinguish the current leader from a previous one.
+  const providerOptions = { clock, random, log, timeoutMs: options.callTimeoutMs, caller: identity };
+  await hostOperator({
+    ...options,
+    config,
+    identity,
+    provider: createProvider(options.provider, { ...options, ...providerOptions }),
+    classes: { ownNamespace, createProvider: (request) => createClassProvider(request, providerOptions) },
+    lease: options.leaderElect
+      ? { namespace: options.leaseNamespace ?? ownNamespace, name: options.leaseName }
+      : undefined,
+  }, environment);
+}
+
+/** Reads the provider's files once, so that a mistake fails at startup instead of looking like an outage. */
+async function checkProviderSettings(options: StartOptions, clock: Clock): Promise<void> {
+  const { cloudTokenFile, postgresUrlFile, awsCredentialsFile } = options;
+  const invalid = (flag: string) => (cause: unknown) =>
+    Promise.reject(new Error(`Invalid ${flag}`, { cause }));
+  if (cloudTokenFile !== undefined) {
+    await readTokenFile(cloudTokenFile, { clock }).catch(invalid("--cloud-token-file"));
   }
-  if (options.provider === "simulated") {
-    log.log("warn", "The simulated cloud lives in this process alone: its databases are gone when it ends", {
-      code: "SimulatedProvider",
-    });
-  }
-  if (options.provider === "http" && options.cloudTokenFile !== undefined) {
-    // Told now, not as a cloud that refuses; a file that goes later is told by every call.
-    await readTokenFile(options.cloudTokenFile, { clock }).catch((cause: unknown) => {
-      throw new Error("The file of --cloud-token-file cannot be used", { cause });
-    });
-  }
-  if (options.provider === "postgres" && options.postgresUrlFile !== undefined) {
+  if (postgresUrlFile !== undefined) {
     const { readServersFile } = await import("../../providers/postgres/servers.ts");
-    await readServersFile({ clock, urlFile: options.postgresUrlFile }).catch((cause: unknown) => {
-      throw new Error("The file of --postgres-url-file cannot be used", { cause });
-    });
+    await readServersFile({ clock, urlFile: postgresUrlFile }).catch(invalid("--postgres-url-file"));
   }
   if (options.provider === "aws-rds") {
     const { readRdsParameters } = await import("../../providers/aws-rds/parameters.ts");
@@ -46,65 +57,37 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
         "--provider aws-rds needs a region: set --aws-region (or EDB_AWS_REGION, or AWS_REGION)",
       );
     }
-    if (options.awsCredentialsFile !== undefined) {
-      await Deno.stat(options.awsCredentialsFile).catch((cause: unknown) => {
-        throw new Error("The file of --aws-credentials-file cannot be used", { cause });
-      });
-    }
   }
-  const identity = `${Deno.env.get("POD_NAME") || OPERATOR_NAME}_${crypto.randomUUID()}`;
-  if (!options.leaderElect) {
+  if (awsCredentialsFile !== undefined) {
+    await Deno.stat(awsCredentialsFile).catch(invalid("--aws-credentials-file"));
+  }
+}
+
+/** Logs the settings whose consequences the user may not expect. */
+function logConfiguration({ provider, leaderElect }: StartOptions, config: ClusterConfig, log: Logger): void {
+  if (config.skipTlsVerify) {
     log.log(
       "warn",
-      "Leader election is off: no second operator may run for the same resources (--leader-elect)",
-      { code: "LeaderElectionDisabled" },
+      "Ignoring insecure-skip-tls-verify in the kubeconfig. Certificates are always verified.",
+      {
+        code: "InsecureTlsIgnored",
+        cluster: config.source,
+      },
     );
   }
-  const provider = createProvider(options.provider, {
-    clock,
-    random,
-    cloudUrl: options.cloudUrl,
-    cloudTokenFile: options.cloudTokenFile,
-    postgresUrlFile: options.postgresUrlFile,
-    localFolder: options.localFolder,
-    log,
-    awsRegion: options.awsRegion,
-    awsEndpointUrl: options.awsEndpointUrl,
-    awsParametersFile: options.awsParametersFile,
-    awsCredentialsFile: options.awsCredentialsFile,
-    timeoutMs: options.callTimeoutMs,
-    caller: identity, // so that the cloud's log tells the leader from one that was replaced (H1)
-  });
-  const ownNamespace = Deno.env.get("POD_NAMESPACE") || (config.inCluster ? config.namespace : undefined);
-  await hostOperator({
-    config,
-    provider,
-    classes: {
-      ownNamespace: ownNamespace ?? "default",
-      createProvider: (request) =>
-        createClassProvider(request, {
-          clock,
-          random,
-          timeoutMs: options.callTimeoutMs,
-          caller: identity,
-          log,
-        }),
-    },
-    identity,
-    listen: options.listen,
-    httpAuth: options.httpAuth,
-    tls: options.tls,
-    namespaces: options.namespaces,
-    pollIntervalMs: options.pollIntervalMs,
-    cacheTtlMs: options.cacheTtlMs,
-    missingGraceMs: options.missingGraceMs,
-    allowAdoption: options.allowAdoption,
-    concurrency: options.concurrency,
-    rate: options.rate,
-    callTimeoutMs: options.callTimeoutMs,
-    clusterId: options.clusterId,
-    lease: options.leaderElect
-      ? { namespace: options.leaseNamespace ?? ownNamespace ?? "default", name: options.leaseName }
-      : undefined,
-  }, environment);
+  if (provider === "none") {
+    log.log("info", "No --provider is configured, so every resource needs an ExternalDatabaseClass", {
+      code: "ClassesOnly",
+    });
+  }
+  if (provider === "simulated") {
+    log.log("warn", "Using the simulated provider. Its databases are not real and are lost on exit.", {
+      code: "SimulatedProvider",
+    });
+  }
+  if (!leaderElect) {
+    log.log("warn", "Leader election is disabled. Run only one replica, or set --leader-elect.", {
+      code: "LeaderElectionDisabled",
+    });
+  }
 }

@@ -147,18 +147,18 @@ function statusMessage(
 }
 
 function actorLines(detail: DatabaseDetail, now: number): string[] {
-  const { row, conditions, fields, failures, history, configuration, suspended: asleep } = detail;
+  const { row, conditions, fields, failures, history, configuration, suspended } = detail;
   return [
-    `${row.namespace}/${row.name}  ${configuration.at(-1) ?? row.state}${asleep ? " (suspended)" : ""}`,
+    `${row.namespace}/${row.name}  ${configuration.at(-1) ?? row.state}${suspended ? " (suspended)" : ""}`,
     ...conditions.map(({ type, status, reason, message, since, unwritten }) => {
       const age = since === undefined ? "" : ` for ${formatDuration(now - Date.parse(since))}`;
       return `  ${type} is ${status} (${reason})${age}: ${message}${unwritten ? " (not written yet)" : ""}`;
     }),
-    ...fields.filter(({ result: verdict }) => verdict !== "same").map((
-      { field, desired: wanted, observed, result: verdict },
-    ) => `  ${field}: desired ${wanted ?? "unset"}, observed ${observed ?? "none"} (${verdict})`),
-    ...failures.map(({ operation: effect, errorClass, message, attempts, retryAt: tryAt }) =>
-      `  ${effect} failed (${errorClass}, attempt ${attempts}): ${message}; next retry at ${tryAt}`
+    ...fields.filter(({ result }) => result !== "same").map((
+      { field, desired, observed, result },
+    ) => `  ${field}: desired ${desired ?? "unset"}, observed ${observed ?? "none"} (${result})`),
+    ...failures.map(({ operation, errorClass, message, attempts, retryAt }) =>
+      `  ${operation} failed (${errorClass}, attempt ${attempts}): ${message}; next retry at ${retryAt}`
     ),
     ...(detail.nextTryAt === undefined ? [] : [`  Next action at ${detail.nextTryAt}`]),
     "",

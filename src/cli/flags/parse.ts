@@ -1,7 +1,5 @@
 /**
- * The command line: `start`, `demo`, `cloud`, `plan` and `statechart`, parsed to typed options or to a text and an exit code.
- *
- * Nothing here prints, exits or loads a command: `main.ts` does that with the {@linkcode Invocation} it gets.
+ * Parses the command line into a command and its typed options. Printing and exiting are left to the caller.
  *
  * @module
  */
@@ -16,39 +14,59 @@ import { PLAN_FLAGS, type PlanOptions, toPlanOptions } from "./plan.ts";
 import { DEMO_FLAGS, START_FLAGS, toDemoOptions, toStartOptions } from "./start.ts";
 import { STATECHART_FLAGS, type StatechartOptions, toStatechartOptions } from "./statechart.ts";
 
-/** Exit code of a command line that is wrong. */
+/** The exit code for an invalid command line. */
 export const EXIT_USAGE = 2;
 
-/** What the command line asks for. */
+const DEMO_TOOLS = ["kubectl", "psql", "console"] as const;
+
+const DEMO_TOOLS_HELP = `
+While the demo is running, use these commands in another terminal:
+  demo kubectl COMMAND ...                      run get, describe, apply, patch, annotate, label, delete or wait
+  demo psql NAME [SQL]                          run SQL in a database
+  demo console show|snapshots                   list the databases or snapshots in the cloud
+  demo console create|edit NAME FIELD=VALUE...  change the simulated cloud, bypassing the operator
+  demo console delete NAME                      delete a database, bypassing the operator`;
+
+/** The result of parsing the command line. */
 export type Invocation =
   | { readonly command: "start"; readonly options: StartOptions }
   | { readonly command: "demo"; readonly options: DemoOptions }
+  | {
+    readonly command: "demo-tool";
+    readonly tool: typeof DEMO_TOOLS[number];
+    readonly args: readonly string[];
+  }
   | { readonly command: "cloud"; readonly options: CloudOptions }
   | { readonly command: "plan"; readonly options: PlanOptions }
   | { readonly command: "statechart"; readonly options: StatechartOptions }
-  /** `--help` and `--version`: `text` belongs on stdout, exit 0. */
+  /** The output of `--help` or `--version`. */
   | { readonly command: "help"; readonly text: string }
-  /** A wrong command line: `text` belongs on stderr, exit {@linkcode EXIT_USAGE}. */
+  /** The error message for an invalid command line. */
   | { readonly command: "usage"; readonly text: string };
 
-/** What {@linkcode parseCommandLine} takes besides the arguments. */
+/** Options of {@linkcode parseCommandLine}. */
 export interface CommandLineOptions {
-  /** Whether the process runs in a cluster: `start` then insists on `--provider`. */
+  /** Whether the process runs in a pod, where leader election is on by default. */
   readonly inPod: boolean;
   /** Shown by `--version`. */
   readonly version: string;
 }
 
-/** Parses `args` (without the program's name) and the `EDB_…` variables. Never rejects for a wrong command line. */
+/** Parses the arguments and the `EDB_*` environment variables. */
 export async function parseCommandLine(
   args: readonly string[],
   options: CommandLineOptions,
 ): Promise<Invocation> {
+  // The demo's subcommands imitate other programs, so they parse their own arguments.
+  const tool = DEMO_TOOLS.find((name) => args[0] === "demo" && args[1] === name);
+  const wantsHelp = args.includes("--help") || args.includes("-h");
+  if (tool !== undefined && !wantsHelp) return { command: "demo-tool", tool, args: args.slice(2) };
+
   let out = "";
   let result: Invocation | undefined;
   const program = new Command("externaldatabase-operator")
     .description(
-      "Keeps one external database in step with each ExternalDatabase resource of a Kubernetes cluster.",
+      "A Kubernetes operator that creates, updates and deletes databases to match ExternalDatabase resources.",
     )
     .version(options.version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
@@ -62,7 +80,7 @@ export async function parseCommandLine(
       getOutHasColors: () => false,
       getErrHasColors: () => false,
     })
-    .showHelpAfterError("Run it with --help to see the commands and flags.");
+    .showHelpAfterError("Run with --help to see the commands and flags.");
 
   const define = (
     name: string,
@@ -80,6 +98,7 @@ export async function parseCommandLine(
         }
       });
     addFlags(command, flags);
+    return command;
   };
 
   define("start", "run the operator against a cluster", START_FLAGS, (values) => ({
@@ -88,27 +107,32 @@ export async function parseCommandLine(
   }));
   define(
     "demo",
-    "run a whole world on this machine: Kubernetes API, cloud, operator, samples",
+    "run the operator locally with an embedded Kubernetes API and sample databases",
     DEMO_FLAGS,
     (values) => ({
       command: "demo",
       options: toDemoOptions(values),
     }),
-  );
-  // Loaded only for its own command, so that no other one pays for the cloud's server.
+  ).addHelpText("after", DEMO_TOOLS_HELP);
+  // Imported on demand, so that the other commands start faster.
   const cloud = args[0] === "cloud" ? await import("../commands/cloud.ts") : undefined;
-  define("cloud", "serve the simulated cloud over HTTP", cloud?.cloudFlags ?? [], (values) => {
-    if (!cloud) throw new Error("Give the flags after the command: cloud --flag value");
+  define("cloud", "serve a mock cloud API for --provider http", cloud?.cloudFlags ?? [], (values) => {
+    if (!cloud) throw new Error("Flags must follow the command, as in: cloud --flag value");
     return { command: "cloud", options: cloud.toCloudOptions(values) };
   });
-  define("plan", "say what the operator would do now, without doing it", PLAN_FLAGS, (values) => ({
+  define("plan", "show what the operator would do, without changing anything", PLAN_FLAGS, (values) => ({
     command: "plan",
     options: toPlanOptions(values),
   }));
-  define("statechart", "print the statechart that the operator runs", STATECHART_FLAGS, (values) => ({
-    command: "statechart",
-    options: toStatechartOptions(values),
-  }));
+  define(
+    "statechart",
+    "print the operator's statechart, or the current state of one resource",
+    STATECHART_FLAGS,
+    (values) => ({
+      command: "statechart",
+      options: toStatechartOptions(values),
+    }),
+  );
 
   try {
     await program.parseAsync([...args], { from: "user" });
@@ -116,7 +140,7 @@ export async function parseCommandLine(
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0
       ? { command: "help", text: out }
-      // A value may be a URL with a password in it, given to the wrong flag.
+      // The message may quote a URL that contains a password.
       : { command: "usage", text: maskUrls(out) };
   }
   return result ?? { command: "usage", text: out };

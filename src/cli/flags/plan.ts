@@ -1,26 +1,27 @@
 /**
- * The flags of `plan`, and the options that they become.
+ * The flags of the `plan` command.
  *
  * @module
  */
 import type { Flag, FlagValues } from "./flag.ts";
-import { START_FLAGS, type StartOptions, toStartOptions } from "./start.ts";
+import { PROVIDER_FLAGS, START_FLAGS, type StartOptions, toStartOptions } from "./start.ts";
+import { dnsLabel } from "./values.ts";
 
-/** Result of `plan`. */
+/** Options of the `plan` command. */
 export interface PlanOptions {
-  /** The provider and the cluster, by the flags of `start`. */
+  /** The options shared with `start`. */
   readonly start: StartOptions;
-  /** Files of manifests; `-` is standard input. */
+  /** Manifest files. `-` means standard input. */
   readonly files: readonly string[];
-  /** The whole cluster is planned. */
+  /** Whether to plan every resource in the cluster. */
   readonly all: boolean;
   readonly output: "text" | "json";
 }
 
-/** The flags of `start` that say which cloud and which cluster. */
+/** The flags of `start` that also apply to `plan`. */
 const SHARED: ReadonlySet<string> = new Set([
-  ...["provider", "cloud-url", "cloud-token-file", "postgres-url-file", "local-folder"],
-  ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],
+  "provider",
+  ...PROVIDER_FLAGS.map(({ name }) => name),
   ...["kubeconfig", "context", "namespace", "cluster-id", "allow-adoption", "poll-interval"],
   ...["concurrency", "rate", "call-timeout"],
 ]);
@@ -32,11 +33,12 @@ export const PLAN_FLAGS: readonly Flag[] = [
     short: "f",
     value: "file",
     repeatable: true,
-    description: "manifests to plan, - for standard input; repeat it (default: what is in the cluster)",
+    description:
+      "manifest file to plan, or - for standard input; can be repeated (default: all resources in the cluster)",
   },
   {
     name: "all",
-    description: "plan all that is in the cluster too, where --file is given",
+    description: "with --file, also plan the resources that are already in the cluster",
     default: "false",
   },
   {
@@ -45,12 +47,19 @@ export const PLAN_FLAGS: readonly Flag[] = [
     value: "format",
     choices: ["text", "json"],
     default: "text",
-    description: "how the plan is printed",
+    description: "output format",
+  },
+  {
+    name: "operator-namespace",
+    value: "name",
+    parse: dnsLabel,
+    description:
+      "namespace of the operator, where it reads the credentials of classes (default: detected from its Lease)",
   },
   ...START_FLAGS.filter(({ name }) => SHARED.has(name)),
 ];
 
-/** The options of `plan`. Throws an Error that names the flag when flags do not go together. */
+/** Converts flag values to options. Throws if flags conflict. */
 export function toPlanOptions(values: FlagValues): PlanOptions {
   const files = [...new Set((values["file"] ?? []) as string[])];
   return {

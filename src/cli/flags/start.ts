@@ -1,11 +1,11 @@
 /**
- * The flags of `start` and `demo`, and the typed results they become.
+ * The flags of the `start` and `demo` commands.
  *
  * @module
  */
 import type { ListenAddress } from "../../util/address.ts";
 import type { LogLevel } from "../../telemetry/log.ts";
-import type { Flag, FlagValues } from "./flag.ts";
+import { envName, type Flag, type FlagValues } from "./flag.ts";
 import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toHttpOptions } from "./http.ts";
 import {
   clusterIdentity,
@@ -18,73 +18,54 @@ import {
   numberBetween,
 } from "./values.ts";
 
-/** The clouds that `--provider` knows. */
+/** The values of `--provider`. */
 export const PROVIDERS = ["simulated", "http", "postgres", "aws-rds", "local", "none"] as const;
 /** A value of `--provider`. */
 export type ProviderName = typeof PROVIDERS[number];
 
-/** How log lines are written. */
+/** Logging options. */
 export interface LogOptions {
   readonly logFormat: "json" | "text";
   readonly logLevel: LogLevel;
 }
 
-/** Result of `start`. Durations are in milliseconds. */
+/** Options of the `start` command. {@linkcode START_FLAGS} describes each one. */
 export interface StartOptions extends LogOptions, HttpOptions {
   readonly provider: ProviderName;
-  /** Base URL of the `http` provider's cloud, without a trailing slash. */
   readonly cloudUrl?: string | undefined;
-  /** File that holds the cloud's token; read again whenever the cloud refuses it. */
   readonly cloudTokenFile?: string | undefined;
-  /** File with the URLs of the `postgres` provider's servers, one a line; read again when it changes. */
   readonly postgresUrlFile?: string | undefined;
-  /** Folder of the `local` provider's servers; they stay in it when the operator ends. */
   readonly localFolder?: string | undefined;
-  /** Region of the `aws-rds` provider's account. */
   readonly awsRegion?: string | undefined;
-  /** URL of RDS's and STS's API. */
   readonly awsEndpointUrl?: string | undefined;
-  /** JSON file with the parameters of new instances. */
   readonly awsParametersFile?: string | undefined;
-  /** AWS credentials file; read again each minute and whenever its keys are refused. */
   readonly awsCredentialsFile?: string | undefined;
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
-  /** Namespaces to watch; empty: all. */
+  /** An empty list means all namespaces. */
   readonly namespaces: readonly string[];
+  readonly operatorNamespace?: string | undefined;
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
-  /** How long a database must be missing before it counts as gone, in milliseconds. */
   readonly missingGraceMs: number;
-  /** Whether every namespace may adopt databases in the account configured by flags. */
   readonly allowAdoption: boolean;
-  /** Provider calls in flight, per account. */
   readonly concurrency: number;
-  /** Provider calls a second; 0: no limit. */
   readonly rate: number;
   readonly leaderElect: boolean;
-  /** Absent: the pod's own namespace, else `default`. */
   readonly leaseNamespace?: string | undefined;
   readonly leaseName: string;
   readonly shards: number;
-  /** Absent: the UID of the namespace kube-system (rule 20). */
   readonly clusterId?: string | undefined;
-  /** Deadline of one provider call. */
   readonly callTimeoutMs: number;
 }
 
-/** Result of `demo`. */
+/** Options of the `demo` command. {@linkcode DEMO_FLAGS} describes each one. */
 export interface DemoOptions extends LogOptions {
-  /** Where the page and the metrics are served. */
   readonly listen: ListenAddress;
-  /** Where the embedded Kubernetes API is served. */
   readonly apiListen: ListenAddress;
-  /** How long the simulated cloud takes to make a database, in milliseconds. */
   readonly provisioningMs: number;
-  /** Absent: the local one where it can be had. */
   readonly cloud?: "local" | "simulated" | undefined;
   readonly pollIntervalMs: number;
-  /** How many sample databases are applied. */
   readonly samples: number;
 }
 
@@ -94,14 +75,14 @@ const LOG_FLAGS: readonly Flag[] = [
     value: "format",
     choices: ["json", "text"],
     default: "json",
-    description: "how log lines are written",
+    description: "log format",
   },
   {
     name: "log-level",
     value: "level",
     choices: ["debug", "info", "warn", "error"],
     default: "info",
-    description: "the least severe level that is written",
+    description: "minimum log level",
   },
 ];
 
@@ -111,76 +92,87 @@ export const START_FLAGS: readonly Flag[] = [
     name: "provider",
     value: "name",
     choices: PROVIDERS,
-    description: "the cloud to manage databases in (required in a cluster; else default: simulated)",
+    default: "none",
+    description: "provider for resources that have no class; none uses ExternalDatabaseClasses only",
   },
   {
     name: "cloud-url",
     value: "url",
     parse: httpUrl,
-    description: "base URL of the cloud of --provider http",
+    description: "http provider: base URL of the cloud API",
   },
   {
     name: "cloud-token-file",
     value: "file",
-    description: "file with the cloud's bearer token, re-read when it rotates",
+    description: "http provider: file with the bearer token; reloaded when it changes",
   },
   {
     name: "postgres-url-file",
     value: "file",
-    description: "file with one postgres:// URL a line, the servers of --provider postgres",
+    description: "postgres provider: file with one postgres:// server URL per line",
   },
   {
     name: "local-folder",
     value: "folder",
-    description: "folder of the databases of --provider local, a PostgreSQL each on this machine; it is kept",
+    description: "local provider: data directory for its PostgreSQL servers",
   },
   {
     name: "aws-region",
     value: "region",
-    description: "region of the account of --provider aws-rds (default: the AWS_REGION variable)",
+    description: "aws-rds provider: AWS region (default: $AWS_REGION)",
   },
   {
     name: "aws-endpoint-url",
     value: "url",
     parse: httpUrl,
-    description: "URL of the API of --provider aws-rds (default: the region's)",
+    description: "aws-rds provider: custom API endpoint",
   },
   {
     name: "aws-parameters-file",
     value: "file",
-    description: "JSON file with instance class, subnet group and such for --provider aws-rds",
+    description:
+      "aws-rds provider: JSON file with instance settings, such as the instance class and subnet group",
   },
   {
     name: "aws-credentials-file",
     value: "file",
-    description: "AWS credentials file, re-read when it rotates (default: the pod's own identity)",
+    description:
+      "aws-rds provider: credentials file; reloaded when it changes (default: the pod's AWS identity)",
   },
   {
     name: "kubeconfig",
     value: "file",
-    description: "kubeconfig to use outside a pod (default: the KUBECONFIG variable)",
+    description:
+      "path to a kubeconfig (default: the pod's service account, then $KUBECONFIG, then ~/.kube/config)",
   },
-  { name: "context", value: "name", description: "context of the kubeconfig (default: its current one)" },
+  { name: "context", value: "name", description: "kubeconfig context (default: the current context)" },
   {
     name: "namespace",
     value: "name",
     repeatable: true,
     parse: dnsLabel,
-    description: "namespace to watch; repeat it, or list several with commas (default: all)",
+    description: "namespace to watch; can be repeated or comma-separated (default: all namespaces)",
+  },
+  {
+    name: "operator-namespace",
+    value: "name",
+    parse: dnsLabel,
+    description:
+      "default namespace for the credentials Secrets of classes (default: the pod's namespace, or default outside a cluster)",
   },
   {
     name: "poll-interval",
     value: "duration",
     default: "5m",
     parse: durationBetween("10s", "24h"),
-    description: "how often each database is looked at when nothing changes",
+    description: "how often to check each database for drift",
   },
   {
     name: "cache-ttl",
     value: "duration",
     default: "5m",
     parse: durationBetween("1s", "24h"),
-    description: "how long the last look at a database counts as known",
+    description: "how long to cache the observed state of a database",
   },
   {
     name: "missing-grace-period",
@@ -199,53 +191,53 @@ export const START_FLAGS: readonly Flag[] = [
     value: "calls",
     default: "64",
     parse: integerBetween(1, 4096),
-    description: "cloud calls in flight at most",
+    description: "maximum number of concurrent provider calls per account",
   },
   {
     name: "rate",
     value: "calls",
     default: "0",
     parse: numberBetween(0, 100_000),
-    description: "cloud calls a second at most; 0 means no limit",
+    description: "maximum number of provider calls per second; 0 means unlimited",
   },
   {
     name: "call-timeout",
     value: "duration",
     default: "30s",
     parse: durationBetween("1s", "10m"),
-    description: "how long one cloud call may take",
+    description: "timeout for each provider call",
   },
   ...HTTP_FLAGS,
   {
     name: "leader-elect",
-    description: "work only while holding the Lease (default: on in a pod, else off)",
+    description: "enable leader election (default: true in a pod, otherwise false)",
   },
   {
     name: "lease-namespace",
     value: "name",
     parse: dnsLabel,
-    description: "namespace of the Lease (default: the pod's own, else default)",
+    description: "namespace of the leader election Lease (default: the operator's namespace)",
   },
   {
     name: "lease-name",
     value: "name",
     default: "externaldatabase-operator",
     parse: dnsName,
-    description: "name of the Lease",
+    description: "name of the leader election Lease",
   },
   {
     name: "shards",
     value: "count",
     default: "1",
     parse: integerBetween(1, 256),
-    description: "operators that share the work; only 1 in this build",
+    description: "number of shards; only 1 is supported",
   },
   {
     name: "cluster-id",
     value: "id",
     parse: clusterIdentity,
     description:
-      "this cluster's identity in the cloud's tags (default: the UID of the namespace kube-system)",
+      "ID that identifies this cluster in database tags (default: the UID of the kube-system namespace)",
   },
   ...LOG_FLAGS,
 ];
@@ -258,35 +250,35 @@ export const DEMO_FLAGS: readonly Flag[] = [
     value: "host:port",
     default: "127.0.0.1:0",
     parse: listenAddress,
-    description: "where the embedded Kubernetes API is served; port 0 means any free one",
+    description: "address of the embedded Kubernetes API; port 0 selects a free port",
   },
   {
     name: "cloud",
     value: "name",
     choices: ["local", "simulated"],
     description:
-      "real PostgreSQL servers on this machine, or a simulated cloud (default: local where npm has the binaries)",
+      "use local PostgreSQL servers or a simulated cloud (default: local if PostgreSQL can be downloaded)",
   },
   {
     name: "provisioning",
     value: "duration",
     default: "3s",
     parse: durationBetween("0s", "10m"),
-    description: "how long the simulated cloud takes to make a database",
+    description: "how long the simulated cloud takes to create a database",
   },
   {
     name: "poll-interval",
     value: "duration",
     default: "10s",
     parse: durationBetween("10s", "24h"),
-    description: "how often each database is looked at when nothing changes",
+    description: "how often to check each database for drift",
   },
   {
     name: "samples",
     value: "count",
     default: "3",
     parse: integerBetween(0, 1000),
-    description: "sample databases to begin with",
+    description: "number of sample databases to create",
   },
   ...LOG_FLAGS.map((flag) => {
     if (flag.name === "log-format") return { ...flag, default: "text" };
@@ -294,49 +286,19 @@ export const DEMO_FLAGS: readonly Flag[] = [
   }),
 ];
 
-/**
- * The options of `start`. `inPod` says whether the process runs in a cluster. Throws an Error that names the flag
- * when flags do not go together.
- */
+/** Converts flag values to the options of `start`. Throws if flags conflict. */
 export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions {
-  const provider = values["provider"] as ProviderName | undefined;
-  if (provider === undefined && inPod) {
-    throw new Error(
-      `--provider is required in a cluster: choose one of ${PROVIDERS.join(", ")} (or set EDB_PROVIDER)`,
-    );
-  }
-  if (provider === "http" && values["cloud-url"] === undefined) {
-    throw new Error("--provider http needs --cloud-url (or EDB_CLOUD_URL): the base URL of the cloud");
-  }
-  const goesWith = (flag: string, owner: ProviderName) => {
-    if (provider === owner || values[flag] === undefined) return;
-    const used = provider ?? "simulated";
-    throw new Error(`--${flag} goes with --provider ${owner}, not with ${used}: leave one of them out`);
-  };
-  goesWith("cloud-url", "http");
-  goesWith("cloud-token-file", "http");
-  if (provider === "postgres" && values["postgres-url-file"] === undefined) {
-    throw new Error(
-      "--provider postgres needs --postgres-url-file (or EDB_POSTGRES_URL_FILE): a file with one URL a line",
-    );
-  }
-  goesWith("postgres-url-file", "postgres");
-  if (provider === "local" && values["local-folder"] === undefined) {
-    throw new Error("--provider local needs --local-folder (or EDB_LOCAL_FOLDER): a folder of its own");
-  }
-  goesWith("local-folder", "local");
-  for (const flag of ["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"]) {
-    goesWith(flag, "aws-rds");
-  }
+  const provider = values["provider"] as ProviderName;
+  checkProviderFlags(provider, values);
   const leaderElect = (values["leader-elect"] as boolean | undefined) ?? inPod;
   if (!leaderElect && values["lease-namespace"] !== undefined) {
-    throw new Error("--lease-namespace goes with --leader-elect, which is off: leave one of them out");
+    throw new Error("--lease-namespace requires --leader-elect");
   }
   if ((values["shards"] as number) > 1) {
-    throw new Error(`--shards ${values["shards"]} is not in this build yet: leave it out or set it to 1`);
+    throw new Error("Sharding is not supported. Use --shards 1, or omit the flag.");
   }
   return {
-    provider: provider ?? "simulated",
+    provider,
     cloudUrl: values["cloud-url"] as string | undefined,
     cloudTokenFile: values["cloud-token-file"] as string | undefined,
     postgresUrlFile: values["postgres-url-file"] as string | undefined,
@@ -348,6 +310,7 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     kubeconfig: values["kubeconfig"] as string | undefined,
     context: values["context"] as string | undefined,
     namespaces: [...new Set((values["namespace"] ?? []) as string[])],
+    operatorNamespace: values["operator-namespace"] as string | undefined,
     pollIntervalMs: values["poll-interval"] as number,
     cacheTtlMs: values["cache-ttl"] as number,
     missingGraceMs: values["missing-grace-period"] as number,
@@ -365,7 +328,7 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
   };
 }
 
-/** The options of `demo`. */
+/** Converts flag values to the options of `demo`. */
 export function toDemoOptions(values: FlagValues): DemoOptions {
   return {
     listen: values["listen"] as ListenAddress,
@@ -376,6 +339,28 @@ export function toDemoOptions(values: FlagValues): DemoOptions {
     samples: values["samples"] as number,
     ...logOptions(values),
   };
+}
+
+/** The flags that apply to only one provider. */
+export const PROVIDER_FLAGS: readonly { name: string; provider: ProviderName; required?: boolean }[] = [
+  { name: "cloud-url", provider: "http", required: true },
+  { name: "cloud-token-file", provider: "http" },
+  { name: "postgres-url-file", provider: "postgres", required: true },
+  { name: "local-folder", provider: "local", required: true },
+  { name: "aws-region", provider: "aws-rds" },
+  { name: "aws-endpoint-url", provider: "aws-rds" },
+  { name: "aws-parameters-file", provider: "aws-rds" },
+  { name: "aws-credentials-file", provider: "aws-rds" },
+];
+
+function checkProviderFlags(selected: ProviderName, values: FlagValues): void {
+  for (const { name, provider, required } of PROVIDER_FLAGS) {
+    const isSet = values[name] !== undefined;
+    if (isSet && provider !== selected) throw new Error(`--${name} requires --provider ${provider}`);
+    if (!isSet && required && provider === selected) {
+      throw new Error(`--provider ${provider} requires --${name} (or ${envName(name)})`);
+    }
+  }
 }
 
 function logOptions(values: FlagValues): LogOptions {

@@ -7,7 +7,7 @@
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass } from "../../api/class_validate.ts";
 import { IS_DEFAULT_CLASS } from "../../api/constants.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
+import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import type { Clock } from "../../util/clock.ts";
 import { noMetrics } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
@@ -21,6 +21,7 @@ import type { ClassRequest } from "../../providers/from_class.ts";
 import { type DatabaseProvider, ProviderError, type ProviderInfo } from "../../providers/provider.ts";
 import { classNameOf } from "../../statechart/class_view.ts";
 import type { ClassView } from "../../statechart/view.ts";
+import { NO_PROVIDER } from "../../providers/none.ts";
 import { ForecastProvider } from "./forecast_provider.ts";
 import type { PlannedAction } from "./types.ts";
 import { Inventory } from "../../account/inventory.ts";
@@ -38,7 +39,7 @@ export interface Account {
    * The number of databases that should exist. The circuit breaker compares it with the number that are
    * missing.
    */
-  known: number;
+  expectedCount: number;
   /** Closes the underlying provider. */
   close(): Promise<void>;
 }
@@ -52,7 +53,7 @@ export interface AccountsOptions {
   /** Undefined when planning without a cluster. */
   readonly classes?: ClassesPort | undefined;
   /** Returns the operator's namespace, which is the default for a class's credentials Secret. */
-  readonly ownNamespace: string;
+  readonly ownNamespace: () => Promise<string>;
   readonly callTimeoutMs: number;
   readonly concurrency: number;
   readonly ratePerSecond: number;
@@ -61,6 +62,12 @@ export interface AccountsOptions {
 }
 
 const PAGE_SIZE = 500;
+
+const NO_CLASS: ClassView = {
+  name: "",
+  missing:
+    "the resource has no class. Run plan with the same --provider flags as the operator, or set spec.className.",
+};
 
 /** Resolves resources to accounts, opening each account on first use. */
 export class Accounts {
@@ -108,7 +115,12 @@ export class Accounts {
   ): Promise<{ readonly account: Account; readonly class: ClassView | undefined }> {
     const name = this.classNameOf(object);
     const flagAccount = await this.flagAccount();
-    if (name === "") return { account: flagAccount, class: undefined };
+    if (name === "") {
+      return {
+        account: flagAccount,
+        class: flagAccount.provider.name === NO_PROVIDER ? NO_CLASS : undefined,
+      };
+    }
     const known = this.#classes.get(name);
     if (known === undefined) {
       return {
@@ -178,8 +190,10 @@ export class Accounts {
     let info: ProviderInfo | undefined;
     let error: ProviderError | undefined;
     try {
-      info = await client.info(signal);
-      inventory.replace(await provider.prefetch({ signal }), clock.monotonic());
+      if (real.name !== NO_PROVIDER) {
+        info = await client.info(signal);
+        inventory.replace(await provider.prefetch({ signal }), clock.monotonic());
+      }
     } catch (cause) {
       signal.throwIfAborted();
       error = cause instanceof ProviderError
@@ -192,11 +206,11 @@ export class Accounts {
       info,
       error,
       inventory,
-      known: 0,
+      expectedCount: 0,
       breaker: new CircuitBreaker({
         clock,
         periodMs: Number.MAX_SAFE_INTEGER,
-        expectedCount: () => account.known,
+        expectedCount: () => account.expectedCount,
         onChange: () => {},
       }),
       close: async () => await real.close?.(),
@@ -208,8 +222,16 @@ export class Accounts {
     const { provide, classes, ownNamespace, signal } = this.#options;
     const ref = spec.credentialsSecretRef;
     const credentials = ref && (async () => {
-      const key = { namespace: ref.namespace ?? ownNamespace, name: ref.name };
-      const secret = await classes?.secret(key).get(key, { signal });
+      const key = { namespace: ref.namespace ?? await ownNamespace(), name: ref.name };
+      const secret = await classes?.secret(key).get(key, { signal }).catch((cause: unknown) => {
+        const hint = ref.namespace === undefined
+          ? ". If the operator runs in another namespace, set --operator-namespace"
+          : "";
+        throw new ProviderError(
+          "unauthorized",
+          `Cannot read Secret ${keyText(key)}: ${messageOf(cause)}${hint}`,
+        );
+      });
       return secretTexts(secret?.data);
     });
     return provide({ provider: spec.provider, parameters: spec.parameters ?? {}, credentials });

@@ -96,22 +96,22 @@ export class Forecast {
   };
 
   /** Plans the resources in order. Each one sees the changes planned for the earlier ones. */
-  async plan(asked: readonly PlanInput[]): Promise<PlannedResource[]> {
-    this.#objects = asked.map(({ object }) => object);
+  async plan(inputs: readonly PlanInput[]): Promise<PlannedResource[]> {
+    this.#objects = inputs.map(({ object }) => object);
     const classes = new Map<PlanInput, ResolvedClass>();
     const observations = new Map<PlanInput, OperationResult>();
-    for (const each of asked) {
+    for (const each of inputs) {
       this.#options.cluster.put(each.object);
       const resolved = await this.#options.accounts.resolve(each.object);
       classes.set(each, resolved);
-      if (isExpected(each.object)) resolved.account.known++;
+      if (isExpected(each.object)) resolved.account.expectedCount++;
     }
     // Read every database first, so that the circuit breaker can detect many going missing at once.
-    for (const each of asked) {
+    for (const each of inputs) {
       observations.set(each, await this.#observe(each.object, classes.get(each) as ResolvedClass));
     }
     const planned: PlannedResource[] = [];
-    for (const each of asked) {
+    for (const each of inputs) {
       planned.push(
         await this.#planResource(each, classes.get(each) as ResolvedClass, observations.get(each) ?? {}),
       );
@@ -142,12 +142,12 @@ export class Forecast {
   }
 
   async #planResource(
-    asked: PlanInput,
+    input: PlanInput,
     resolved: ResolvedClass,
     observation: OperationResult,
   ): Promise<PlannedResource> {
     const { clock } = this.#options;
-    const object = withClass(asked.object, this.#view(asked.object, resolved));
+    const object = withClass(input.object, this.#view(input.object, resolved));
     const env = this.#env(resolved, () => knowledge.object);
     let knowledge: Knowledge = learn(
       initialKnowledge(object, clock.monotonic()),
@@ -158,15 +158,15 @@ export class Forecast {
     let decision = decide(knowledge, this.#view(knowledge.object, resolved));
     for (let n = 0; isOperation(decision.step) && n < MAX_STEPS; n++) {
       const { step } = decision;
-      this.#explain = explainer(asked, knowledge, decision);
+      this.#explain = explainer(input, knowledge, decision);
       knowledge = await this.#step(env, knowledge, decision, step);
       decision = decide(knowledge, this.#view(knowledge.object, resolved));
     }
     return toPlannedResource(
-      asked,
+      input,
       this.#actions,
       decision,
-      this.#options.accounts.classNameOf(asked.object),
+      this.#options.accounts.classNameOf(input.object),
     );
   }
 
@@ -268,7 +268,7 @@ export class Forecast {
 
 /** Returns a function that explains an action to the user. */
 function explainer(
-  { live, object: asked }: PlanInput,
+  { live, object: input }: PlanInput,
   knowledge: Knowledge,
   decision: Decision,
 ): (action: PlannedAction) => string {
@@ -278,7 +278,7 @@ function explainer(
   return (action) => {
     switch (action.action) {
       case "create": {
-        const lost = asked.status?.providerId;
+        const lost = input.status?.providerId;
         if (lost === undefined) {
           return live ? "no database is tagged with the resource's UID" : "the resource is new";
         }

@@ -41,7 +41,7 @@ export function planText(plan: Plan, useColor: boolean): string {
     : `unavailable: ${provider.error}`;
   const head = [
     `Cluster: ${cluster ?? "none (every manifest is treated as a new resource)"}`,
-    `Provider: ${provider.name}, ${account}`,
+    provider.name === "none" ? "Provider: none (classes only)" : `Provider: ${provider.name}, ${account}`,
     ...(skipped > 0 ? [`Skipped documents of other kinds: ${skipped}`] : []),
   ].map(safe);
   return [...head, "", ...body, ...(body.length > 0 ? [""] : []), summary(plan.resources), ""].join("\n");

@@ -80,7 +80,7 @@ export interface HostEnvironment {
 }
 
 /** The output directory of `tools/build_dashboard.ts`. */
-const DASHBOARD_FOLDER = fromFileUrl("../../dist/page");
+const DASHBOARD_FOLDER = fromFileUrl("../../../dist/page");
 /** How long to wait for pending Events during shutdown. */
 const FLUSH_MS = 2_000;
 /** The timeout of a Lease request. It is less than half the Lease duration, which leaves time for a retry. */

@@ -5,7 +5,7 @@
  */
 import { Hono } from "hono";
 import type { Registry } from "./registry.ts";
-import { apiVersionOf, type Resource } from "./resources/resource.ts";
+import { apiVersionOf, pathOf, type Resource, rootOf } from "./resources/resource.ts";
 import type { JsonObject } from "./types.ts";
 
 /** The route patterns of an API version, in the core group and in a named group. */
@@ -32,10 +32,6 @@ export function discoveryRoutes(registry: Registry): Hono {
     });
   }
   return app;
-}
-
-function rootOf(resource: Resource): string {
-  return `/${resource.group === "" ? "api" : "apis"}/${apiVersionOf(resource)}`;
 }
 
 function groupList(resources: readonly Resource[]): JsonObject {
@@ -76,7 +72,7 @@ function openApiDocument(resources: readonly Resource[]): JsonObject {
       parameters: [{ name: "fieldValidation", in: "query" }],
       requestBody: { content: { "application/merge-patch+json": {} } },
     };
-    paths[`${rootOf(resource)}/${resource.plural}/{name}`] = { patch };
+    paths[`${pathOf(resource)}/{name}`] = { patch };
   }
   return {
     openapi: "3.0.0",

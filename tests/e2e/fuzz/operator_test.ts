@@ -1,5 +1,5 @@
 /**
- * Random resources through the real API server and the operator.
+ * Runs the operator on randomly generated resources against a real API server.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import * as fc from "fast-check";
 import { systemClock } from "../../../src/util/clock.ts";
 import { loadClusterConfig } from "../../../src/kube/config/load.ts";
 import { Transport } from "../../../src/kube/transport/transport.ts";
-import { live, OFFERED } from "../../fuzz/batch.ts";
+import { checkBatch, OFFERED } from "../../fuzz/batch.ts";
 import { patches, resources } from "../../fuzz/manifests.ts";
 import { type FuzzApi, startFuzzRig } from "../../fuzz/rig.ts";
 import { parameters } from "../../fuzz/settings.ts";
@@ -24,15 +24,15 @@ async function realApi(kube: Kube): Promise<FuzzApi> {
   };
 }
 
-Deno.test("Whatever resource the real API server takes becomes usable or says what is wrong, and leaves nothing behind", async () => {
+Deno.test("Every accepted resource becomes Ready or reports why not, and deletion leaves nothing behind", async () => {
   const kube = await sharedKube();
   await installCrd(kube);
   try {
     await fc.assert(
-      fc.asyncProperty(resources, patches, fc.boolean(), async (objects, patches, picky) => {
-        const rig = await startFuzzRig(await realApi(kube), picky ? OFFERED : null);
+      fc.asyncProperty(resources, patches, fc.boolean(), async (objects, patches, limitEngines) => {
+        const rig = await startFuzzRig(await realApi(kube), limitEngines ? OFFERED : null);
         try {
-          await live(rig, objects, patches);
+          await checkBatch(rig, objects, patches);
         } finally {
           await rig.close();
         }

@@ -1,11 +1,10 @@
 /**
- * The models of the cluster held to a real API server: the same deeds come out alike in the simulation and in the
- * operator's tests.
+ * Checks that the fake cluster used by the scenario tests and the simulation behaves like a real API server.
  *
  * @module
  */
 import { httpSubject } from "../../contract/cluster/subjects.ts";
-import { assertModelsAreAlike } from "../../contract/cluster/suite.ts";
+import { assertFakeMatches } from "../../contract/cluster/suite.ts";
 import { eventually } from "../../support/eventually.ts";
 import { installCrd } from "../support/crd.ts";
 import { freshNamespace, sharedKube } from "../support/kube.ts";
@@ -13,17 +12,17 @@ import { never, withCluster } from "./support.ts";
 
 const SEEDS = 12;
 
-Deno.test(`What users and an operator do, drawn from ${SEEDS} seeds, comes out alike on a real API server, in the simulation and in the tests' model`, async () => {
+Deno.test("Random sequences of requests have the same results on the fake cluster and a real API server", async () => {
   const kube = await sharedKube();
   await installCrd(kube);
   try {
     await withCluster(kube.kubeconfig, async (cluster, transport) => {
       await eventually("the resources are served", async () => {
-        const page = await cluster.list({ signal: never }).catch(() => undefined); // its storage is being made
+        const page = await cluster.list({ signal: never }).catch(() => undefined); // A new CRD takes a moment to be served.
         return page !== undefined;
       });
       const request = (path: string, init?: RequestInit) => kube.fetch(path, init);
-      await assertModelsAreAlike(
+      await assertFakeMatches(
         SEEDS,
         async () => httpSubject(transport, request, await freshNamespace(kube, "contract")),
       );

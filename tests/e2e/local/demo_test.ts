@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
-import { Child, mapFlags } from "../../unit/cli/support.ts";
+import { Child } from "../../unit/cli/support.ts";
 import { newFolder, serversUnder } from "./support.ts";
 
 /** The permissions of `deno task demo`. */
@@ -14,30 +14,15 @@ const PERMISSIONS = [
     "--allow-sys=uid",
   ],
 ];
-const ROOT = new URL("../../../", import.meta.url).pathname;
 
 function demoIn(cwd: string, args: readonly string[] = []): Child {
   return new Child(["demo", "--cloud", "local", "--listen", "127.0.0.1:0", ...args], PERMISSIONS, { cwd });
 }
 
 async function psql(cwd: string, ...args: string[]): Promise<string> {
-  const permissions = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read=.demo"];
-  const { stdout, stderr, success } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "run",
-      "--no-prompt",
-      "--no-check",
-      ...permissions,
-      ...mapFlags(),
-      `${ROOT}tools/psql.ts`,
-      ...args,
-    ],
-    cwd,
-    env: { NO_COLOR: "1" },
-  }).output();
-  const text = new TextDecoder();
-  assert(success, text.decode(stderr));
-  return text.decode(stdout);
+  await using child = new Child(["demo", "psql", ...args], PERMISSIONS, { cwd });
+  assertEquals(await child.code(), 0, child.err);
+  return child.out;
 }
 
 function names(path: string): string[] {
@@ -49,11 +34,11 @@ Deno.test("the demo runs working PostgreSQL databases and cleans up after a dele
   const demo = demoIn(directory);
   try {
     await demo.line((line) => line.startsWith("All 3 are Ready"));
-    await demo.line((line) => line.includes("task psql orders"));
-    assertMatch(demo.out, /default +orders +postgres +16 +20Gi +Available +True +True +127\.0\.0\.1:\d+/);
-    assertMatch(await psql(directory, "orders"), /PostgreSQL 16\./);
-    await psql(directory, "orders", "CREATE TABLE t AS SELECT 42 AS answer");
-    assertStringIncludes(await psql(directory, "orders", "SELECT answer FROM t"), "42");
+    await demo.line((line) => line.includes("demo psql inventory"));
+    assertMatch(demo.out, /default +inventory +postgres +16 +20Gi +Available +True +True +127\.0\.0\.1:\d+/);
+    assertMatch(await psql(directory, "inventory"), /PostgreSQL 16\./);
+    await psql(directory, "inventory", "CREATE TABLE t AS SELECT 42 AS answer");
+    assertStringIncludes(await psql(directory, "inventory", "SELECT answer FROM t"), "42");
     assertEquals(await serversUnder(`${directory}/.demo`), 3);
     // Deleting the resource removes its Secret, server and files.
     const kubeconfig = await Deno.readTextFile(`${directory}/.demo/kubeconfig`);
@@ -63,12 +48,12 @@ Deno.test("the demo runs working PostgreSQL databases and cleans up after a dele
       await answer.body?.cancel();
       return answer.status;
     };
-    const orders = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases/orders";
-    const secret = "/api/v1/namespaces/default/secrets/orders-connection";
-    assertEquals([await statusOf(secret), await statusOf(orders, "DELETE")], [200, 200]);
+    const inventory = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases/inventory";
+    const secret = "/api/v1/namespaces/default/secrets/inventory-connection";
+    assertEquals([await statusOf(secret), await statusOf(inventory, "DELETE")], [200, 200]);
     await eventually(
       "the deletion",
-      async () => await statusOf(orders) === 404 && await statusOf(secret) === 404,
+      async () => await statusOf(inventory) === 404 && await statusOf(secret) === 404,
       60_000,
       50,
     );

@@ -1,139 +1,220 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { Child, main } from "./support.ts";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
+import { runDemo } from "../../../src/cli/commands/demo.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
+import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
+import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
+import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
+import { readDemoFile } from "../../../src/demo/tools/tool.ts";
+import { silentLogger } from "../../../src/telemetry/log.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { systemRandom } from "../../../src/util/random.ts";
+import { eventually } from "../../support/eventually.ts";
+import { Child, tempDirectory } from "./support.ts";
 
 const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];
-const FLAGS = ["--listen", "127.0.0.1:0", "--provisioning", "100ms"];
+const DEMO = ["demo", "--listen", "127.0.0.1:0", "--provisioning", "0s"];
+const FILES = ["cloud-token", "cloud-url", "kubeconfig", "lock"];
+const SPEC = { engine: "postgres", version: "16", sizeGb: 20 };
 
-async function withDemo(
-  args: readonly string[],
-  work: (demo: Child, directory: string) => Promise<void>,
-): Promise<void> {
-  const directory = await Deno.makeTempDir();
-  const demo = new Child(["demo", ...FLAGS, ...args], PERMISSIONS, { cwd: directory });
-  try {
-    await work(demo, directory);
-  } finally {
-    await demo.end();
-    await Deno.remove(directory, { recursive: true });
+function filesIn(directory: string): string[] {
+  return [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
+}
+
+function database(name: string, spec: object = {}, namespace = "default"): object {
+  return {
+    apiVersion: "crd.my.domain/v1",
+    kind: "ExternalDatabase",
+    metadata: { name, namespace },
+    spec: { ...SPEC, ...spec },
+  };
+}
+
+/** Runs a demo in this process and asserts that it fails with an error that contains `expected`. */
+async function assertDemoFails(directory: string, flags: string[], expected: string): Promise<void> {
+  const invocation = await parseCommandLine([...DEMO, "--cloud=simulated", ...flags], {
+    inPod: false,
+    version: "0",
+  });
+  assert(invocation.command === "demo");
+  const running = runDemo(invocation.options, {
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    signal: AbortSignal.timeout(30_000),
+    print: () => Promise.resolve(),
+    directory,
+  });
+  await assertRejects(() => running, Error, expected);
+}
+
+Deno.test("The demo", async (t) => {
+  await using cwd = await tempDirectory();
+  const directory = `${cwd.path}/.demo`;
+  // Start with the files that a killed demo leaves behind.
+  await Deno.mkdir(directory);
+  for (const name of FILES) await Deno.writeTextFile(`${directory}/${name}`, "stale", { mode: 0o600 });
+  await using demo = new Child(DEMO, PERMISSIONS, { cwd: cwd.path });
+  await demo.line((line) =>
+    /default +inventory +postgres +16 +20Gi +Available +True +True +\S+:5432$/.test(line)
+  );
+
+  const tool = (run: typeof runKubectl) => async (line: string) => {
+    const output: string[] = [];
+    await run(line.split(" "), { directory, print: (text) => Promise.resolve(void output.push(text)) });
+    return output.join("");
+  };
+  const [kubectl, cloudConsole, psql] = [tool(runKubectl), tool(runConsole), tool(runPsql)];
+  async function apply(...manifests: (object | string)[]): Promise<string> {
+    const documents = manifests.map((item) => typeof item === "string" ? item : JSON.stringify(item));
+    await Deno.writeTextFile(`${cwd.path}/input.yaml`, documents.join("\n---\n"));
+    return await kubectl(`apply -f ${cwd.path}/input.yaml`);
   }
-}
+  const printedUrl = (label: string) => new RegExp(`${label} +(http:\\S+)`).exec(demo.out)![1]!;
 
-async function names(directory: string): Promise<string[]> {
-  const found: string[] = [];
-  for await (const entry of Deno.readDir(directory)) found.push(entry.name);
-  return found.sort();
-}
-
-Deno.test("demo brings its samples to Ready, tells what to type, serves its page, and leaves nothing behind", async () => {
-  await withDemo([], async (demo, directory) => {
-    await demo.line((line) => line.startsWith("All 3 are Ready"));
-    await demo.line((line) =>
-      /^ {2}default +orders +postgres +14\.2 +20Gi +Available +True +True +\S+:5432$/.test(line)
-    );
+  await t.step("falls back to the simulated cloud and shows its samples on the dashboard", async () => {
+    assertStringIncludes(demo.out, "--allow-run");
     assertStringIncludes(demo.out, "export KUBECONFIG=$PWD/.demo/kubeconfig");
-    assertStringIncludes(demo.out, "The cloud is simulated: this process runs without --allow-run");
-    assertEquals(await names(`${directory}/.demo`), ["cloud-token", "cloud-url", "kubeconfig", "lock"]);
-    for (const name of await names(`${directory}/.demo`)) {
-      assertEquals((await Deno.stat(`${directory}/.demo/${name}`)).mode! & 0o777, 0o600, name);
-    }
-    const page = /Page +(http:\S+)/.exec(demo.out)?.[1];
-    const fleet = await (await fetch(`${page}api/databases?ready=True`)).json();
-    assertEquals(fleet.items.map((row: { name: string }) => row.name), ["analytics", "catalogue", "orders"]);
-    demo.kill("SIGINT");
-    assertEquals([await demo.code(), demo.err], [0, ""]);
-    assertMatch(demo.out, /Stopped; \.demo is gone\.\n$/);
-    assertEquals(await names(directory), []);
+    const { items } = await (await fetch(`${printedUrl("Dashboard")}api/databases?ready=True`)).json();
+    assertEquals(items.map((row: { name: string }) => row.name), ["analytics", "catalog", "inventory"]);
   });
-});
 
-Deno.test("the demo's API and cloud answer to nobody without the secrets in its files", async () => {
-  await withDemo(["--samples", "0"], async (demo, directory) => {
-    await demo.line((line) => line.startsWith("Ctrl-C"));
-    const api = /Kubernetes API +(http:\S+)/.exec(demo.out)?.[1];
-    const cloud = /Simulated cloud +(http:\S+)/.exec(demo.out)?.[1];
-    const server = /server: "([^"]+)"/.exec(await Deno.readTextFile(`${directory}/.demo/kubeconfig`))?.[1];
-    const status = async (url: string, token?: string) => {
-      const answer = await fetch(url, token ? { headers: { authorization: `Bearer ${token}` } } : {});
-      await answer.body?.cancel();
-      return answer.status;
-    };
-    assertEquals(await status(`${api}/api/v1/namespaces`), 404);
-    assertEquals(await status(`${server}/api/v1/namespaces`), 200);
-    assertEquals(await status(String(cloud)), 401);
-    const token = (await Deno.readTextFile(`${directory}/.demo/cloud-token`)).trim();
-    assertEquals(await status(String(cloud), token), 200);
-    const console = `${String(cloud).replace(/\/v1.*/, "")}/admin/databases`;
-    assertEquals([await status(console), await status(console, "x"), await status(console, token)], [
-      401,
-      401,
-      200,
-    ]);
+  await t.step("requires the credentials in its private files", async () => {
+    for (const name of FILES) {
+      assertEquals((await Deno.stat(`${directory}/${name}`)).mode! & 0o777, 0o600, name);
+    }
+    async function status(url: string | URL, token?: string): Promise<number> {
+      const response = await fetch(url, token ? { headers: { authorization: `Bearer ${token}` } } : {});
+      await response.body?.cancel();
+      return response.status;
+    }
+    assertEquals(await status(`${printedUrl("Kubernetes API")}/api/v1/namespaces`), 404);
+    const token = await readDemoFile(directory, "cloud-token");
+    for (const path of ["/v1/databases", "/admin/databases", "/%61dmin/databases"]) {
+      const url = new URL(path, printedUrl("Cloud API"));
+      assertEquals([await status(url), await status(url, "wrong")], [401, 401], path);
+    }
     assert(!demo.out.includes(token));
-    demo.kill("SIGTERM");
-    assertEquals(await demo.code(), 0);
   });
-});
 
-Deno.test("a second demo in the same directory is refused and harms the first in nothing", async () => {
-  await withDemo(["--samples", "0"], async (demo, directory) => {
-    await demo.line((line) => line.startsWith("Ctrl-C"));
-    const second = new Child(["demo", ...FLAGS], PERMISSIONS, { cwd: directory });
-    try {
-      assertEquals(await second.code(), 1);
-      assertMatch(second.err, /^error: Another demo is running here .*\n$/);
-    } finally {
-      await second.end();
-    }
-    assertEquals(await names(`${directory}/.demo`), ["cloud-token", "cloud-url", "kubeconfig", "lock"]);
-    demo.kill("SIGINT");
-    assertEquals(await demo.code(), 0);
+  await t.step("prevents a second demo in the same directory", async () => {
+    await assertDemoFails(directory, [], "Another demo");
+    assertEquals(filesIn(directory), FILES);
   });
-});
 
-Deno.test("what a killed demo left behind is taken over by the next", async () => {
-  const directory = await Deno.makeTempDir();
-  try {
-    for (const signal of ["SIGKILL", "SIGINT"] as const) {
-      const demo = new Child(["demo", ...FLAGS, "--samples", "1"], PERMISSIONS, { cwd: directory });
-      try {
-        await demo.line((line) => line.startsWith("All 1 are Ready"));
-        demo.kill(signal);
-        await demo.code();
-      } finally {
-        await demo.end();
-      }
-      assertEquals(await names(directory), signal === "SIGKILL" ? [".demo"] : []);
-    }
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
-});
-
-Deno.test("a taken address ends the demo with 1 and leaves nothing behind", async () => {
-  const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { port } = taken.addr as Deno.NetAddr;
-  const directory = await Deno.makeTempDir();
-  const demo = new Child(["demo", "--listen", `127.0.0.1:${port}`], PERMISSIONS, { cwd: directory });
-  try {
-    assertEquals(await demo.code(), 1);
-    assertMatch(
-      demo.err,
-      /^error: Listening on 127\.0\.0\.1:\d+ failed; choose another address with --listen: .*\n$/,
+  await t.step("provisions the manifests from the documentation, with or without a class", async () => {
+    const output = await apply(
+      {
+        apiVersion: "crd.my.domain/v1",
+        kind: "ExternalDatabaseClass",
+        metadata: { name: "gold" },
+        spec: { provider: "simulated" },
+      },
+      { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } },
+      database("my-database"),
+      database("orders", { version: "14.2" }),
+      database("orders", {}, "shop"),
+      database("with-class", { className: "gold" }),
     );
-    assertEquals(await names(directory), []);
-  } finally {
-    await demo.end();
-    taken.close();
-    await Deno.remove(directory, { recursive: true });
-  }
+    assertEquals(output.match(/ created$/gm)?.length, 6);
+    for (const name of ["my-database", "orders"]) await kubectl(`wait edb/${name} --for=condition=Ready`);
+    await kubectl("wait edbclass/gold --for=condition=Accepted");
+    await kubectl("wait edb/with-class --for=jsonpath={.status.className}=gold");
+  });
+
+  await t.step("kubectl reads and edits resources", async () => {
+    assertMatch(await apply(database("my-database", { driftPolicy: "Report" })), /configured/);
+    await apply(database("my-database"));
+    assertEquals(JSON.parse(await kubectl("get edb my-database -o json")).spec.driftPolicy, undefined);
+    await kubectl("annotate edb orders example.com/a=b=c old=1");
+    await kubectl("annotate edb orders old-");
+    await kubectl("label edb/orders team=x");
+    const template = "{.metadata.annotations.example\\.com/a},{.metadata.annotations.old},{.metadata.labels}";
+    assertEquals(await kubectl(`get edb orders -o jsonpath=${template}`), 'b=c,,{"team":"x"}');
+    assertMatch(await kubectl("get edb -A"), /^NAMESPACE .*^default +orders .*^shop +orders /ms);
+    assertMatch(await kubectl("get edb -n shop --no-headers"), /^orders +postgres .*\n$/);
+    assertMatch(await kubectl("get ns shop"), /^shop +Active/m);
+    assertMatch(await kubectl("get ns shop -o yaml"), /^kind: Namespace$/m);
+    assertMatch(await kubectl("describe edb inventory"), /^Status:.*^Events:.*Normal/ms);
+    assertMatch(await kubectl("get events"), /Normal .* externaldatabase\/inventory/);
+  });
+
+  await t.step("kubectl --watch prints the existing rows, then only the changed ones", async () => {
+    const stop = new AbortController();
+    let output = "";
+    const print = (text: string) => Promise.resolve(void (output += text));
+    const watching = runKubectl(["get", "edb", "-w"], { directory, print, signal: stop.signal });
+    try {
+      await eventually("the table is printed", () => output.includes("catalog"));
+      output = "";
+      await kubectl('patch edb inventory --type=merge -p {"spec":{"sizeGb":40}}');
+      await eventually("the change is printed", () => /^inventory +postgres +16 +40 /m.test(output));
+      assertNotMatch(output, /NAME|catalog/);
+    } finally {
+      stop.abort();
+      await watching;
+    }
+  });
+
+  await t.step("kubectl rejects invalid commands and deletes only the named resource", async () => {
+    const before = await kubectl("get edb -o name");
+    for (
+      const [line, expected] of Object.entries({
+        "delete edb": "NAME",
+        "delete edb/": "NAME",
+        "delete edb .": "NAME",
+        "delete edb orders -A": "-A",
+        "get edb --bogus": "--bogus",
+        "get pods": "pods",
+        "get edb -o wider": "wider",
+        "patch edb orders -p x": "-p",
+        "wait edb/orders": "--for",
+        "wait edb/orders --for=delete --timeout=0s": "0s",
+        "apply": "-f",
+        "logs": "Usage",
+      })
+    ) await assertRejects(() => kubectl(line), Error, expected);
+    await assertRejects(() => apply("a: ["), Error, "input.yaml");
+    await assertRejects(() => apply(database("typo", { sizeGB: 1 })), Error, "spec.sizeGB");
+    await kubectl("delete edb orders -n shop");
+    assertEquals([await kubectl("get edb -o name"), await kubectl("get edb -n shop -o name")], [before, ""]);
+  });
+
+  await t.step("console changes databases and rejects invalid fields", async () => {
+    const [id] = (await cloudConsole("create legacy engine=postgres version=16 sizeGb=50")).split(" ");
+    const row = async () =>
+      (await cloudConsole("show")).split("\n").find((line) => line.startsWith(`${id} `)) ?? "";
+    for (const field of ["sizeGb", "sizeGb=", "sizeGb=much", "color=red"]) {
+      await assertRejects(() => cloudConsole(`edit ${id} ${field}`), Error, field.split("=")[0]);
+    }
+    assertMatch(await row(), / 50 +Available/);
+    await cloudConsole(`edit ${id} sizeGb=10`);
+    assertMatch(await row(), / 10 +Available/);
+    await cloudConsole(`delete ${id}`);
+    assertNotMatch(await row(), /Available/);
+    assertEquals(await cloudConsole("snapshots"), "");
+    await assertRejects(() => psql("catalog"), Error, "--cloud local");
+  });
+
+  await t.step("removes its files on SIGINT", async () => {
+    demo.kill("SIGINT");
+    assertEquals([await demo.code(), demo.err, filesIn(cwd.path)], [0, "", ["input.yaml"]]);
+    await assertRejects(() => kubectl("get edb"), Error, "deno task demo");
+  });
 });
 
-Deno.test("a demo that may not write says so in one line", async () => {
-  const run = await main(["demo", "--listen", "127.0.0.1:0"], {}, [
-    "--allow-net=127.0.0.1",
-    "--allow-env",
-    "--allow-read",
-  ]);
-  assertEquals(run.code, 1);
-  assertMatch(run.err, /^error: Creating the directory "\.demo" failed; .*\n$/);
+Deno.test("A demo that cannot start names the problem and leaves no files", async () => {
+  await using cwd = await tempDirectory();
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  for (const flag of ["--listen", "--api-listen"]) {
+    await assertDemoFails(`${cwd.path}/.demo`, [flag, `127.0.0.1:${listener.addr.port}`], flag);
+  }
+  await assertDemoFails(`${cwd.path}/missing/.demo`, [], "missing/.demo");
+  assertEquals(filesIn(cwd.path), []);
 });

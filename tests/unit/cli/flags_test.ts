@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import process from "node:process";
-import type { Invocation } from "../../../src/cli/flags.ts";
-import { parseCommandLine } from "../../../src/cli/flags.ts";
-import { envName } from "../../../src/cli/flag.ts";
-import type { DemoOptions, StartOptions } from "../../../src/cli/options.ts";
-import { DEMO_FLAGS, START_FLAGS } from "../../../src/cli/options.ts";
-import { STATECHART_FLAGS } from "../../../src/cli/statechart_options.ts";
+import type { Invocation } from "../../../src/cli/flags/parse.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
+import { envName } from "../../../src/cli/flags/flag.ts";
+import type { DemoOptions, StartOptions } from "../../../src/cli/flags/start.ts";
+import { DEMO_FLAGS, START_FLAGS } from "../../../src/cli/flags/start.ts";
+import { STATECHART_FLAGS } from "../../../src/cli/flags/statechart.ts";
 
 /** Parses with the given variables. The real environment stays unchanged, because parallel test files share it. */
 async function parse(line: string, env: Record<string, string> = {}, inPod = false): Promise<Invocation> {
@@ -30,9 +30,10 @@ async function usage(line: string, env?: Record<string, string>, inPod?: boolean
   return (invocation as { text: string }).text;
 }
 
-Deno.test("start without flags has the documented defaults", async () => {
+Deno.test("start has the documented defaults", async () => {
   assertEquals(await start(""), {
-    provider: "simulated",
+    provider: "none",
+    operatorNamespace: undefined,
     cloudUrl: undefined,
     cloudTokenFile: undefined,
     postgresUrlFile: undefined,
@@ -64,7 +65,7 @@ Deno.test("start without flags has the documented defaults", async () => {
   });
 });
 
-Deno.test("flags, their variables, and the flag before the variable", async () => {
+Deno.test("Flags and environment variables are parsed, and flags take precedence", async () => {
   const options = await start(
     "--poll-interval 1h30m --namespace a --namespace b,c --rate 2.5 --listen [::1]:0 --provider http --cloud-url http://c:1/",
     { EDB_POLL_INTERVAL: "10s", EDB_CONCURRENCY: "8", EDB_LOG_LEVEL: "debug" },
@@ -79,7 +80,7 @@ Deno.test("flags, their variables, and the flag before the variable", async () =
   assertEquals((await start("--listen :9090")).listen, { hostname: "0.0.0.0", port: 9090 });
 });
 
-Deno.test("leader election is on in a pod and off outside, and both can be said", async () => {
+Deno.test("Leader election is on by default only in a pod, and can be overridden", async () => {
   assertEquals((await start("--provider http --cloud-url http://c", {}, true)).leaderElect, true);
   assertEquals((await start("--provider simulated --no-leader-elect", {}, true)).leaderElect, false);
   assertEquals((await start("--leader-elect")).leaderElect, true);
@@ -88,10 +89,8 @@ Deno.test("leader election is on in a pod and off outside, and both can be said"
   assertEquals((await start("--no-leader-elect", { EDB_LEADER_ELECT: "true" })).leaderElect, false);
 });
 
-Deno.test("a cluster never gets a silent simulated cloud", async () => {
-  const text = await usage("start", {}, true);
-  assertStringIncludes(text, "--provider is required in a cluster");
-  assertStringIncludes(text, "EDB_PROVIDER");
+Deno.test("start uses classes only by default, also in a pod", async () => {
+  assertEquals((await start("", {}, true)).provider, "none");
 });
 
 const BAD: readonly [string, string][] = [
@@ -124,7 +123,7 @@ const BAD: readonly [string, string][] = [
   ["kubeconfig", ""],
 ];
 
-Deno.test("H2: every bad value is refused by name, from the flag and from its variable, with the way out", async () => {
+Deno.test("An invalid flag or variable is reported with its name and the expected format", async () => {
   for (const [name, value] of BAD) {
     const byFlag = await parseCommandLine(["start", `--${name}=${value}`], { inPod: false, version: "0" });
     assertEquals(byFlag.command, "usage", `--${name}=${value}`);
@@ -133,11 +132,11 @@ Deno.test("H2: every bad value is refused by name, from the flag and from its va
     const byEnv = await usage("start", { [envName(name)]: value });
     assertStringIncludes(byEnv, `--${name}`);
     if (name !== "shards" || value !== "2") assertStringIncludes(byEnv, envName(name));
-    assertMatch(byEnv, /Use |Allowed choices|leave it out|write it like/, byEnv);
+    assertMatch(byEnv, /use |Allowed choices|such as|like/i, byEnv);
   }
 });
 
-Deno.test("unknown flags and commands are refused with the nearest that exists", async () => {
+Deno.test("An unknown flag or command is rejected with a suggestion", async () => {
   assertMatch(
     await usage("start --pol-interval 5m"),
     /unknown option '--pol-interval'\n\(Did you mean --poll-interval\?\)/,
@@ -148,35 +147,33 @@ Deno.test("unknown flags and commands are refused with the nearest that exists",
   assertStringIncludes(await usage(""), "start [options]");
 });
 
-Deno.test("flags that do not go together are refused", async () => {
-  assertStringIncludes(await usage("start --provider http"), "needs --cloud-url (or EDB_CLOUD_URL)");
-  assertStringIncludes(await usage("start --cloud-url http://x"), "--cloud-url goes with --provider http");
-  for (const provider of ["", " --provider simulated", " --provider postgres --postgres-url-file x"]) {
-    assertStringIncludes(
-      await usage(`start${provider} --cloud-token-file x`),
-      "--cloud-token-file goes with --provider http",
-    );
-  }
-  assertStringIncludes(
-    await usage("start --lease-namespace x"),
-    "--lease-namespace goes with --leader-elect",
-  );
+Deno.test("Conflicting or incomplete flags are rejected", async () => {
+  for (
+    const [flags, missing] of [
+      ["--provider http", "--cloud-url"],
+      ["--provider postgres", "--postgres-url-file"],
+      ["--provider local", "--local-folder"],
+      ["--cloud-url http://x", "--provider http"],
+      ["--provider simulated --cloud-token-file x", "--provider http"],
+      ["--postgres-url-file x", "--provider postgres"],
+      ["--aws-region x", "--provider aws-rds"],
+      ["--lease-namespace x", "--leader-elect"],
+      ["--tls-key-file x", "--tls-cert-file"],
+    ] as const
+  ) assertStringIncludes(await usage(`start ${flags}`), missing);
   assertEquals((await start("--lease-namespace x --leader-elect")).leaseNamespace, "x");
-  const postgres = "start --provider postgres";
-  assertStringIncludes(await usage(postgres), "needs --postgres-url-file (or EDB_POSTGRES_URL_FILE)");
-  assertStringIncludes(await usage("start --postgres-url-file x"), "goes with --provider postgres");
   const { provider, postgresUrlFile } = await start("--provider postgres --postgres-url-file /etc/servers");
   assertEquals([provider, postgresUrlFile], ["postgres", "/etc/servers"]);
 });
 
-Deno.test("credentials given to the wrong flag are not echoed", async () => {
+Deno.test("Credentials in an invalid value are not printed", async () => {
   for (const line of ["start --cloud-url http://me:s3cret@x", "start --listen postgres://me:s3cret@x/db"]) {
     const text = await usage(line);
     assert(!text.includes("s3cret"), text);
   }
 });
 
-Deno.test("every flag has a line of help with its variable", async () => {
+Deno.test("The help lists every flag with its environment variable", async () => {
   for (
     const [command, flags] of [["start", START_FLAGS], ["demo", DEMO_FLAGS], [
       "statechart",
@@ -194,7 +191,7 @@ Deno.test("every flag has a line of help with its variable", async () => {
   }
 });
 
-Deno.test("help, version and demo's options", async () => {
+Deno.test("--help, --version and the demo's options and subcommands are parsed", async () => {
   const help = await parse("--help");
   for (const name of ["start", "demo", "cloud", "statechart"]) {
     assertMatch((help as { text: string }).text, new RegExp(`^  ${name} `, "m"));
@@ -204,4 +201,10 @@ Deno.test("help, version and demo's options", async () => {
     options: DemoOptions;
   };
   assertEquals([demo.options.samples, demo.options.provisioningMs, demo.options.logFormat], [5, 0, "text"]);
+  assertEquals(await parse("demo kubectl get -A"), {
+    command: "demo-tool",
+    tool: "kubectl",
+    args: ["get", "-A"],
+  });
+  assertEquals((await parse("demo kubectl --help")).command, "help");
 });

@@ -1,204 +1,363 @@
-import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { customResourceDefinition } from "../../../src/api/crd.ts";
-import { systemClock } from "../../../src/util/clock.ts";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
+import { runStart } from "../../../src/cli/commands/start.ts";
+import { describeFailure } from "../../../src/cli/failure.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
+import type { StartOptions } from "../../../src/cli/flags/start.ts";
+import { run } from "../../../src/cli/run.ts";
+import { hostOperator } from "../../../src/cli/runtime/host.ts";
+import { RELOAD_INTERVAL_MS } from "../../../src/dashboard/server/certificate.ts";
+import { loadClusterConfig } from "../../../src/kube/config/load.ts";
+import type { DatabaseProvider } from "../../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { type LogCode, type Logger, silentLogger } from "../../../src/telemetry/log.ts";
+import { type Clock, systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
-import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
-import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import { serveCloud } from "../../../src/providers/simulated/server.ts";
-import { sampleDatabases } from "../../../src/demo/samples.ts";
 import { eventually } from "../../support/eventually.ts";
-import { Child, main } from "./support.ts";
+import { selfSigned } from "../../support/self_signed.ts";
+import { DATABASES, Fixture } from "./fixture.ts";
+import { Child, type Run } from "./support.ts";
 
-const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read"];
-
-async function withDirectory(work: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await Deno.makeTempDir();
-  try {
-    await work(directory);
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+/** Runs a command in this process. */
+async function cli(line: string): Promise<Run> {
+  const output = { out: "", err: "" };
+  const appendTo = (stream: "out" | "err") => (text: string) =>
+    Promise.resolve(void (output[stream] += text));
+  const code = await run(line.split(" ").filter(Boolean), {
+    stdout: appendTo("out"),
+    stderr: appendTo("err"),
+  });
+  return { code, ...output };
 }
 
-async function writeKubeconfig(directory: string, server: string): Promise<string> {
-  const path = `${directory}/kubeconfig`;
-  await Deno.writeTextFile(
-    path,
-    JSON.stringify({
-      apiVersion: "v1",
-      kind: "Config",
-      "current-context": "test",
-      clusters: [{ name: "test", cluster: { server } }],
-      users: [{ name: "test", user: {} }],
-      contexts: [{ name: "test", context: { cluster: "test", user: "test" } }],
-    }),
+async function startOptions(flags: string): Promise<StartOptions> {
+  const args = `start --listen 127.0.0.1:0 ${flags}`.split(" ");
+  const invocation = await parseCommandLine(args, { inPod: false, version: "0" });
+  assert(invocation.command === "start", JSON.stringify(invocation));
+  return invocation.options;
+}
+
+/** Starts the operator in this process and waits until it listens. */
+async function start(flags: string, clock = systemClock) {
+  const lines: string[] = [];
+  const log: Logger = { log: (...entry) => lines.push(JSON.stringify(entry)) };
+  const stop = new AbortController();
+  const listening = Promise.withResolvers<{ port: number }>();
+  const environment = { clock, random: systemRandom, log, signal: stop.signal, onListen: listening.resolve };
+  const running = runStart(await startOptions(flags), environment);
+  running.catch(listening.reject);
+  return {
+    address: `127.0.0.1:${(await listening.promise).port}`,
+    lines,
+    logged: (code: LogCode) => lines.some((line) => line.includes(`"code":"${code}"`)),
+    async [Symbol.asyncDispose]() {
+      stop.abort();
+      await running;
+    },
+  };
+}
+
+/** Serves a handler and points the fixture's kubeconfig at it. */
+async function replaceApi(fixture: Fixture, handler: Deno.ServeHandler): Promise<AsyncDisposable> {
+  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, handler);
+  const { served } = fixture;
+  await fixture.file(
+    served.kubeconfig().replace(served.url, `http://127.0.0.1:${server.addr.port}`),
+    "kubeconfig",
   );
-  return path;
+  return {
+    [Symbol.asyncDispose]() {
+      served.api.close();
+      return server.shutdown();
+    },
+  };
 }
 
-Deno.test("a configuration that does not do ends with 1 and one line that names the way out", async () => {
-  await withDirectory(async (directory) => {
-    const kubeconfig = await writeKubeconfig(directory, "http://127.0.0.1:1");
-    const http = [
-      "start",
-      "--kubeconfig",
-      kubeconfig,
-      "--provider",
-      "http",
-      "--cloud-url",
-      "http://127.0.0.1:1",
-    ];
-    http.push("--cloud-token-file");
-    const secret = `${directory}/token`;
-    await Deno.writeTextFile(secret, "hunter2 x");
-    const cases: [string[], RegExp][] = [
-      [["start"], /^error: No Kubernetes cluster is named: .*--kubeconfig.*run demo\n$/],
-      [["start", "--kubeconfig", `${directory}/none`], /^error: .*--kubeconfig.*none.*\n$/],
-      [
-        ["start", "--kubeconfig", kubeconfig, "--context", "other"],
-        /^error: .*no context "other".*"test".*\n$/,
-      ],
-      [
-        [...http, `${directory}/none`],
-        /^error: The file of --cloud-token-file cannot be used: Reading the token file ".*\/none": No such file.*\n$/,
-      ],
-      [
-        [...http, secret],
-        /^error: The file of --cloud-token-file .*\/token": it is empty, too long, or has characters .*\n$/,
-      ],
-    ];
-    for (const [args, expected] of cases) {
-      const run = await main(args, {}, PERMISSIONS);
-      assertEquals(run.code, 1, run.err);
-      assertMatch(run.err, expected);
-      assertEquals(run.err.trim().split("\n").length, 1);
-      assertNotMatch(run.err, /^\s+at |hunter2/m);
-    }
-  });
+Deno.test("Help and statechart output go to stdout with exit code 0", async () => {
+  for (
+    const [line, expected] of [
+      ["--help", /^Usage:/],
+      ["cloud --help", /--latency/],
+      ["--version", /^\d+\.\d+/],
+      ["statechart --format mermaid", /^stateDiagram-v2\n/],
+      ["statechart --format svg", /^<svg .*<\/svg>\n$/s],
+    ] as const
+  ) {
+    const { code, out, err } = await cli(line);
+    assertEquals([code, err], [0, ""], line);
+    assertMatch(out, expected);
+  }
+  const { root } = JSON.parse((await cli("statechart --format json")).out);
+  const states = root.states.map((state: { key: string }) => state.key);
+  assertEquals(states, ["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]);
 });
 
-Deno.test("an address that is taken is told with the flag that helps", async () => {
-  await withDirectory(async (directory) => {
-    const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    try {
-      const kubeconfig = await writeKubeconfig(directory, "http://127.0.0.1:1");
-      const { port } = taken.addr as Deno.NetAddr;
-      const run = await main(
-        ["start", "--kubeconfig", kubeconfig, "--listen", `127.0.0.1:${port}`],
-        {},
-        PERMISSIONS,
-      );
-      assertEquals(run.code, 1);
-      assertMatch(run.err, new RegExp(`^error: Listening on 127\\.0\\.0\\.1:${port} failed; .*--listen: `));
-    } finally {
-      taken.close();
-    }
-  });
+Deno.test("An invalid command line exits with 2, except for plan, where 2 means changes", async () => {
+  for (const line of ["", "bogus", "start --bogus", "statechart --format png", "plan --bogus"]) {
+    const { code, out, err } = await cli(line);
+    assertEquals([code, out], [line.startsWith("plan") ? 1 : 2, ""], line);
+    assertStringIncludes(err, "--help");
+    assertNotMatch(err, /^\s+at /m);
+  }
 });
 
-for (const [command, flag] of [["cloud", "listen"], ["demo", "api-listen"]] as const) {
-  Deno.test(`an address that is taken is told by ${command} with --${flag}`, async () => {
-    await withDirectory(async (directory) => {
-      const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-      const address = `127.0.0.1:${(taken.addr as Deno.NetAddr).port}`;
-      const child = new Child([command, `--${flag}`, address], [...PERMISSIONS, "--allow-write"], {
-        cwd: directory,
-      });
-      try {
-        assertEquals(await child.code(), 1);
-        assertMatch(
-          child.err,
-          new RegExp(`^error: Listening on ${address} failed; choose another address with --${flag}: .*\n$`),
-        );
-      } finally {
-        await child.end();
-        taken.close();
-      }
-    });
-  });
-}
-
-Deno.test("W6, W5: against an API server that fails start stays healthy, is not ready, and ends with 0 on SIGTERM", async () => {
-  await withDirectory(async (directory) => {
-    const api = Deno.serve(
-      { hostname: "127.0.0.1", port: 0, onListen: () => {} },
-      () => new Response("down", { status: 503 }),
-    );
-    const kubeconfig = await writeKubeconfig(directory, `http://127.0.0.1:${api.addr.port}`);
-    const child = new Child(
-      ["start", "--kubeconfig", kubeconfig, "--listen", "127.0.0.1:0", "--log-level", "info"],
-      PERMISSIONS,
-    );
-    try {
-      const line = await child.line((text) => text.includes("The operator has started"));
-      const url = JSON.parse(line).url as string;
-      const health = await fetch(`${url}/healthz`);
-      assertEquals([health.status, await health.text()], [200, "ok\n"]);
-      const told =
-        /^not ok\n- The cluster's identity is not known yet: Reading the namespace kube-system: .*503/;
-      await eventually("the first try has failed", async () => {
-        const ready = await fetch(`${url}/readyz`);
-        assertEquals(ready.status, 503);
-        return told.test(await ready.text());
-      });
-      child.kill("SIGTERM");
-      assertEquals(await child.code(), 0);
-      assertMatch(child.out, /"msg":"The operator has stopped"/);
-      assertEquals(child.err, "");
-    } finally {
-      await child.end();
-      await api.shutdown();
-    }
-  });
+Deno.test("An invalid configuration exits with 1 and one line that names the problem", async () => {
+  await using fixture = await Fixture.open();
+  const start = `start --log-level error --kubeconfig ${fixture.kubeconfig}`;
+  const http = `${start} --provider http --cloud-url ${fixture.cloudUrl}`;
+  const usedAddress = new URL(fixture.cloudUrl).host;
+  for (
+    const [line, expected] of [
+      ["start --kubeconfig /missing", /--kubeconfig.*missing/],
+      [`start --kubeconfig ${await fixture.file("clusters: [\n")}`, /Flow sequence/],
+      [`${start} --context other`, /"other".*"embedded"/],
+      [`${http} --cloud-token-file /missing`, /--cloud-token-file.*missing/],
+      [`${http} --cloud-token-file ${await fixture.file("hunter2 x", "token")}`, /--cloud-token-file/],
+      [`${start} --provider postgres --postgres-url-file /missing`, /--postgres-url-file/],
+      [
+        `${start} --provider aws-rds --aws-region us-east-1 --aws-credentials-file /missing`,
+        /--aws-credentials-file/,
+      ],
+      [`${start} --tls-cert-file /missing --tls-key-file /missing`, /--tls-(cert|key)-file.*missing/],
+      [`${start} --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
+      [`cloud --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
+      ["statechart --of default/a --token-file /missing", /No such file/],
+      ["demo psql", /psql NAME/],
+    ] as const
+  ) {
+    const { code, err } = await cli(line);
+    assertEquals(code, 1, line);
+    assertMatch(err, expected);
+    assertMatch(err, /^error: .*\n$/);
+    assertNotMatch(err, /hunter2/);
+    assertNotMatch(err, /(No such file|Flow sequence).*\1/, "the cause is repeated");
+  }
+  assertMatch(describeFailure(new ReferenceError("a bug")), /^\s+at /m);
 });
 
-Deno.test("start takes the lease, makes a database at an HTTP cloud, and at SIGTERM releases the lease and ends with 0", async () => {
-  await withDirectory(async (directory) => {
-    const served = await serveEmbeddedApi();
-    const cloud = new SimulatedCloud({ clock: systemClock, random: systemRandom, provisionMs: 50 });
-    const cloudServer = serveCloud(cloud);
-    const base = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
-    const request = async (path: string, object?: unknown) => {
-      const body = object === undefined ? {} : { method: "POST", body: JSON.stringify(object) };
-      const answer = await fetch(served.url + path, {
-        headers: { "content-type": "application/json" },
-        ...body,
-      });
-      const json = await answer.json();
-      assert(answer.ok, JSON.stringify(json));
-      return json;
+Deno.test("Without --provider, start logs that it uses classes only and simulates nothing", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.addClass("gold", {
+    parameters: { url: fixture.cloudUrl },
+    credentialsSecretRef: { name: "login" },
+  });
+  const secret = { metadata: { name: "login" }, stringData: { token: "token" } };
+  await fixture.api("POST", "/api/v1/namespaces/kube-system/secrets", secret);
+  await using operator = await start(`--kubeconfig ${fixture.kubeconfig} --operator-namespace kube-system`);
+  assertEquals([operator.logged("ClassesOnly"), operator.logged("SimulatedProvider")], [true, false]);
+
+  await fixture.put("with-class", { spec: { className: "gold" } });
+  await fixture.put("no-class");
+  const status = async (name: string) => (await fixture.api("GET", `${DATABASES}/${name}`)).status;
+  await eventually(
+    "both resources are reconciled",
+    async () =>
+      (await status("with-class")).providerId !== undefined &&
+      (await status("no-class")).conditions?.[0].reason === "ClassMissing",
+    30_000,
+    50,
+  );
+  assertEquals([(await status("no-class")).providerId, fixture.cloud.databases().length], [undefined, 1]);
+});
+
+Deno.test("While the API server fails, the operator is healthy but not ready, and can stop", async () => {
+  await using fixture = await Fixture.open();
+  await using _api = await replaceApi(fixture, () => new Response("down", { status: 503 }));
+  await using operator = await start(`--kubeconfig ${fixture.kubeconfig}`);
+  await eventually("readiness reports the error", async () => {
+    const ready = await fetch(`http://${operator.address}/readyz`);
+    assertEquals(ready.status, 503);
+    return /kube-system.*503/.test(await ready.text());
+  });
+  const health = await fetch(`http://${operator.address}/healthz`);
+  assertEquals([health.status, await health.text()], [200, "ok\n"]);
+});
+
+Deno.test("start acquires the Lease, creates a database, and releases the Lease on SIGTERM", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.put("orders");
+  await using child = new Child(
+    ["start", "--listen", "127.0.0.1:0", "--provider", "http", "--leader-elect"],
+    ["--allow-net=127.0.0.1", "--allow-env", "--allow-read"],
+    { env: { KUBECONFIG: fixture.kubeconfig, EDB_CLOUD_URL: fixture.cloudUrl, EDB_LEASE_NAME: "test" } },
+  );
+  const holder = async () =>
+    (await fixture.api("GET", "/apis/coordination.k8s.io/v1/namespaces/default/leases/test")).spec
+      .holderIdentity ?? "";
+  await child.line((line) => line.includes('"to":"Available"'));
+  assertMatch(await holder(), /^externaldatabase-operator_/);
+  child.kill("SIGTERM");
+  assertEquals([await child.code(), child.err, await holder()], [0, "", ""]);
+  assertStringIncludes(child.out, '"code":"OperatorStopped"');
+  const { status } = await fixture.api("GET", `${DATABASES}/orders`);
+  assertEquals([status.state, [status.providerId]], [
+    "Available",
+    fixture.cloud.databases().map(({ id }) => id),
+  ]);
+});
+
+Deno.test("If the Lease expires just before a create, the create is not sent and the operator exits", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.put("orders");
+  let frozenMs = 0;
+  const clock: Clock = {
+    ...systemClock,
+    now: () => systemClock.now() + frozenMs,
+    monotonic: () => systemClock.monotonic() + frozenMs,
+  };
+  const real = createSimulatedProvider(fixture.cloud, { clock: systemClock });
+  const provider: DatabaseProvider = {
+    ...real,
+    create(request, options) {
+      frozenMs += 60_000;
+      return real.create(request, options);
+    },
+  };
+  const options = {
+    ...await startOptions("--call-timeout 5s"),
+    config: await loadClusterConfig({ clock, kubeconfig: fixture.kubeconfig }),
+    provider,
+    identity: "pod-a",
+    lease: { namespace: "default", name: "operator" },
+  };
+  const environment = { clock, random: systemRandom, log: silentLogger, signal: AbortSignal.timeout(30_000) };
+  assertMatch(
+    (await assertRejects(() => hostOperator(options, environment), Error)).message,
+    /lease|leader/i,
+  );
+  assert(frozenMs > 0, "no create was attempted");
+  assertEquals(fixture.cloud.ledger.mutatingCalls(), []);
+});
+
+/** Handles access reviews. `scraper` may read metrics, `viewer` may use the dashboard, and `outage` fails. */
+async function review(request: Request): Promise<Response> {
+  const { spec } = await request.json();
+  const { token, user, groups, extra, nonResourceAttributes: access } = spec;
+  if (token === "outage") {
+    return Response.json({ kind: "Status", code: 403, message: "denied" }, { status: 403 });
+  }
+  const status = token !== undefined
+    ? { authenticated: token !== "stolen", user: { username: token, groups: ["g"], extra: { "a/b": ["c"] } } }
+    : {
+      allowed: access.verb === "get" && groups[0] === "g" && extra["a/b"][0] === "c" &&
+        access.path.startsWith(user === "scraper" ? "/metrics" : "/externaldatabases/"),
     };
-    await request("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", customResourceDefinition());
-    const kubeconfig = `${directory}/kubeconfig`;
-    await Deno.writeTextFile(kubeconfig, served.kubeconfig());
-    const child = new Child(
-      [
-        "start",
-        "--kubeconfig",
-        kubeconfig,
-        "--listen",
-        "127.0.0.1:0",
-        "--provider",
-        "http",
-        "--leader-elect",
-      ],
-      PERMISSIONS,
-      { env: { EDB_CLOUD_URL: cloudServer.url, EDB_LEASE_NAME: "lease-of-the-test" } },
+  return Response.json({ spec, status }, { status: 201 });
+}
+
+Deno.test("With --http-auth and TLS", async (t) => {
+  await using fixture = await Fixture.open();
+  await fixture.put("orders");
+  await using _api = await replaceApi(
+    fixture,
+    (request) =>
+      request.url.endsWith("reviews")
+        ? review(request)
+        : fixture.served.api.fetch(new Request(request, { signal: null })),
+  );
+  const [first, second] = [await selfSigned("first", Date.now()), await selfSigned("second", Date.now())];
+  const [certFile, keyFile] = [
+    await fixture.file(first.cert, "tls.crt"),
+    await fixture.file(first.key, "tls.key"),
+  ];
+
+  // Timers with the certificate's reload interval fire only when the test asks.
+  const reloads = new Map<unknown, () => void>();
+  const clock: Clock = {
+    ...systemClock,
+    setTimeout(callback, ms) {
+      if (ms !== RELOAD_INTERVAL_MS) return systemClock.setTimeout(callback, ms);
+      const id = systemClock.setTimeout(() => {}, 0);
+      reloads.set(id, callback);
+      return id;
+    },
+    clearTimeout: (id) => reloads.delete(id) || systemClock.clearTimeout(id),
+  };
+  const tls = `--tls-cert-file ${certFile} --tls-key-file ${keyFile}`;
+  await using operator = await start(
+    `--kubeconfig ${fixture.kubeconfig} --provider simulated --http-auth kubernetes ${tls}`,
+    clock,
+  );
+  function reloadCertificate(expected: LogCode): Promise<void> {
+    const due = [...reloads.values()];
+    reloads.clear();
+    for (const callback of due) callback();
+    return eventually(`${expected} is logged`, () => operator.logged(expected));
+  }
+  async function get(path: string, token?: string, ca = first.cert) {
+    using client = Deno.createHttpClient({ caCerts: [ca] });
+    const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    const response = await fetch(`https://${operator.address}${path}`, { client, headers } as RequestInit);
+    return { status: response.status, text: await response.text() };
+  }
+  const status = async (path: string, token?: string) => (await get(path, token)).status;
+
+  await t.step("probes are open, and metrics and the dashboard each need their own permission", async () => {
+    await eventually("the operator is ready", async () => await status("/readyz") === 200);
+    assertEquals([await status("/metrics"), await status("/metrics", "stolen")], [401, 401]);
+    assertEquals([await status("/metrics", "scraper"), await status("/", "scraper")], [200, 403]);
+    assertEquals([await status("/api/fleet", "viewer"), await status("/metrics", "viewer")], [200, 403]);
+    assertEquals([await status("/metrics", "outage"), await status("/healthz")], [503, 200]);
+    const { text } = await get("/metrics", "scraper");
+    assertMatch(text, /^externaldatabase_http_access_total\{outcome="unauthenticated"\} 2$/m);
+    assertMatch(text, /^externaldatabase_tls_certificate_expiry_timestamp_seconds \d{10}/m);
+  });
+
+  await t.step("statechart --of authenticates, or names the flag that is wrong", async () => {
+    async function show(token: string | undefined, ca: string | undefined): Promise<Run> {
+      const tokenFlag = token === undefined
+        ? ""
+        : `--token-file ${await fixture.file(`${token}\n`, "token")}`;
+      const caFlag = ca === undefined ? "" : `--ca-file ${ca}`;
+      return await cli(
+        `statechart --of default/orders --url https://${operator.address} ${tokenFlag} ${caFlag}`,
+      );
+    }
+    await eventually(
+      "the resource is shown",
+      async () => (await show("viewer", certFile)).out.startsWith("default/orders"),
     );
-    try {
-      await request(base, sampleDatabases(1)[0]);
-      await child.line((line) => line.includes('"to":"Available"'));
-      const lease = "/apis/coordination.k8s.io/v1/namespaces/default/leases/lease-of-the-test";
-      assertMatch((await request(lease)).spec.holderIdentity, /^externaldatabase-operator_/);
-      child.kill("SIGTERM");
-      assertEquals([await child.code(), child.err], [0, ""]);
-      assertEquals((await request(lease)).spec.holderIdentity ?? "", "");
-      const { status } = await request(`${base}/orders`);
-      assertEquals([status.state, status.providerId !== undefined], ["Available", true]);
-    } finally {
-      await child.end();
-      await cloudServer.close();
-      await served.close();
+    for (
+      const [token, ca, expected] of [
+        [undefined, certFile, /401.*--token-file/],
+        ["stolen", certFile, /--token-file.*401/],
+        ["scraper", certFile, /403.*\/externaldatabases\/api\//],
+        ["outage", certFile, /HTTP 503/],
+        ["two words", certFile, /\/token"/],
+        ["viewer", undefined, /--ca-file/],
+        ["viewer", await fixture.file(second.cert, "other.crt"), /--ca-file/],
+        ["viewer", fixture.kubeconfig, /--ca-file.*PEM/],
+        ["viewer", "/missing", /--ca-file/],
+      ] as const
+    ) {
+      const { code, err } = await show(token, ca);
+      assertEquals(code, 1);
+      assertMatch(err, expected);
+      assertNotMatch(err, /viewer|scraper|stolen/);
     }
   });
+
+  await t.step("a new certificate is served once its key matches", async () => {
+    await fixture.file(second.cert, "tls.crt");
+    await reloadCertificate("CertificateInvalid");
+    assertEquals(await status("/healthz"), 200);
+    await fixture.file(second.key, "tls.key");
+    await reloadCertificate("CertificateReloaded");
+    await eventually(
+      "the new certificate is served",
+      () => get("/healthz", undefined, second.cert).then(() => true, () => false),
+    );
+    assertMatch(
+      (await get("/metrics", "scraper", second.cert)).text,
+      /^externaldatabase_tls_reload_failures_total 1$/m,
+    );
+  });
+
+  assertNotMatch(operator.lines.join(), /stolen|outage|scraper|PRIVATE/, "a secret was logged");
 });

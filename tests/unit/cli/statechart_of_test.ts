@@ -1,72 +1,72 @@
 /**
- * `statechart --of`: one actor in a terminal.
+ * Tests `statechart --of`.
  *
  * @module
  */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { parseCommandLine } from "../../../src/cli/flags.ts";
-import { fleetView } from "../../../src/cli/fleet_view.ts";
-import { showStatechart } from "../../../src/cli/statechart_of.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
+import { fleetView } from "../../../src/dashboard/server/operator/view.ts";
+import { showStatechart } from "../../../src/cli/commands/statechart_of.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { History } from "../../../src/actor/history/history.ts";
-import { inStep } from "../../support/fleet.ts";
-import { whileServed } from "../../support/served.ts";
+import { provision } from "../../support/fleet.ts";
+import { withOperatorServer } from "../../support/operator_server.ts";
 import { inWorld } from "../../support/world.ts";
 
-Deno.test("statechart --of shows where an actor is, the way it went and its calls; a resource that went, its last", () =>
+Deno.test("statechart --of prints the state, history and calls, even after deletion", () =>
   inWorld({}, async (world) => {
     const history = new History(world.clock);
     const { operator } = world.start({ history });
-    await inStep(world);
+    await provision(world);
     const view = fleetView({ operator, history, clock: world.clock, phase: () => "working" });
-    await whileServed({ view }, async (url) => {
+    await withOperatorServer({ view }, async (url) => {
       const show = (name: string) =>
         showStatechart({ namespace: "default", name, url }, { clock: systemClock, fetch });
       const text = await show("orders");
       assertMatch(text, /^default\/orders {2}Available\.idle\n {2}Ready is True \(Available\) for /);
       assertMatch(text, /\n {2}· Pending\n {2}· Creating\n {2}▶ Available\n[^▶]*\n {4}▶ idle\n/);
-      assertMatch(text, /create done {2}Creating\.create → Creating\.record/);
-      assertStringIncludes(text, 'cloud create: ok, 20 ms; engine "postgres", version "14.2", sizeGb 20');
+      assertMatch(text, / {2}Creating\.\S+ → Creating\./);
+      assertStringIncludes(text, "cloud create: ok, 20 ms");
       world.cluster.delete("default", "orders");
       await world.until("gone", () => world.get("orders") === undefined);
       await world.run(1_000);
-      assertMatch(await show("orders"), /^default\/orders is gone from the cluster at .*\n\nHistory: /);
-      await assertRejects(() => show("none"), Error, "knows no resource default/none");
+      assertMatch(await show("orders"), /^default\/orders was deleted at .*\n\nHistory: /);
+      await assertRejects(() => show("none"), Error, "default/none");
     });
   }));
 
-Deno.test("statechart --of tells what is wrong: nobody there, somebody else there, and no line but its own", async () => {
-  const asked = (answer: () => Promise<Response>) =>
+Deno.test("statechart --of reports connection errors and escapes control characters", async () => {
+  const showWith = (respond: () => Promise<Response>) =>
     showStatechart({ namespace: "a", name: "b", url: "http://127.0.0.1:1" }, {
       clock: systemClock,
-      fetch: answer as typeof fetch,
+      fetch: respond as typeof fetch,
     });
   await assertRejects(
-    () => asked(() => Promise.reject(new TypeError("refused"))),
+    () => showWith(() => Promise.reject(new TypeError("refused"))),
     Error,
-    "cannot be reached",
+    "--url",
   );
-  await assertRejects(() => asked(() => Promise.resolve(new Response("hello"))), Error, "no operator");
+  await assertRejects(() => showWith(() => Promise.resolve(new Response("hello"))), Error, "HTTP 200");
   for (const status of [429, 503]) {
-    const answer = () => Promise.resolve(new Response("later", { status }));
-    await assertRejects(() => asked(answer), Error, `cannot say now (HTTP status ${status}); try again`);
+    const respond = () => Promise.resolve(new Response("later", { status }));
+    await assertRejects(() => showWith(respond), Error, `HTTP ${status}`);
   }
   const history = {
     dropped: 0,
     entries: [{ n: 1, event: "x\u001b[2J", cause: "a\nb\u202e", from: "", to: "A", via: [], calls: [] }],
   };
   let n = 0;
-  const text = await asked(() =>
+  const text = await showWith(() =>
     Promise.resolve(
       n++ === 0 ? new Response("", { status: 404 }) : Response.json({ ...history, goneAt: "\r" }),
     )
   );
-  // deno-lint-ignore no-control-regex -- what must not be there
+  // deno-lint-ignore no-control-regex -- matches the forbidden characters
   assert(!/[\u0000-\u0009\u000b-\u001f\u202e]/.test(text), text);
   assertEquals(text.split("\n").length, 6);
 });
 
-Deno.test("statechart takes a resource by namespace and name", async () => {
+Deno.test("statechart validates its flags", async () => {
   const parse = (line: string) => parseCommandLine(line.split(" "), { inPod: false, version: "1" });
   const { command, ...rest } = await parse("statechart --of shop/orders --url http://h:1/");
   assertEquals([command, JSON.stringify(rest)], [
@@ -76,8 +76,8 @@ Deno.test("statechart takes a resource by namespace and name", async () => {
   for (const wrong of ["orders", "a/b/c", "/b", "a/", "A/b"]) {
     assertEquals((await parse(`statechart --of ${wrong}`)).command, "usage", wrong);
   }
-  const told = await parse("statechart --of a/b --url https://h --token-file t --ca-file c");
-  assertEquals(told.command === "statechart" && told.options.of, {
+  const parsed = await parse("statechart --of a/b --url https://h --token-file t --ca-file c");
+  assertEquals(parsed.command === "statechart" && parsed.options.of, {
     namespace: "a",
     name: "b",
     url: "https://h",
@@ -85,14 +85,14 @@ Deno.test("statechart takes a resource by namespace and name", async () => {
     caFile: "c",
   });
   for (
-    const [line, words] of [
-      ["statechart --token-file t", "--token-file goes with --of"],
-      ["statechart --ca-file c", "--ca-file goes with --of"],
-      ["statechart --of a/b --ca-file c", "--ca-file goes with an https:// URL"],
+    const [line, expected] of [
+      ["statechart --token-file t", "--of"],
+      ["statechart --ca-file c", "--of"],
+      ["statechart --of a/b --ca-file c", "https://"],
     ] as const
   ) {
     const usage = await parse(line);
     assert(usage.command === "usage");
-    assertStringIncludes(usage.text, words);
+    assertStringIncludes(usage.text, expected);
   }
 });

@@ -1,6 +1,6 @@
-/** Runs the program itself, with the permissions that its task gives it and no more. @module */
+/** Runs `main.ts` in a subprocess with explicit Deno permissions. @module */
 
-/** What a run left behind. */
+/** The exit code and output of a command. */
 export interface Run {
   readonly code: number;
   readonly out: string;
@@ -9,36 +9,36 @@ export interface Run {
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
 
-/** The import map that this test process runs under, if any, so that the child needs no look-up of its own. */
+/** Returns the flags that give a subprocess the same import map as this test. */
 export function mapFlags(): string[] {
   return import.meta.resolve("@std/assert").startsWith("file:")
     ? [`--import-map=${ROOT}npm.import_map.json`]
     : [];
 }
 
-/**
- * Arguments of `deno` before the program, under `permissions`; quiet, for on a new machine Deno tells on stderr what it
- * downloads, and what is read there is to be the program's own.
- */
+/** Returns the arguments for `deno run`. `--quiet` keeps download messages out of stderr. */
 export function denoFlags(permissions: readonly string[]): string[] {
   return ["run", "--quiet", "--no-prompt", "--no-check", ...permissions, ...mapFlags()];
 }
 
-/** Arguments of `deno` for `main.ts args…` under `permissions`. */
+/** Returns the `deno` arguments that run `main.ts`. */
 export function denoArgs(args: readonly string[], permissions: readonly string[]): string[] {
   return [...denoFlags(permissions), `${ROOT}main.ts`, ...args];
 }
 
-/** Variables of a child that must see none of this machine's own settings. */
+/**
+ * Returns a minimal environment. KUBECONFIG is set so that a test can never reach the developer's own
+ * cluster.
+ */
 export function cleanEnv(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
   const kept = ["PATH", "HOME", "DENO_DIR", "TMPDIR"].flatMap((name) => {
     const value = Deno.env.get(name);
     return value === undefined ? [] : [[name, value] as const];
   });
-  return { ...Object.fromEntries(kept), NO_COLOR: "1", ...extra };
+  return { ...Object.fromEntries(kept), NO_COLOR: "1", KUBECONFIG: "/nonexistent", ...extra };
 }
 
-/** Runs `main.ts args…` to its end. */
+/** Runs `main.ts` and waits for it to exit. */
 export async function main(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
@@ -54,17 +54,17 @@ export async function main(
   return { code: output.code, out: text(output.stdout), err: text(output.stderr) };
 }
 
-/** How long a child may take for what is awaited, in milliseconds: a busy machine is not what is tried. */
+/** A generous timeout, so that a busy machine does not fail tests. */
 const CHILD_LIMIT_MS = 90_000;
 
-/** A running `main.ts args…`. {@linkcode Child.end} must be called in any case. */
+/** A running `main.ts` process. Always call {@linkcode Child.end}, or declare it with `await using`. */
 export class Child {
   readonly #process: Deno.ChildProcess;
   readonly #reading: Promise<unknown>;
   readonly #decoder = [new TextDecoder(), new TextDecoder()] as const;
   #waiters: (() => void)[] = [];
   #ended = false;
-  /** What it wrote so far. */
+  /** The output so far. */
   out = "";
   err = "";
 
@@ -91,7 +91,7 @@ export class Child {
     });
   }
 
-  /** The first line of standard output that `wanted` accepts. Rejects when it ends or takes too long before. */
+  /** Waits for a matching line on stdout. Rejects if the process exits or times out first. */
   async line(wanted: (line: string) => boolean): Promise<string> {
     let late = false;
     const timer = setTimeout(() => {
@@ -102,7 +102,9 @@ export class Child {
       while (true) {
         const found = this.out.split("\n").slice(0, -1).find(wanted);
         if (found !== undefined) return found;
-        if (this.#ended || late) throw new Error(`No such line; it wrote:\n${this.out}\n${this.err}`);
+        if (this.#ended || late) {
+          throw new Error(`The expected line was not printed. Output:\n${this.out}\n${this.err}`);
+        }
         await new Promise<void>((resolve) => this.#waiters.push(resolve));
       }
     } finally {
@@ -110,12 +112,12 @@ export class Child {
     }
   }
 
-  /** Sends it a signal. */
+  /** Sends a signal. */
   kill(signal: Deno.Signal): void {
     this.#process.kill(signal);
   }
 
-  /** Its exit code, once it ended and all that it wrote was read. */
+  /** Waits for the process to exit and returns its exit code. */
   async code(): Promise<number> {
     const timer = setTimeout(() => this.#process.kill("SIGKILL"), CHILD_LIMIT_MS);
     const { code } = await this.#process.status;
@@ -124,15 +126,19 @@ export class Child {
     return code;
   }
 
-  /** Ends it if it still runs. */
+  /** Kills the process if it is still running. */
   async end(): Promise<void> {
     try {
       this.#process.kill("SIGKILL");
     } catch (error) {
-      if (!(error instanceof TypeError)) throw error; // it has ended by itself
+      if (!(error instanceof TypeError)) throw error; // A TypeError means that the process already exited.
     }
     await this.#process.status;
     await this.#reading;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end();
   }
 
   async #read(stream: ReadableStream<Uint8Array>, add: (text: string) => void, which: 0 | 1): Promise<void> {
@@ -147,4 +153,10 @@ export class Child {
     this.#waiters = [];
     for (const wake of waiters) wake();
   }
+}
+
+/** Creates a temporary directory for `await using`. */
+export async function tempDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
+  const path = await Deno.makeTempDir();
+  return { path, [Symbol.asyncDispose]: () => Deno.remove(path, { recursive: true }) };
 }

@@ -1,5 +1,5 @@
 /**
- * Spans of a run of the whole program, as a collector on loopback hears of them from Deno itself.
+ * Checks the spans that a running demo exports to an OpenTelemetry collector.
  *
  * @module
  */
@@ -50,16 +50,16 @@ function collector() {
   };
 }
 
-const fact = (span: ExportedSpan | undefined, key: string) =>
+const attribute = (span: ExportedSpan | undefined, key: string) =>
   span?.attributes.find((a) => a.key === key)?.value.stringValue;
 
-Deno.test("each pass of an actor is a span with its effects inside, and their calls inside of those; log lines bear its trace", async () => {
+Deno.test("Each reconcile is a trace that contains its operations and calls, and logs carry its trace ID", async () => {
   const directory = await Deno.makeTempDir();
-  const heard = collector();
+  const received = collector();
   const child = new Child(
     [
       ...["demo", "--cloud", "simulated", "--listen", "127.0.0.1:0", "--samples", "1"],
-      ...["--provisioning", "1s", "--log-format", "json", "--log-level", "info"],
+      ...["--provisioning", "0s", "--log-format", "json", "--log-level", "info"],
     ],
     ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"],
     {
@@ -67,7 +67,7 @@ Deno.test("each pass of an actor is a span with its effects inside, and their ca
       env: {
         OTEL_DENO: "true",
         OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
-        OTEL_EXPORTER_OTLP_ENDPOINT: heard.url,
+        OTEL_EXPORTER_OTLP_ENDPOINT: received.url,
         OTEL_EXPORTER_OTLP_HEADERS: "x-tenant=databases",
         OTEL_SERVICE_NAME: "externaldatabase-operator",
         OTEL_RESOURCE_ATTRIBUTES: "k8s.cluster.name=west",
@@ -77,57 +77,57 @@ Deno.test("each pass of an actor is a span with its effects inside, and their ca
   );
   try {
     const line = JSON.parse(
-      await child.line((l) => l.includes('"msg":"Transition"') && l.includes('"to":"Available"')),
+      await child.line((l) => l.includes('"to":"Available"')),
     );
     assertMatch(line.traceId, /^[0-9a-f]{32}$/);
-    const inside = (parent: ExportedSpan | undefined) =>
-      heard.spans.filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
-    const passes = () => heard.spans.filter((span) => span.name === "pass");
-    // The spans come in batches, which may overtake each other: each is waited for until all that is in it came too.
+    const childrenOf = (parent: ExportedSpan | undefined) =>
+      received.spans.filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
+    const reconciles = () => received.spans.filter((span) => span.name === "pass");
+    // Batches can arrive out of order, so wait until the whole chain of spans is present.
     const innermost = (path: readonly string[]): ExportedSpan | undefined =>
       path.reduce<readonly ExportedSpan[]>(
-        (of, name) => of.flatMap(inside).filter((s) => s.name === name),
-        passes(),
+        (of, name) => of.flatMap(childrenOf).filter((s) => s.name === name),
+        reconciles(),
       )[0];
-    const told = async (...path: string[]) => {
-      await eventually(`${path.join(" > ")} is told`, () => innermost(path) !== undefined);
+    const waitForSpan = async (...path: string[]) => {
+      await eventually(`${path.join(" > ")} is exported`, () => innermost(path) !== undefined);
       return innermost(path);
     };
-    const call = await told("create", "cloud create");
-    assertEquals(fact(call, "externaldatabase.provider"), "simulated");
-    assertEquals(fact(call, "externaldatabase.lane"), "create");
-    assertEquals(fact(call, "externaldatabase.outcome"), "ok");
-    const patch = await told("finalize", "kubernetes patch");
-    assertMatch(fact(patch, "externaldatabase.action") ?? "", /default\/orders|orders/);
-    await told("finalize", "kubernetes patch", "PATCH");
+    const call = await waitForSpan("create", "cloud create");
+    assertEquals(attribute(call, "externaldatabase.provider"), "simulated");
+    assertEquals(attribute(call, "externaldatabase.lane"), "create");
+    assertEquals(attribute(call, "externaldatabase.outcome"), "ok");
+    const patch = await waitForSpan("finalize", "kubernetes patch");
+    assertMatch(attribute(patch, "externaldatabase.action") ?? "", /inventory/);
+    await waitForSpan("finalize", "kubernetes patch", "PATCH");
     await eventually(
-      "the pass that ends in Available is told",
-      () => passes().some((pass) => fact(pass, "externaldatabase.to") === "Available"),
+      "the reconcile that reaches Available is exported",
+      () => reconciles().some((reconcile) => attribute(reconcile, "externaldatabase.to") === "Available"),
     );
-    for (const pass of passes()) {
-      assertEquals(pass.parentSpanId ?? "", "", "a pass is a trace of its own");
-      assertEquals(fact(pass, "k8s.namespace.name"), "default");
-      assertEquals(fact(pass, "externaldatabase.name"), line.name);
+    for (const reconcile of reconciles()) {
+      assertEquals(reconcile.parentSpanId ?? "", "", "each reconcile must start a new trace");
+      assertEquals(attribute(reconcile, "k8s.namespace.name"), "default");
+      assertEquals(attribute(reconcile, "externaldatabase.name"), line.name);
     }
     await eventually(
-      "the trace that the log line bears is told",
-      () => passes().some((pass) => pass.traceId === line.traceId),
+      "the log line's trace is exported",
+      () => reconciles().some((reconcile) => reconcile.traceId === line.traceId),
     );
-    assertEquals([...heard.tenants], ["databases"]);
-    assertEquals(["service.name", "k8s.cluster.name"].map((key) => heard.resources.get(key)), [
+    assertEquals([...received.tenants], ["databases"]);
+    assertEquals(["service.name", "k8s.cluster.name"].map((key) => received.resources.get(key)), [
       "externaldatabase-operator",
       "west",
     ]);
-    const ids = new Set(heard.spans.map((span) => span.spanId));
-    assertEquals(ids.size, heard.spans.length, "no span is told twice");
+    const ids = new Set(received.spans.map((span) => span.spanId));
+    assertEquals(ids.size, received.spans.length, "a span was exported twice");
     assert(
-      !heard.spans.some((s) => s.name.startsWith("kubernetes") && !s.parentSpanId),
-      "no renewal is a trace",
+      !received.spans.some((s) => s.name.startsWith("kubernetes") && !s.parentSpanId),
+      "background Kubernetes requests must not start traces",
     );
-    assert(!/"password"|BEGIN PRIVATE|"Bearer /.test(heard.text()), "no secret is told");
+    assert(!/"password"|BEGIN PRIVATE|"Bearer /.test(received.text()), "a secret was exported");
   } finally {
     await child.end();
-    await heard.close();
+    await received.close();
     await Deno.remove(directory, { recursive: true });
   }
 });

@@ -86,6 +86,17 @@ export function apiVersionOf({ group, version }: Resource): string {
   return group === "" ? version : `${group}/${version}`;
 }
 
+/** Returns the URL path of a type's API version. */
+export function rootOf(resource: Resource): string {
+  return `/${resource.group === "" ? "api" : "apis"}/${apiVersionOf(resource)}`;
+}
+
+/** Returns the URL path that lists a type, in one namespace or in all. */
+export function pathOf(resource: Resource, namespace?: string): string {
+  const scope = resource.namespaced && namespace ? `/namespaces/${encodeURIComponent(namespace)}` : "";
+  return `${rootOf(resource)}${scope}/${resource.plural}`;
+}
+
 /** Returns `plural.group`, or only the plural for the core group. */
 export function qualifiedName({ group, plural }: Resource): string {
   return group === "" ? plural : `${plural}.${group}`;

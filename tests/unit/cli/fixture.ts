@@ -1,10 +1,18 @@
-/** A cluster with resources in any state, and a cloud with their databases, for plans that look at both. @module */
+/** An embedded cluster and a simulated HTTP cloud for testing commands. @module */
 import { assert } from "@std/assert";
-import { API_VERSION, FINALIZER, KIND, OPERATOR_NAME, TAG } from "../../../src/api/constants.ts";
-import { customResourceDefinition } from "../../../src/api/crd.ts";
+import {
+  API_VERSION,
+  CLASS_PLURAL,
+  FINALIZER,
+  KIND,
+  OPERATOR_NAME,
+  TAG,
+} from "../../../src/api/constants.ts";
+import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { parseCommandLine } from "../../../src/cli/flags.ts";
-import { runPlan } from "../../../src/cli/plan.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
+import { DemoClient } from "../../../src/demo/tools/tool.ts";
+import { runPlan } from "../../../src/cli/commands/plan.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
@@ -13,28 +21,30 @@ import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 
-const AT = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
-/** What a resource asks for unless a test says otherwise. */
+const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+/** The path of the ExternalDatabases in the default namespace. */
+export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
+/** The default spec of test resources. */
 export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
-/** How a run of `plan` ended. */
-export interface Planned {
+/** The exit code and output of `plan`. */
+export interface PlanRun {
   readonly code: number;
   readonly text: string;
 }
 
-/** A resource as it is put into the cluster. */
-export interface Put {
+/** Describes a resource to add to the cluster. */
+export interface ResourceSetup {
   readonly spec?: Partial<ExternalDatabaseSpec>;
   readonly annotations?: Readonly<Record<string, string>>;
-  /** Its database at the cloud; `false`: the status names one that is gone. @default it has none */
+  /** Also adds a database. With `false`, the status refers to a database that does not exist. */
   readonly database?: Partial<CloudRecord> | false;
   readonly status?: Partial<ExternalDatabaseStatus>;
   readonly deleted?: boolean;
 }
 
-/** Cluster and cloud. */
-export class Stage {
+/** A cluster with the ExternalDatabase CRD, and a cloud. Declare it with `await using`. */
+export class Fixture {
   private constructor(
     readonly served: ServedApi,
     readonly cloud: SimulatedCloud,
@@ -43,51 +53,59 @@ export class Stage {
     readonly close: () => Promise<void>,
   ) {}
 
-  static async open(): Promise<Stage> {
+  static async open(): Promise<Fixture> {
     const served = await serveEmbeddedApi();
     const cloud = new SimulatedCloud({
       clock: systemClock,
       random: systemRandom,
       latencyMs: 0,
+      provisionMs: 0,
       readLagMs: 0,
     });
     const server = serveCloud(cloud);
     const directory = await Deno.makeTempDir();
-    const stage = new Stage(served, cloud, server.url, directory, async () => {
+    const fixture = new Fixture(served, cloud, server.url, directory, async () => {
       await server.close();
       await served.close();
       await Deno.remove(directory, { recursive: true });
     });
     await Deno.writeTextFile(`${directory}/kubeconfig`, served.kubeconfig());
-    await stage.api(
-      "POST",
-      "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
-      customResourceDefinition(),
-    );
-    return stage;
+    await fixture.api("POST", CRDS, customResourceDefinition());
+    return fixture;
   }
 
-  /** One request of the API server; what it answers. */
-  // deno-lint-ignore no-explicit-any
-  async api(method: string, path: string, body?: unknown): Promise<any> {
-    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-    const answer = await fetch(this.served.url + path, {
-      method,
-      headers: { "content-type": type },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  get kubeconfig(): string {
+    return `${this.directory}/kubeconfig`;
+  }
+
+  /** Creates a class, installing the class CRD if necessary. */
+  async addClass(name: string, spec: object): Promise<void> {
+    if ((await this.api("GET", CRDS)).items.length === 1) {
+      await this.api("POST", CRDS, classResourceDefinition());
+    }
+    await this.api("POST", `/apis/${API_VERSION}/${CLASS_PLURAL}`, {
+      metadata: { name },
+      spec: { provider: "http", ...spec },
     });
-    const json = await answer.json();
-    assert(answer.ok, JSON.stringify(json));
-    return json;
   }
 
-  /** Puts a resource in, as an operator has left it. Returns the id of its database. */
+  /** Sends a request to the cluster and returns the response body. */
+  // deno-lint-ignore no-explicit-any
+  api(method: string, path: string, body?: unknown): Promise<any> {
+    return new DemoClient(this.served.url).request(method, path, body);
+  }
+
+  /** Adds a resource, optionally in an already reconciled state. Returns the ID of its database. */
   async put(
     name: string,
-    { spec, annotations, database, status, deleted }: Put = {},
+    { spec, annotations, database, status, deleted }: ResourceSetup = {},
   ): Promise<string | undefined> {
     const handled = database !== undefined || status !== undefined;
-    const object = await this.api("POST", AT, {
+    const object = await this.api("POST", DATABASES, {
       apiVersion: API_VERSION,
       kind: KIND,
       metadata: { name, annotations, finalizers: handled ? [FINALIZER] : [] },
@@ -111,7 +129,7 @@ export class Stage {
         observedGeneration: 1,
         lastTransitionTime: "2026-01-01T00:00:00Z",
       });
-      const told: Partial<ExternalDatabaseStatus> = {
+      const fullStatus: Partial<ExternalDatabaseStatus> = {
         state: "Available",
         account: "simulated",
         incarnation: 1,
@@ -120,9 +138,9 @@ export class Stage {
         ...(id === undefined ? {} : { providerId: id, endpoint: `${id}.db.example:5432` }),
         ...status,
       };
-      await this.api("PATCH", `${AT}/${name}/status`, { status: told });
+      await this.api("PATCH", `${DATABASES}/${name}/status`, { status: fullStatus });
     }
-    if (deleted) await this.api("DELETE", `${AT}/${name}`);
+    if (deleted) await this.api("DELETE", `${DATABASES}/${name}`);
     return id;
   }
 
@@ -140,24 +158,24 @@ export class Stage {
 
   /** Changes the spec of a resource. */
   async edit(name: string, spec: object): Promise<void> {
-    await this.api("PATCH", `${AT}/${name}`, { spec });
+    await this.api("PATCH", `${DATABASES}/${name}`, { spec });
   }
 
-  /** Everything that a plan must leave as it is, as text. */
+  /** Serializes the state of the cluster and the cloud. */
   async snapshot(): Promise<string> {
-    const objects = await this.api("GET", AT);
+    const objects = await this.api("GET", DATABASES);
     const secrets = await this.api("GET", "/api/v1/secrets");
     const events = await this.api("GET", "/apis/events.k8s.io/v1/events");
     return JSON.stringify([objects.items, secrets.items, events.items, this.cloud.databases()]);
   }
 
-  /** Runs `plan` with these flags; fails where anything was changed. */
-  async plan(flags: readonly string[] = [], terminal = false): Promise<Planned> {
+  /** Runs `plan` and asserts that it changed nothing. */
+  async plan(flags: readonly string[] = [], terminal = false): Promise<PlanRun> {
     const before = await this.snapshot();
     const mark = this.cloud.ledger.mark();
     const planned = await plan(
       [
-        ...["--kubeconfig", `${this.directory}/kubeconfig`, "--cluster-id", "cluster-1"],
+        ...["--kubeconfig", this.kubeconfig, "--cluster-id", "cluster-1"],
         ...["--provider", "http", "--cloud-url", this.cloudUrl, ...flags],
       ],
       terminal,
@@ -167,24 +185,24 @@ export class Stage {
     return planned;
   }
 
-  /** The plan as JSON, and the exit code. */
+  /** Runs `plan -o json`. */
   async json(flags: readonly string[] = []): Promise<{ readonly code: number; readonly plan: Plan }> {
     const { code, text } = await this.plan([...flags, "-o", "json"]);
     return { code, plan: JSON.parse(text) };
   }
 
-  /** What the plan says of one resource. */
+  /** Runs `plan` and returns the result for one resource. */
   async of(
     name: string,
     flags: readonly string[] = [],
   ): Promise<PlannedResource & { readonly code: number }> {
     const { code, plan } = await this.json(flags);
     const resource = plan.resources.find((r) => r.name === name);
-    assert(resource !== undefined, `there is nothing of ${name} in ${JSON.stringify(plan)}`);
+    assert(resource !== undefined, `${name} is missing from ${JSON.stringify(plan)}`);
     return { ...resource, code };
   }
 
-  /** Writes a file of manifests; its path. */
+  /** Writes a temporary file and returns its path. */
   async file(text: string, name = "manifests.yaml"): Promise<string> {
     const path = `${this.directory}/${name}`;
     await Deno.writeTextFile(path, text);
@@ -192,8 +210,12 @@ export class Stage {
   }
 }
 
-/** Runs `plan` without a stage. */
-export async function plan(flags: readonly string[], terminal = false): Promise<Planned> {
+/** Runs `plan` in this process with only the given flags and environment variables. */
+export async function plan(
+  flags: readonly string[],
+  terminal = false,
+  env: Record<string, string> = {},
+): Promise<PlanRun> {
   const invocation = await parseCommandLine(["plan", ...flags], { inPod: false, version: "0" });
   assert(invocation.command === "plan", JSON.stringify(invocation));
   let text = "";
@@ -202,21 +224,11 @@ export async function plan(flags: readonly string[], terminal = false): Promise<
     random: systemRandom,
     signal: new AbortController().signal,
     terminal,
-    say: (more) => {
+    print: (more) => {
       text += more;
       return Promise.resolve();
     },
-    env: () => undefined,
+    env: (name) => env[name],
   });
   return { code, text };
-}
-
-/** Runs a test on a stage. */
-export async function onStage(work: (stage: Stage) => Promise<void>): Promise<void> {
-  const stage = await Stage.open();
-  try {
-    await work(stage);
-  } finally {
-    await stage.close();
-  }
 }

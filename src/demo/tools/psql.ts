@@ -1,0 +1,40 @@
+/**
+ * `demo psql NAME [SQL]` runs SQL in a demo database, using the credentials in its connection Secret.
+ *
+ * @module
+ */
+// @ts-types="@types/pg"
+import pg from "pg";
+import { API_VERSION, PLURAL } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { alignColumns } from "../columns.ts";
+import { DemoClient, type ToolEnvironment } from "./tool.ts";
+
+/** Runs the subcommand. */
+export async function runTool(args: readonly string[], { directory, print }: ToolEnvironment): Promise<void> {
+  const [name, sql = "SELECT version()"] = args;
+  if (name === undefined) throw new Error('Usage: deno task demo psql NAME ["SQL"]');
+  const api = await DemoClient.connect(directory);
+  const { status } = await api.request<ExternalDatabase>(
+    "GET",
+    `/apis/${API_VERSION}/namespaces/default/${PLURAL}/${name}`,
+  );
+  if (status?.binding === undefined) {
+    throw new Error(
+      `"${name}" has no connection Secret. The database must be Ready, and the demo must use --cloud local.`,
+    );
+  }
+  const secretPath = `/api/v1/namespaces/default/secrets/${status.binding.name}`;
+  const { data } = await api.request<{ data: { uri: string } }>("GET", secretPath);
+
+  const client = new pg.Client({ connectionString: atob(data.uri), connectionTimeoutMillis: 10_000 });
+  await client.connect();
+  // Returning every value as text makes the output match psql.
+  const query = client.query({ text: sql, rowMode: "array", types: { getTypeParser: () => String } });
+  for (const { fields, rows, command, rowCount } of [await query.finally(() => client.end())].flat()) {
+    const table = fields.length > 0
+      ? [fields.map((field) => field.name), ...rows]
+      : [[`${command} ${rowCount ?? ""}`]];
+    await print(alignColumns(table.map((row) => row.map((cell) => cell ?? ""))).join(""));
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Shared code for the demo's subcommands, which connect to a demo that runs in another terminal.
+ *
+ * @module
+ */
+import { ApiError } from "../kube_api/errors.ts";
+
+/** Dependencies of a subcommand. */
+export interface ToolEnvironment {
+  /** The path of the `.demo` directory. */
+  readonly directory: string;
+  readonly print: (text: string) => Promise<void>;
+  /** Stops a watch. */
+  readonly signal?: AbortSignal;
+}
+
+/** Reads a file that the running demo wrote. */
+export async function readDemoFile(directory: string, name: string): Promise<string> {
+  try {
+    return (await Deno.readTextFile(`${directory}/${name}`)).trim();
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+    throw new Error('The demo is not running. Start it in another terminal with "deno task demo".');
+  }
+}
+
+/** A minimal client for the demo's Kubernetes API. */
+export class DemoClient {
+  constructor(readonly url: string) {}
+
+  /** Creates a client from the kubeconfig of the running demo. */
+  static async connect(directory: string): Promise<DemoClient> {
+    const url = /server: "?([^"\s]+)/.exec(await readDemoFile(directory, "kubeconfig"))?.[1];
+    if (url === undefined) throw new Error(`${directory}/kubeconfig has no server. Restart the demo.`);
+    return new DemoClient(url);
+  }
+
+  /**
+   * Sends a request and returns the response body.
+   *
+   * @throws {ApiError} If the server rejects the request.
+   */
+  async request<T>(
+    method: string,
+    path: string,
+    body?: unknown,
+    headers: Record<string, string> = {},
+  ): Promise<T> {
+    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
+    const response = await fetch(this.url + path, {
+      method,
+      headers: { "content-type": type, ...headers },
+      body: JSON.stringify(body),
+    });
+    const json = await response.json();
+    if (!response.ok) throw new ApiError(response.status, json.reason, json.message);
+    return json;
+  }
+}
