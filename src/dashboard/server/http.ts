@@ -197,7 +197,7 @@ function limitLoad(clock: Clock): MiddlewareHandler {
 export function isHostAllowed(
   hostname: string,
   peer: string,
-  { listen, gate, keyPair }: Pick<ServeOperatorOptions, "listen" | "gate" | "pair">,
+  { listen, gate, keyPair }: Pick<ServeOperatorOptions, "listen" | "gate" | "keyPair">,
 ): boolean {
   if (isLoopback(hostname)) return true;
   if (isLoopback(listen.hostname)) return false;

@@ -150,6 +150,7 @@ async function inspect(browser: BrowserContext, url: string, folder: string | un
     for (const { name, path, once, ready } of VIEWS) {
       if (once && display !== DISPLAYS[0]) continue;
       await page.goto(url + path);
+      await page.waitForSelector(".connection.live");
       await ready(page);
       const where = `${name}, ${display.scheme}, ${display.width} wide`;
       found.push(...(await axeViolations(page)).map((fault) => `${where}: ${fault}`));

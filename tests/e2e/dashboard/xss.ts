@@ -145,7 +145,7 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
     ...detail,
     fields: [{
       field: image("field"),
-      desired: script("wanted"),
+      desired: script("desired"),
       observed: image("observed"),
       result: "differs",
     }],
@@ -186,7 +186,7 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
     ["/chart", ["Available"]],
     ["/databases/shop/orders", [
       ...[image("endpoint"), script("providerId"), image("className")],
-      ...[image("field"), script("wanted"), image("observed"), image("reason0"), script("message1")],
+      ...[image("field"), script("desired"), image("observed"), image("reason0"), script("message1")],
       ...[
         image("policy"),
         script("failure"),

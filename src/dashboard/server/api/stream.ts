@@ -35,7 +35,7 @@ export interface FleetStreamOptions {
   readonly view: FleetView;
   readonly clock: Clock;
   /**
-   * Called when publishing fails. All clients are then disconnected and must reload. @default it is not told
+   * Called when publishing fails. All clients are then disconnected and must reload.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }

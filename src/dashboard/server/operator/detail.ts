@@ -31,11 +31,11 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,
     nextTryAt: nextTryAt(runner, clock),
     failures: Object.values(knowledge?.failures ?? {}).map((f) => ({
-      effect: f.effect,
+      operation: f.effect,
       errorClass: f.errorClass,
       message: oneLine(maskUrls(f.message)),
       attempts: f.attempt,
-      tryAt: wallTime(f.until, clock),
+      retryAt: wallTime(f.until, clock),
     })),
     cache: cacheOf(knowledge, clock),
     history,
@@ -106,7 +106,7 @@ function fieldsOf({ object }: RunnerView, knowledge: Knowledge | undefined): Fie
       field,
       desired: desired === undefined ? undefined : String(desired),
       observed: observed === undefined ? undefined : String(observed),
-      condition: observed === undefined ? "unknown" : differing.has(field) ? "differs" : "same",
+      result: observed === undefined ? "unknown" : differing.has(field) ? "differs" : "same",
     }];
   });
 }

@@ -30,12 +30,12 @@ export function Fields({ fields, generation, observedGeneration }: FieldsProps):
         label="Desired and observed values"
         headers={["Field", "Desired", "Observed", <span key="result" class="sr-only">Comparison</span>]}
       >
-        {fields.map(({ field, desired: wanted, observed, result: verdict }) => (
-          <tr key={field} class={verdict}>
+        {fields.map(({ field, desired, observed, result }) => (
+          <tr key={field} class={result}>
             <th scope="row">{displayText(field)}</th>
-            <Value text={displayText(wanted)} />
+            <Value text={displayText(desired)} />
             <Value text={displayText(observed)} />
-            <td class="result">{LABELS[verdict]}</td>
+            <td class="result">{LABELS[result]}</td>
           </tr>
         ))}
       </ScrollTable>

@@ -13,12 +13,12 @@ export function Failures({ failures }: Pick<DatabaseDetail, "failures">): JSX.El
     <section class="panel failures" aria-labelledby="failures-heading">
       <h2 id="failures-heading">Failed operations</h2>
       <ul>
-        {failures.map(({ operation: effect, errorClass, message, attempts, retryAt: tryAt }) => (
-          <li key={effect}>
+        {failures.map(({ operation, errorClass, message, attempts, retryAt }) => (
+          <li key={operation}>
             <p>
-              <code>{displayText(effect)}</code> <b>{displayText(errorClass)}</b>{" "}
+              <code>{displayText(operation)}</code> <b>{displayText(errorClass)}</b>{" "}
               <span class="muted">
-                {plural(attempts, "attempt")}, next retry <Countdown at={tryAt} />
+                {plural(attempts, "attempt")}, next retry <Countdown at={retryAt} />
               </span>
             </p>
             <p>{displayText(message)}</p>

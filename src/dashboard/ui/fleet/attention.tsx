@@ -79,7 +79,7 @@ export function Attention({ rows, orphans, summary }: AttentionProps): JSX.Eleme
               )}
               {group.length > MAX_ROWS_PER_REASON && (
                 <Link href={`/${formatFilter({ reason, attention: true })}`}>
-                  and {group.length - MAX_ROWS_PER_REASON} more
+                  View all {group.length}
                 </Link>
               )}
             </p>

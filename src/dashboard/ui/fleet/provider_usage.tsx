@@ -103,7 +103,7 @@ function QueueBar({ queue, total }: {
   return (
     <div class="queue">
       <svg viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">
-        {queues.map(({ lane: priority, calls }) => {
+        {queues.map(({ priority, calls }) => {
           const width = calls / total * 100;
           x += width;
           return (
@@ -118,7 +118,7 @@ function QueueBar({ queue, total }: {
         })}
       </svg>
       <ul aria-label="Queued calls by priority">
-        {queues.map(({ lane: priority, calls }) => (
+        {queues.map(({ priority, calls }) => (
           <li key={priority}>
             <i class={`dot ${priority}`} aria-hidden="true" />
             {PRIORITY_LABELS.get(priority) ?? priority} {count(calls)}
@@ -132,7 +132,7 @@ function QueueBar({ queue, total }: {
 /** Returns queue lengths in priority order, with unrecognized priorities last. */
 function queuesByPriority(queue: AccountSummary["queue"]) {
   const queues = new Set([...PRIORITY_LABELS.keys(), ...Object.keys(queue)]);
-  return [...queues].map((priority) => ({ lane: priority, calls: queue[priority] ?? 0 }));
+  return [...queues].map((priority) => ({ priority, calls: queue[priority] ?? 0 }));
 }
 
 function severity(account: AccountSummary): number {

@@ -75,7 +75,7 @@ function setup() {
     status,
     ended: outcomes,
     lines,
-    told: logEntries,
+    logEntries,
     handled: () => handled,
   };
 }
@@ -175,7 +175,7 @@ Deno.test("a flood of unauthorized tokens is rate limited and does not evict a t
   const mayGet = cluster.mayGet.bind(cluster);
   cluster.mayGet = async (identity, path) => await mayGet(identity, path) && identity.username !== "nobody";
   assertEquals(await status("/metrics", "Bearer good"), 200);
-  const seconds = 180;
+  const seconds = 70; // Enough to expire a review and to overflow the cache.
   for (let second = 0; second < seconds; second++) {
     for (let i = 0; i < 20; i++) {
       await status("/metrics", `Bearer guess-${second}-${i}`);
@@ -201,7 +201,7 @@ Deno.test("rate limits the reviews of a trusted caller", async () => {
 });
 
 Deno.test("redacts a token that a proxy echoes in an error", async () => {
-  const { status, cluster, told: logEntries } = setup();
+  const { status, cluster, logEntries } = setup();
   cluster.echoes = true;
   assertEquals(await status("/metrics", "Bearer s3cr3t-t0ken"), 503);
   assertEquals([logEntries.length, logEntries.join().includes("s3cr3t")], [1, false]);

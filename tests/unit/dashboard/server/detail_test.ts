@@ -77,10 +77,8 @@ Deno.test("a different engine or major version is drift, but a newer minor versi
       snapshot: undefined,
       hibernating: true,
     } as unknown as RunnerView;
-    return detailOf(runner, history, new ManualClock()).fields.filter(({ verdict: condition }) =>
-      condition !== "same"
-    )
-      .map(({ field, verdict: condition }) => `${field} ${condition}`);
+    return detailOf(runner, history, new ManualClock()).fields.filter(({ result }) => result !== "same")
+      .map(({ field, result }) => `${field} ${result}`);
   };
   assertEquals(differences({ version: "16.1" }), ["version differs"]);
   assertEquals(differences({ version: "13.9" }), ["version differs"]);

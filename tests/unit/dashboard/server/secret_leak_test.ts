@@ -64,7 +64,7 @@ function serveEchoingCloud(cloud: SimulatedCloud) {
     const message = `cannot take ${await request.text()} (${headers})`;
     return Response.json({ error: { code: "InvalidParameter", message } }, { status: failure.status });
   });
-  return { told: failure, url: `http://127.0.0.1:${server.addr.port}`, close: () => server.shutdown() };
+  return { failure, url: `http://127.0.0.1:${server.addr.port}`, close: () => server.shutdown() };
 }
 
 /** Serves an OpenTelemetry collector that records request bodies by path. */
@@ -75,7 +75,7 @@ function serveCollector() {
     received[path] = `${received[path] ?? ""}${await request.text()}\n`;
     return Response.json({});
   });
-  return { heard: received, url: `http://127.0.0.1:${server.addr.port}`, close: () => server.shutdown() };
+  return { received, url: `http://127.0.0.1:${server.addr.port}`, close: () => server.shutdown() };
 }
 
 // Both log formats receive the same fields, so the short suite checks only one.
@@ -203,19 +203,19 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       // Fail a rotation with an error that contains the new password, and capture the resulting status.
       for (const [cloud, name] of [[defaultCloud, "orders"], [classCloud, "carts"]] as const) {
         for (const status of [400, 500]) {
-          cloud.told.status = status;
-          const before = cloud.told.count;
+          cloud.failure.status = status;
+          const before = cloud.failure.count;
           await annotate(name, `refused-${status}`);
           await eventually(
             "the provider rejects the request",
-            () => cloud.told.count > before,
+            () => cloud.failure.count > before,
             TIMEOUT_MS,
             50,
           );
           await eventually("the status reports the failure", async () => !await ready(name), TIMEOUT_MS, 50);
           secrets.set(`${name} refused ${status}`, await passwordOf(name));
           await capture(`${name} refused ${status}`);
-          cloud.told.status = 0;
+          cloud.failure.status = 0;
           await kube("PATCH", `${GROUP}/namespaces/default/externaldatabases/${name}`, {
             metadata: { annotations: { "db.my.domain/reconcile": `${status}` } },
           });
@@ -250,7 +250,7 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
         outputs["log"].length > 2_000 && outputs["Events"].includes("SecretWritten"),
         "logs and Events were captured",
       );
-      Object.assign(outputs, collector.heard);
+      Object.assign(outputs, collector.received);
       assert(outputs["telemetry /v1/traces"]?.includes("orders"), "traces were captured");
       // Passwords that the provider rejected are secret too, because a retry can apply them.
       assert(secrets.size >= 8, [...secrets.keys()].join());

@@ -129,7 +129,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
   return entries;
 }
 
-/** One database, whole. */
+/** Returns the detail for a row, with a pending resize and a failed operation. */
 export function sampleDetail(
   row: FleetRow = sampleRow(),
   now = NOW,
