@@ -6,6 +6,7 @@
 import { assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
+import { LONG } from "./long.ts";
 import { inWorld, type World } from "./world.ts";
 
 /** The tags that the operator's bulk list filters on. */
@@ -21,12 +22,15 @@ export interface CloudVariant {
  * Combinations of client tokens and read lag. A lag of 20 s exceeds the 10 s in which a request can take
  * effect.
  */
-export const CLOUDS: readonly CloudVariant[] = [true, false].flatMap((clientTokens) =>
+const ALL_CLOUDS: readonly CloudVariant[] = [true, false].flatMap((clientTokens) =>
   [0, 5, 20].map((lag) => ({
     label: `${clientTokens ? "with" : "without"} client tokens, read lag ${lag} s`,
     settings: { clientTokens, readLagMs: lag * 1_000 },
   }))
 );
+
+/** The configurations to test. Short runs use only the easiest and the hardest. */
+export const CLOUDS = LONG ? ALL_CLOUDS : [ALL_CLOUDS[0]!, ALL_CLOUDS.at(-1)!];
 
 /** A cloud that expires client tokens as early as the protocol allows. */
 export const EXPIRING_TOKENS: CloudVariant = {

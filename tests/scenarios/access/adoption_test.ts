@@ -283,7 +283,7 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
         if (lost === "verifying read") world.cloud.faults.loseResponse("get", 1);
         await world.delete("orders", 200_000);
         const left = world.cloud.get(db.id);
-        if (deletionPolicy === "Delete") assertEquals(left, undefined, "S2");
+        if (deletionPolicy === "Delete") assertEquals(left, undefined);
         else assertEquals(typeof left?.tags[TAG.retained], "string", "marked as retained");
       }));
   }

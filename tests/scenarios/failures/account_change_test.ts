@@ -8,6 +8,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
@@ -31,7 +32,7 @@ Deno.test("credentials for another account cause a conflict and no mutations", (
   }));
 
 Deno.test("nothing is recreated, no matter when the account changes", async () => {
-  for (let at = 0; at < POLL_INTERVAL + 60_000; at += 7_000) {
+  for (let at = 0; at < POLL_INTERVAL + 60_000; at += LONG ? 7_000 : 35_000) {
     await inWorld({}, async (world) => {
       world.start();
       await provision(world, "slow");

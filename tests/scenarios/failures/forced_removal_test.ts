@@ -10,6 +10,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { databaseOf, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("an orphaned database is reported once and never deleted", () =>
@@ -125,7 +126,7 @@ Deno.test("creating and removing many resources leaks no runners or timers", () 
     await provision(world, "stays");
     await world.run(10_000);
     const timers = world.clock.pending;
-    for (let generation = 0; generation < 15; generation++) {
+    for (let generation = 0; generation < (LONG ? 15 : 3); generation++) {
       const names = Array.from({ length: 20 }, (_, i) => `g${generation}-${i}`);
       for (const [i, name] of names.entries()) {
         // Include invalid specs and failing adoptions.

@@ -9,6 +9,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { withFinalizerCheck } from "../../support/lifecycle.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 /** The tags that a database was created with. */
@@ -60,8 +61,9 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
   const absent = label !== "an empty list"; // A database that only lost its tags is a conflict.
   Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>
     inWorld({}, async (world) => {
+      const size = LONG ? 30 : 8;
       world.start();
-      const names = await fleet(world, 30);
+      const names = await fleet(world, size);
       const mark = world.cloud.ledger.mark();
       const endFault = inject(world);
       // These three resources read their databases before the next bulk list.
@@ -72,7 +74,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       world.cluster.delete("default", names[3]!);
       await world.run(4 * POLL_INTERVAL);
       assertEquals(world.cloud.ledger.effects({ by: "api", since: mark }), []);
-      assertEquals(world.cluster.all().length, 30);
+      assertEquals(world.cluster.all().length, size);
       for (const { metadata } of world.cluster.all()) assertEquals(metadata.finalizers, [FINALIZER]);
       if (absent) {
         const alerts = world.logged("CircuitBreakerOpened");
@@ -88,7 +90,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
         () => rest.every((n) => world.condition(n, "Synced") === "True/Available"),
         3 * POLL_INTERVAL,
       );
-      assertEquals(world.cloud.ledger.createEffects().length, 30);
+      assertEquals(world.cloud.ledger.createEffects().length, size);
       assertEquals(world.cloud.get(world.get(names[1]!)!.status!.providerId!)?.sizeGb, 50);
       world.assertSafe();
     }));
@@ -136,11 +138,11 @@ Deno.test("deleted resources keep their finalizers across restarts while the acc
   }));
 
 Deno.test("deletions that the operator requested before a crash do not count as a mass absence", async () => {
-  for (let at = 0; at < 4_000; at += 100) {
+  for (let at = 0; at < 4_000; at += LONG ? 100 : 400) {
     await inWorld({ latencyMs: 100 }, async (world) => {
       world.cluster.latencyMs = 20;
       const first = world.start();
-      const names = await fleet(world, 12);
+      const names = await fleet(world, LONG ? 12 : 6);
       for (const name of names) world.cluster.delete("default", name);
       await world.run(at);
       first.crash();
@@ -197,12 +199,13 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
 
 Deno.test("in a large fleet, all missing databases are counted before any is recreated", () =>
   inWorld({ latencyMs: 5 }, async (world) => {
+    const size = LONG ? 1_200 : 120;
     world.start({ concurrency: 256 });
-    const names = await fleet(world, 1_200);
+    const names = await fleet(world, size);
     const gone = names.filter((_, i) => i % 10 === 9);
     for (const name of gone) world.cloud.remove(databaseOf(world, name).id);
     await world.run(2.5 * POLL_INTERVAL);
-    assertEquals(world.cloud.ledger.createEffects().length, 1_200);
+    assertEquals(world.cloud.ledger.createEffects().length, size);
     for (const name of gone) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
     assertEquals(world.condition(names[0]!, "Synced"), "True/Available");
   }));
@@ -458,8 +461,9 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
   for (const ms of [500, 2_000, 3_500, 5_000, 8_000, 15_000, 30_000, 59_000, 61_000, 120_000]) {
     for (const quick of [true, false]) {
       await inWorld({}, async (world) => {
+        const size = LONG ? 12 : 6;
         world.start({ pollIntervalMs: 60_000 });
-        const names = Array.from({ length: 12 }, (_, i) => `db-${i}`);
+        const names = Array.from({ length: size }, (_, i) => `db-${i}`);
         for (const name of names) world.cluster.create("default", name, quick ? { pollInterval: "10s" } : {});
         await world.available(...names);
         await world.run(59_000);
@@ -477,8 +481,8 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
         );
         await world.gone(names[4]!, 3 * POLL_INTERVAL);
         await world.run(3 * MINUTE);
-        assertEquals(world.cloud.ledger.createEffects().length, 12, `empty for ${ms} ms`);
-        assertEquals(world.cloud.databases().length, 11);
+        assertEquals(world.cloud.ledger.createEffects().length, size, `empty for ${ms} ms`);
+        assertEquals(world.cloud.databases().length, size - 1);
         world.assertSafe();
       });
     }

@@ -12,13 +12,14 @@ import { seededRandom } from "../../../src/util/random.ts";
 import { assertWithin, startWithCrashPoint } from "../../support/crash_points.ts";
 import { provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
 for (const clientTokens of [true, false]) {
   for (const readLagMs of [0, 5_000]) {
     const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
     Deno.test(`a crash at any time during a create results in one database (${label})`, async () => {
-      for (let at = 0; at < 400; at += 20) {
+      for (let at = 0; at < 400; at += LONG ? 20 : 40) {
         await inWorld({ clientTokens, readLagMs, latencyMs: 100 }, async (world) => {
           world.cluster.latencyMs = 20;
           const first = world.start();
@@ -84,7 +85,7 @@ for (const { label, settings } of CLOUDS) {
 
 for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
   Deno.test(`a crash after a create that takes effect late results in one database (${label})`, async () => {
-    for (const delayMs of [0, 900, 2_500, 5_000, 7_500, 9_800]) {
+    for (const delayMs of LONG ? [0, 900, 2_500, 5_000, 7_500, 9_800] : [0, 5_000, 9_800]) {
       for (const restartMs of [0, 3_000, 9_000]) {
         await inWorld(settings, async (world) => {
           const counting = startWithCrashPoint(world);
@@ -195,7 +196,8 @@ for (const clientTokens of [true, false]) {
         failBefore: 0.1,
         failAfter: 0.1,
       }, async (world) => {
-        const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
+        const size = LONG ? 40 : 8;
+        const names = Array.from({ length: size }, (_, i) => `db-${i}`);
         for (const name of names) world.cluster.create("default", name);
         for (let kill = 0; kill < 3; kill++) {
           const process = world.start();
@@ -209,7 +211,7 @@ for (const clientTokens of [true, false]) {
         world.cloud.configure({ loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 });
         await world.available(...names);
         world.assertSafe();
-        assertEquals(world.cloud.ledger.createEffects().length, 40);
+        assertEquals(world.cloud.ledger.createEffects().length, size);
       });
     }
   });

@@ -10,7 +10,8 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin, startWithCrashPoint } from "../../support/crash_points.ts";
 import { message, provision } from "../../support/fleet.ts";
-import { assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { assertNothingLeft, CLOUDS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
 for (
@@ -71,76 +72,74 @@ async function callsOfOneDeletion(settings: Partial<CloudSettings>): Promise<num
   return length;
 }
 
-for (const clientTokens of [true, false]) {
-  for (const readLagMs of [0, 5_000, 20_000]) {
-    const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
-    Deno.test(`a create with a lost response keeps the finalizer for the consistency window (${label})`, async () => {
-      for (const effect of ["none", "done", "late"] as const) {
-        await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
-          world.start();
-          await world.run(60_000);
-          world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
+for (const { label, settings } of CLOUDS) {
+  const { clientTokens = true, readLagMs = 0 } = settings;
+  Deno.test(`a create with a lost response keeps the finalizer for the consistency window (${label})`, async () => {
+    for (const effect of ["none", "done", "late"] as const) {
+      await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+        world.start();
+        await world.run(60_000);
+        world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
+        world.cluster.create("default", "orders");
+        await world.run(100);
+        const sent = world.cloud.ledger.calls({ verb: "create" })[0]!.answeredAt!;
+        await world.delete("orders");
+        const waited = world.clock.monotonic() - sent;
+        if (effect === "none") assert(waited >= 10_000 + readLagMs, `only ${waited} ms`);
+        assert(waited <= 45_000 + readLagMs, `${waited} ms`);
+        await assertNothingLeft(world, effect);
+        assertWithin(world, { writes: 12, calls: 80, mutations: 4 }, effect);
+      });
+    }
+  });
+
+  Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
+    for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
+      for (const killAt of [500, 20_000, 45_000, 100_000]) {
+        await withFinalizerCheck({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
+          const first = world.start();
+          await world.run(500);
+          world.cloud.faults.add({
+            verbs: ["create"],
+            times: 1,
+            fault: { response: "lost", effect: "late", delayMs },
+          });
           world.cluster.create("default", "orders");
           await world.run(100);
-          const sent = world.cloud.ledger.calls({ verb: "create" })[0]!.answeredAt!;
-          await world.delete("orders");
-          const waited = world.clock.monotonic() - sent;
-          if (effect === "none") assert(waited >= 10_000 + readLagMs, `only ${waited} ms`);
-          assert(waited <= 45_000 + readLagMs, `${waited} ms`);
-          await assertNothingLeft(world, effect);
-          assertWithin(world, { writes: 12, calls: 80, mutations: 4 }, effect);
+          world.cluster.delete("default", "orders");
+          await world.run(killAt);
+          first.crash();
+          world.start();
+          await world.gone("orders", 400_000);
+          await assertNothingLeft(world, `effect after ${delayMs} ms, killed after ${killAt} ms`);
+          assertWithin(world, { writes: 12, calls: 300, mutations: 4 });
         });
       }
-    });
+    }
+  });
 
-    Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
-      for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
-        for (const killAt of [500, 20_000, 45_000, 100_000]) {
-          await withFinalizerCheck({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
-            const first = world.start();
-            await world.run(500);
-            world.cloud.faults.add({
-              verbs: ["create"],
-              times: 1,
-              fault: { response: "lost", effect: "late", delayMs },
-            });
-            world.cluster.create("default", "orders");
-            await world.run(100);
-            world.cluster.delete("default", "orders");
-            await world.run(killAt);
-            first.crash();
-            world.start();
-            await world.gone("orders", 400_000);
-            await assertNothingLeft(world, `effect after ${delayMs} ms, killed after ${killAt} ms`);
-            assertWithin(world, { writes: 12, calls: 300, mutations: 4 });
-          });
-        }
+  Deno.test(`a crash before or after any call of a deletion leaves no database (${label})`, async () => {
+    const length = await callsOfOneDeletion({ clientTokens, readLagMs });
+    assert(length > 8, `only ${length} calls`);
+    for (let at = 0; at < length; at++) {
+      for (const when of ["before", "after"] as const) {
+        await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+          const initial = world.start();
+          await provision(world);
+          initial.crash();
+          world.cluster.delete("default", "orders");
+          const first = startWithCrashPoint(world, { at, when });
+          await world.waitFor(() => first.dead || world.get("orders") === undefined);
+          const what = `killed ${when} call ${at} (${first.calls[at]})`;
+          first.crash();
+          world.start();
+          await world.gone("orders");
+          await assertNothingLeft(world, what);
+          assertWithin(world, { writes: 14, calls: 100 + readLagMs / 300, mutations: 4 }, what);
+        });
       }
-    });
-
-    Deno.test(`a crash before or after any call of a deletion leaves no database (${label})`, async () => {
-      const length = await callsOfOneDeletion({ clientTokens, readLagMs });
-      assert(length > 8, `only ${length} calls`);
-      for (let at = 0; at < length; at++) {
-        for (const when of ["before", "after"] as const) {
-          await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
-            const initial = world.start();
-            await provision(world);
-            initial.crash();
-            world.cluster.delete("default", "orders");
-            const first = startWithCrashPoint(world, { at, when });
-            await world.waitFor(() => first.dead || world.get("orders") === undefined);
-            const what = `killed ${when} call ${at} (${first.calls[at]})`;
-            first.crash();
-            world.start();
-            await world.gone("orders");
-            await assertNothingLeft(world, what);
-            assertWithin(world, { writes: 14, calls: 100 + readLagMs / 300, mutations: 4 }, what);
-          });
-        }
-      }
-    });
-  }
+    }
+  });
 }
 
 Deno.test("a crash at any call while a new resource is being deleted leaves no database", async () => {
@@ -164,7 +163,7 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
   }
 });
 
-Deno.test("fifty deletions finish despite random faults and crashes", async () => {
+Deno.test("concurrent deletions finish despite random faults and crashes", async () => {
   for (const [clientTokens, readLagMs] of [[true, 0], [false, 5_000], [false, 20_000]] as const) {
     await withFinalizerCheck({
       clientTokens,
@@ -176,12 +175,13 @@ Deno.test("fifty deletions finish despite random faults and crashes", async () =
       failAfter: 0.1,
       provisionFailures: 0.2,
     }, async (world) => {
-      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
+      const batch = LONG ? 12 : 2;
+      const names = Array.from({ length: 4 * batch + 2 }, (_, i) => `db-${i}`);
       for (const name of names) world.cluster.create("default", name);
       for (let kill = 0; kill < 4; kill++) {
         const process = world.start();
         await world.run(2_000 + 3_000 * kill);
-        for (const name of names.slice(kill * 12, kill * 12 + 14)) {
+        for (const name of names.slice(kill * batch, (kill + 1) * batch + 2)) {
           if (world.get(name)) world.cluster.delete("default", name);
         }
         await world.run(700);

@@ -9,6 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("deleting a resource deletes its database", () =>
@@ -428,16 +429,17 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
 Deno.test("resources deleted within two seconds of creation leave no databases", async () => {
   for (let step = 0; step < 20; step++) {
     await inWorld({ latencyMs: 150, provisionMs: 1_000, clientTokens: step % 2 === 0 }, async (world) => {
+      const size = LONG ? 50 : 3;
       world.cluster.latencyMs = 20;
       world.start();
       await world.run(200);
-      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
+      const names = Array.from({ length: size }, (_, i) => `db-${i}`);
       for (const name of names) world.cluster.create("default", name);
       await world.run(step * 100);
       for (const name of names) if (world.get(name)) world.cluster.delete("default", name);
       await world.waitFor(() => world.cluster.all().length === 0);
       assertEquals(world.cloud.databases(), [], `deleted after ${step * 100} ms`);
-      assertWithin(world, { writes: 400, calls: 1_700, mutations: 100 });
+      assertWithin(world, { writes: 8 * size, calls: 34 * size, mutations: 2 * size });
     });
   }
 });
