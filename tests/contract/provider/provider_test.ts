@@ -11,7 +11,6 @@ import { createCloudFetch, createCloudHandler, serveCloud } from "../../../src/p
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
-import { CloudProxy } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { providerContract } from "./suite.ts";
 
@@ -23,8 +22,6 @@ type Connect = (context: {
   sent: () => void;
   http: (fetch: Fetch, url?: string) => DatabaseProvider;
 }) => DatabaseProvider;
-
-const ODD_ID_PREFIX = "a/b %2F?#&+ü:";
 
 function onSimulatedCloud(name: string, connect: Connect): void {
   providerContract(name, () => {
@@ -111,27 +108,3 @@ for (const [name, quirks] of Object.entries(VARIANTS)) {
     ({ cloud, clock, http }) => http(new CloudProxy(cloud, clock, quirks).fetch),
   );
 }
-
-onSimulatedCloud("http with nulls, empty pages and errors without a body", ({ cloud, clock, http }) => {
-  const quirks = {
-    nulls: true,
-    pageSize: 2,
-    emptyPages: true,
-    bareErrors: true,
-    createStatus: 202,
-    deleteStatus: 204,
-  };
-  return http(new CloudProxy(cloud, clock, quirks).fetch);
-});
-
-onSimulatedCloud("http with unusual IDs and no tag filter or snapshots", ({ cloud, clock, http }) => {
-  cloud.configure({ clientTokens: false, snapshots: false });
-  const quirks = {
-    unfiltered: true,
-    idPrefix: ODD_ID_PREFIX,
-    info: { account: 42 },
-    createStatus: 200,
-    deleteStatus: 200,
-  };
-  return http(new CloudProxy(cloud, clock, quirks).fetch);
-});

@@ -199,7 +199,7 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
 
 Deno.test("in a large fleet, all missing databases are counted before any is recreated", () =>
   inWorld({ latencyMs: 5 }, async (world) => {
-    const size = LONG ? 1_200 : 120;
+    const size = LONG ? 1_200 : 520; // Poll results are delivered in batches of 500.
     world.start({ concurrency: 256 });
     const names = await fleet(world, size);
     const gone = names.filter((_, i) => i % 10 === 9);
