@@ -6,12 +6,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { specSchema, statusSchema } from "../../src/api/schema.ts";
-import { cloudFlags } from "../../src/cli/cloud.ts";
-import { envName, type Flag } from "../../src/cli/flag.ts";
-import { parseCommandLine } from "../../src/cli/flags.ts";
-import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/options.ts";
-import { STATECHART_FLAGS } from "../../src/cli/statechart_options.ts";
-import { PLAN_FLAGS } from "../../src/cli/plan_options.ts";
+import { cloudFlags } from "../../src/cli/flags/cloud.ts";
+import { envName, type Flag } from "../../src/cli/flags/flag.ts";
+import { parseCommandLine } from "../../src/cli/flags/parse.ts";
+import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/flags/start.ts";
+import { STATECHART_FLAGS } from "../../src/cli/flags/statechart.ts";
+import { PLAN_FLAGS } from "../../src/cli/flags/plan.ts";
 import { STEPS } from "../../src/statechart/machine.ts";
 import { REASONS, TOP_STATES } from "../../src/statechart/vocabulary.ts";
 import {

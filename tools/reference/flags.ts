@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { cloudFlags } from "../../src/cli/cloud.ts";
-import { envName, type Flag } from "../../src/cli/flag.ts";
-import { EXIT_USAGE, parseCommandLine } from "../../src/cli/flags.ts";
-import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/options.ts";
-import { STATECHART_FLAGS } from "../../src/cli/statechart_options.ts";
-import { PLAN_FLAGS } from "../../src/cli/plan_options.ts";
+import { cloudFlags } from "../../src/cli/flags/cloud.ts";
+import { envName, type Flag } from "../../src/cli/flags/flag.ts";
+import { EXIT_USAGE, parseCommandLine } from "../../src/cli/flags/parse.ts";
+import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/flags/start.ts";
+import { STATECHART_FLAGS } from "../../src/cli/flags/statechart.ts";
+import { PLAN_FLAGS } from "../../src/cli/flags/plan.ts";
 import { code, codes, generatedFrom, page, table } from "./markdown.ts";
 
 /** The flags of each command. */
@@ -41,7 +41,7 @@ export async function flagsPage(): Promise<string> {
   );
   return page(
     generatedFrom(
-      "src/cli/options.ts, src/cli/plan_options.ts, src/cli/statechart_options.ts and src/cli/cloud.ts",
+      "src/cli/flags/start.ts, src/cli/flags/plan.ts, src/cli/flags/statechart.ts and src/cli/flags/cloud.ts",
     ),
     "# Commands and flags",
     "`deno task NAME` runs `main.ts NAME`; `--help` after it says what is said here. Every flag has an environment variable, and " +
@@ -66,6 +66,6 @@ function row(flag: Flag): string[] {
     `${short}${code(`--${flag.name}${value}`)}`,
     code(envName(flag.name)),
     flag.default === undefined ? told ?? "" : code(flag.default),
-    `${meaning}${flag.repeatable && !meaning.includes("repeat it") ? ". May be given more than once" : ""}`,
+    `${meaning}${flag.repeatable && !meaning.includes("repeated") ? ". May be given more than once" : ""}`,
   ];
 }

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import type { ListenAddress } from "../../util/address.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { type Random, seededRandom } from "../../util/random.ts";
@@ -12,179 +11,10 @@ import { aborted } from "../../util/wait.ts";
 import { SimulatedCloud } from "../../providers/simulated/cloud.ts";
 import { loadFile, saveFile, StateFile } from "../../providers/simulated/disk.ts";
 import { serveCloud } from "../../providers/simulated/server.ts";
-import { type CloudSettings, DEFAULT_SETTINGS } from "../../providers/simulated/settings.ts";
-import type { Flag, FlagValues } from "../flags/flag.ts";
 import { listenOn } from "../runtime/listen.ts";
-import { durationBetween, integerBetween, listenAddress, numberBetween } from "../flags/values.ts";
-
-/** Options of the `cloud` command. */
-export interface CloudOptions {
-  /** Run a real PostgreSQL server for each database. The simulation settings are then ignored. */
-  readonly real: boolean;
-  readonly listen: ListenAddress;
-  readonly settings: Partial<CloudSettings>;
-  /** Makes the simulation repeatable. */
-  readonly seed?: number | undefined;
-  /** The file that persists the state, or the data directory if `real` is set. */
-  readonly state?: string | undefined;
-  /** A file with one accepted bearer token per line. Without it, requests are not authenticated. */
-  readonly tokenFile?: string | undefined;
-  /** Whether `/admin/` is served. */
-  readonly admin: boolean;
-}
-
-const time = durationBetween("0s", "24h");
-const probability = numberBetween(0, 1);
-
-function timeFlag(name: string, ms: number, description: string): Flag {
-  return { name, value: "duration", default: `${ms}ms`, parse: time, description };
-}
-
-function probabilityFlag(name: string, description: string): Flag {
-  return { name, value: "0..1", default: "0", parse: probability, description };
-}
-
-const DEFAULTS = DEFAULT_SETTINGS;
-
-/** The flags of `cloud`. */
-export const cloudFlags: readonly Flag[] = [
-  {
-    name: "listen",
-    value: "host:port",
-    default: "127.0.0.1:8081",
-    parse: listenAddress,
-    description: "address to listen on; port 0 selects a free port",
-  },
-  {
-    name: "real",
-    default: "false",
-    description: "run a real PostgreSQL server for each database; ignores the timing and fault flags",
-  },
-  timeFlag("latency", DEFAULTS.latencyMs, "response time of each request"),
-  timeFlag("provision-time", DEFAULTS.provisionMs, "time to create a database"),
-  timeFlag("modify-time", DEFAULTS.modifyMs, "time to modify a database"),
-  timeFlag("delete-time", DEFAULTS.deleteMs, "time to delete a database"),
-  {
-    name: "jitter",
-    value: "0..1",
-    default: String(DEFAULTS.jitter),
-    parse: probability,
-    description: "random variation of the times above, as a fraction",
-  },
-  timeFlag("read-lag", DEFAULTS.readLagMs, "how long a new database may be missing from lists"),
-  timeFlag("effect-bound", DEFAULTS.effectBoundMs, "maximum delay before a request takes effect"),
-  {
-    name: "client-tokens",
-    value: "yes|no",
-    default: "yes",
-    choices: ["yes", "no"],
-    description: "whether a repeated create with the same client token returns the existing database",
-  },
-  timeFlag(
-    "token-memory",
-    DEFAULTS.tokenMemoryMs,
-    "how long a client token is kept after its last use; 0 means forever",
-  ),
-  probabilityFlag("lose-answers", "probability that a request takes effect but its response is dropped"),
-  probabilityFlag("fail-before", "probability of a 503 before a request takes effect"),
-  probabilityFlag("fail-after", "probability of a 500 after a request takes effect"),
-  probabilityFlag("late-effects", "probability that a response is dropped and the change takes effect later"),
-  probabilityFlag("provision-failures", "probability that provisioning fails"),
-  {
-    name: "rate",
-    value: "calls/s",
-    default: "0",
-    parse: numberBetween(0, 1_000_000),
-    description: "requests per second before responding with 429; 0 means unlimited",
-  },
-  {
-    name: "burst",
-    value: "calls",
-    default: String(DEFAULTS.burst),
-    parse: integerBetween(1, 1_000_000),
-    description: "number of requests allowed in a burst above --rate",
-  },
-  timeFlag(
-    "autogrow-after",
-    0,
-    "grow the storage once, this long after a database becomes available; 0 means never",
-  ),
-  timeFlag(
-    "minor-upgrade-after",
-    0,
-    "upgrade the minor version once, this long after a database becomes available; 0 means never",
-  ),
-  {
-    name: "deletion-protection",
-    default: "false",
-    description: "enable deletion protection on new databases",
-  },
-  {
-    name: "describe-account",
-    default: "true",
-    description: "serve account information at GET /v1; if false, respond with 404",
-  },
-  { name: "account", value: "name", default: DEFAULTS.account, description: "name of the account" },
-  {
-    name: "seed",
-    value: "number",
-    parse: integerBetween(0, 2 ** 32 - 1),
-    description: "random seed, for repeatable runs",
-  },
-  {
-    name: "state",
-    value: "file",
-    description:
-      "file that keeps the state across restarts, or the data directory with --real (default: nothing is kept)",
-  },
-  {
-    name: "token-file",
-    value: "file",
-    description: "file with the accepted bearer tokens, one per line; read on every request",
-  },
-  {
-    name: "admin",
-    default: "true",
-    description: "serve the /admin/ API for request logs, fault injection and manual changes",
-  },
-];
-
-/** Turns the values of {@linkcode cloudFlags} into options. */
-export function toCloudOptions(values: FlagValues): CloudOptions {
-  const number = (name: string) => values[name] as number;
-  const text = (name: string) => values[name] as string | undefined;
-  return {
-    listen: values["listen"] as ListenAddress,
-    real: values["real"] as boolean,
-    settings: {
-      latencyMs: number("latency"),
-      provisionMs: number("provision-time"),
-      modifyMs: number("modify-time"),
-      deleteMs: number("delete-time"),
-      jitter: number("jitter"),
-      readLagMs: number("read-lag"),
-      effectBoundMs: number("effect-bound"),
-      clientTokens: values["client-tokens"] === "yes",
-      tokenMemoryMs: number("token-memory"),
-      loseAnswers: number("lose-answers"),
-      failBefore: number("fail-before"),
-      failAfter: number("fail-after"),
-      lateEffects: number("late-effects"),
-      provisionFailures: number("provision-failures"),
-      ratePerSecond: number("rate"),
-      burst: number("burst"),
-      autogrowAfterMs: number("autogrow-after"),
-      minorUpgradeAfterMs: number("minor-upgrade-after"),
-      deletionProtection: values["deletion-protection"] as boolean,
-      describesItself: values["describe-account"] as boolean,
-      account: text("account") ?? DEFAULTS.account,
-    },
-    seed: values["seed"] as number | undefined,
-    state: text("state"),
-    tokenFile: text("token-file"),
-    admin: values["admin"] as boolean,
-  };
-}
+import { createApiHandler, serveHandler } from "../../providers/http/server.ts";
+import { providerBackend } from "../../providers/http/provider_backend.ts";
+import type { CloudOptions } from "../flags/cloud.ts";
 
 /** Dependencies of {@linkcode runCloud}. */
 export interface CloudEnvironment {
@@ -207,7 +37,6 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
   const onError = (error: unknown) =>
     log.log("error", messageOf(error), { code: "CloudRequestFailed", ...causeOf(error) });
   if (options.real) {
-    const { runRealCloud } = await import("./cloud_real.ts");
     return await runRealCloud({ ...options, tokens }, { ...environment, onError });
   }
   const random = options.seed === undefined ? environment.random : seededRandom(options.seed);
@@ -234,6 +63,42 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
   } finally {
     await server.close();
     if (options.state !== undefined) await saveFile(cloud, options.state);
+  }
+}
+
+/**
+ * Serves the `local` provider until the signal aborts, then stops the PostgreSQL servers. Their data is deleted unless
+ * `--state` is set.
+ */
+async function runRealCloud(
+  options: CloudOptions & { readonly tokens?: (() => readonly string[]) | undefined },
+  environment: Omit<CloudEnvironment, "onListen"> & { readonly onError: (error: unknown) => void },
+): Promise<void> {
+  const { clock, random, log, signal, onError } = environment;
+  const { state, tokens, listen } = options;
+  const { openLocalProvider } = await import("../../providers/local/provider.ts");
+  const folder = state ?? await Deno.makeTempDir({ prefix: "externaldatabase-cloud-" });
+  if (state === undefined) await Deno.chmod(folder, 0o711); // PostgreSQL may run as another user.
+  const opening = openLocalProvider({ clock, random, log, folder, keep: state !== undefined });
+  const provider = await opening.catch(async (error: unknown) => {
+    if (state === undefined) await Deno.remove(folder, { recursive: true });
+    throw error;
+  });
+  try {
+    const handler = createApiHandler(providerBackend(provider), { tokens });
+    const server = await listenOn(listen, "listen", () => serveHandler(handler, { ...listen, onError }));
+    log.log("info", "The local PostgreSQL cloud is listening", {
+      code: "CloudListening",
+      url: server.url,
+      folder,
+    });
+    try {
+      await aborted(signal);
+    } finally {
+      await server.close();
+    }
+  } finally {
+    await provider.close();
   }
 }
 

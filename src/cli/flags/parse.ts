@@ -6,7 +6,7 @@
 import { Command, CommanderError } from "commander";
 import { messageOf } from "../../util/text.ts";
 import { maskUrls } from "../../telemetry/mask.ts";
-import type { CloudOptions } from "../commands/cloud.ts";
+import { cloudFlags, type CloudOptions, toCloudOptions } from "./cloud.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";
 import type { DemoOptions, StartOptions } from "./start.ts";
@@ -114,12 +114,11 @@ export async function parseCommandLine(
       options: toDemoOptions(values),
     }),
   ).addHelpText("after", DEMO_TOOLS_HELP);
-  // Imported on demand, so that the other commands start faster.
-  const cloud = args[0] === "cloud" ? await import("../commands/cloud.ts") : undefined;
-  define("cloud", "serve a mock cloud API for --provider http", cloud?.cloudFlags ?? [], (values) => {
-    if (!cloud) throw new Error("Flags must follow the command, as in: cloud --flag value");
-    return { command: "cloud", options: cloud.toCloudOptions(values) };
-  });
+
+  define("cloud", "serve a mock cloud API for --provider http", cloudFlags, (values) => ({
+    command: "cloud",
+    options: toCloudOptions(values),
+  }));
   define("plan", "show what the operator would do, without changing anything", PLAN_FLAGS, (values) => ({
     command: "plan",
     options: toPlanOptions(values),

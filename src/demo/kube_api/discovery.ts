@@ -21,6 +21,8 @@ export function discoveryRoutes(registry: Registry): Hono {
   app.get("/version", () => Response.json({ major: "1", minor: "34", gitVersion: "v1.34.0+embedded" }));
   app.get("/api", () => Response.json({ kind: "APIVersions", versions: ["v1"] }));
   app.get("/apis", () => Response.json(groupList(registry.resources)));
+  // kubectl requests this protobuf document before applying a List. An empty one skips client-side validation.
+  app.get("/openapi/v2", () => new Response("", { headers: { "content-type": "application/octet-stream" } }));
   app.get("/openapi/v3", () => {
     const paths = byRoot().keys().map((root) => [root.slice(1), { serverRelativeURL: `/openapi/v3${root}` }]);
     return Response.json({ paths: Object.fromEntries(paths) });

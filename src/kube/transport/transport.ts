@@ -222,7 +222,7 @@ export class Transport {
     const { tracing = noTracing } = this.#options;
     const attributes = () => ({ "externaldatabase.action": call.action });
     // Trace only requests within a reconcile, not lease renewals or watches.
-    const options = { facts: attributes, client: true, inner: true };
+    const options = { attributes, client: true, requireParent: true };
     return tracing.span(`kubernetes ${call.verb}`, options, () => this.#counted(call, work));
   }
 

@@ -42,7 +42,7 @@ async function checkKubectl(kubeconfig: string): Promise<void> {
   await kubectl("create namespace everyday", /created/);
   await kubectl("describe namespace everyday", /Status: +Active/);
   await kubectl("apply -f -", /created/, database({}));
-  await kubectl("apply -f -", /unchanged/, database({}));
+  await kubectl("apply -f -", /unchanged/, { apiVersion: "v1", kind: "List", items: [database({})] });
   await kubectl("apply -f -", /configured/, database({ sizeGb: 30 }));
   await kubectl("apply -f - --server-side", /serverside-applied/, database({ sizeGb: 31 }));
   await kubectl("apply -f -", /is invalid: spec.sizeGb: Invalid value: 0/, database({ sizeGb: 0 }), 1);

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { Child } from "../../unit/cli/support.ts";
 import { newFolder, serversUnder } from "./support.ts";

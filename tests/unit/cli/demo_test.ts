@@ -108,7 +108,7 @@ Deno.test("The demo", async (t) => {
     assertEquals(filesIn(directory), FILES);
   });
 
-  await t.step("provisions the manifests from the documentation, with or without a class", async () => {
+  await t.step("provisions new manifests and accepts classes", async () => {
     const output = await apply(
       {
         apiVersion: "crd.my.domain/v1",

@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { cloudFlags, runCloud, toCloudOptions } from "../../../src/cli/commands/cloud.ts";
+import { runCloud } from "../../../src/cli/commands/cloud.ts";
+import { cloudFlags, toCloudOptions } from "../../../src/cli/flags/cloud.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";

@@ -86,3 +86,33 @@ Deno.test("a different engine or major version is drift, but a newer minor versi
   assertEquals(differences({ version: "14.9", sizeGb: 50 }), []);
   assertEquals(differences({ sizeGb: 10 }), ["sizeGb differs"]);
 });
+
+Deno.test("a row shows the actor's state, condition and next retry, or the status if the actor hibernates", () => {
+  const clock = new ManualClock({ monotonic: 1_000, now: Date.UTC(2026, 0, 1) });
+  const status = { state: "Available", providerId: "db-1", conditions: [{ type: "Ready", status: "True" }] };
+  const object = { metadata: { name: "a", namespace: "n", uid: "u", generation: 1 }, status };
+  const decision = { state: "Creating", ready: { status: "False", reason: "CreateFailed", message: "m" } };
+  const running = (context: object) => ({
+    object,
+    snapshot: { value: { Creating: "backingOff" }, context: { decision, ...context } },
+  });
+  const runners = [
+    running({
+      knowledge: {
+        failures: { observe: { until: 500 }, report: { until: 61_000 }, create: { until: 31_000 } },
+      },
+    }),
+    running({ knowledge: { failures: {} }, rest: { ms: 4_000, until: 5_000 } }),
+    { object, hibernating: true },
+    { object: { metadata: object.metadata } },
+  ] as unknown as RunnerView[];
+  const rows = fleetRows({ supervisor: { runners } }, clock);
+  assertEquals(rows.map((row) => [row.state, row.ready, row.nextTryAt]), [
+    ["Creating", "False", "2026-01-01T00:00:30.000Z"],
+    ["Creating", "False", "2026-01-01T00:00:04.000Z"],
+    ["Available", "True", undefined],
+    ["Pending", "Unknown", undefined],
+  ]);
+  const { detail, reason, message, providerId } = rows[0]!;
+  assertEquals([detail, reason, message, providerId], ["Creating.backingOff", "CreateFailed", "m", "db-1"]);
+});
