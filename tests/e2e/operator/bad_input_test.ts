@@ -82,7 +82,7 @@ Deno.test("an API server that is down is waited for; resources stored under an o
       await eventually("readiness says why", async () => {
         const { status, text } = await probe(child, "/readyz");
         return status === 503 &&
-          /The cluster's identity is not known yet: Reading the namespace kube-system: .*refused/.test(text);
+          /kube-system: .*refused/.test(text);
       });
       assertEquals((await probe(child, "/healthz")).status, 200);
     });

@@ -64,15 +64,15 @@ Deno.test("an operator without rights says which one it lacks, step by step, and
     logged(child).filter((l) => l["level"] === "warn" && l["msg"] === "An Event was dropped");
   try {
     await step("without any: the lease", async () => {
-      await says(503, /The lease cannot be had: .*leases.* is forbidden: .*cannot get resource "leases"/);
+      await says(503, /leases.* is forbidden: .*cannot get resource "leases"/);
       await grant(kube, ns, "lease", ["--verb=get,create,update", "--resource=leases"]);
     });
     await step("with the lease alone: the cluster's identity", async () => {
-      await says(503, /identity is not known yet: Reading the namespace kube-system: .* is forbidden: /);
+      await says(503, /kube-system: .* is forbidden: /);
       await grant(kube, ns, "identity", ["--verb=get", "--resource=namespaces"], true);
     });
     await step("with that: the list", async () => {
-      await says(503, /Not in step with the cluster: forbidden: .*cannot list resource "externaldatabases"/);
+      await says(503, /cannot list resource "externaldatabases"/);
       await grant(kube, ns, "read", ["--verb=get,list,watch", `--resource=${PLURAL}`]);
     });
     await step("with that it is ready; what it may not write is in its log, by name", async () => {

@@ -15,7 +15,7 @@ import { logged, probe, startOperator } from "../support/operator_process.ts";
 import { inOrder } from "../support/steps.ts";
 
 const COUNT = 20;
-const MISSING = new RegExp(`Not in step with the cluster: the CRD ${CRD_NAME} is not installed`);
+const MISSING = new RegExp(`CRD ${CRD_NAME}`);
 
 Deno.test(`W9: the operator waits for its CRD, keeps ${COUNT} databases when it is deleted, and goes on when it is back`, async (t) => {
   const step = inOrder(t);

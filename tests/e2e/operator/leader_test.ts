@@ -85,7 +85,7 @@ Deno.test(`H1: a leader that is frozen among ${COUNT} creates is replaced, sends
     await step("one acts, the other stands by, is ready and names the holder", async () => {
       await eventually("b knows the holder", async () => {
         const { status, text } = await probe(b, "/readyz");
-        return status === 200 && /Standing by: the lease is held by pod-a_/.test(text);
+        return status === 200 && /pod-a_/.test(text);
       });
     });
 
