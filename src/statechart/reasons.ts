@@ -245,8 +245,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means: "The resource's class is missing or invalid, or the operator has not listed the classes yet.",
     operator: "Does not create, update or delete the database until the class is available.",
     person:
-      "Create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",
-    commands: ["kubectl get externaldatabaseclasses", ABANDON],
+      "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",
+    commands: [ABANDON],
   },
   NotAllowed: {
     turn: "person",
@@ -293,8 +293,3 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
 };
-
-/** The anchor of a reason's entry in docs/reasons.md: `#driftnotrepairable`. */
-export function reasonAnchor(reason: Reason): string {
-  return `#${reason.toLowerCase()}`;
-}

@@ -1,213 +1,114 @@
 /**
- * Runs the commands of a document as they are written, all of them in one shell.
+ * Runs the commands in a guide.
+ *
+ * All `sh` blocks run in one shell. A `text` block after an `sh` block lists lines that the commands must print,
+ * where `…` matches any text. Other blocks, including `shell` blocks, are ignored.
  *
  * @module
  */
-import { commandBlocks, outputPattern } from "./commands.ts";
+import { cp } from "node:fs/promises";
+import { dirname } from "node:path";
+import { assert, assertMatch } from "@std/assert";
+import { eventually } from "../support/eventually.ts";
+import { cleanEnv } from "../unit/cli/support.ts";
+import { codeBlocks, ROOT } from "./support.ts";
 
-/** What {@linkcode runDocument} takes. */
-export interface RunOptions {
-  /** Where the commands run. */
+/** The shell that runs a guide. */
+export interface ShellOptions {
   readonly directory: string;
   readonly env: Readonly<Record<string, string>>;
-  /** Notes whose blocks are left out. */
-  readonly without?: readonly string[];
-  /** How long one block may take, in milliseconds. @default 240000 */
-  readonly limitMs?: number;
+  /** Shell code to run first, such as function definitions. */
+  readonly prelude?: string;
 }
 
-/** Runs a document's blocks; returns how many. Throws an Error that names the line where one fails, takes too long or prints something else. */
-export async function runDocument(name: string, markdown: string, options: RunOptions): Promise<number> {
-  const { directory, env, without = [], limitMs = 240_000 } = options;
-  const shell = new Shell(directory, env);
-  let stand = ""; // for what is missing: said in both terminals
-  let ran = 0;
-  try {
-    for (const { line, commands, output, note } of commandBlocks(markdown)) {
-      if (note !== undefined && (without.includes(note) || note.startsWith("not run"))) continue;
-      const at = `${name}:${line}`;
-      const wanted = output === undefined ? undefined : outputPattern(output);
-      if (note?.startsWith("without")) stand += commands;
-      const printed = note?.startsWith("terminal")
-        ? await shell.leave(stand + commands, wanted ?? /^/, limitMs, at)
-        : await shell.run(commands, limitMs, at);
-      ran++;
-      if (wanted?.test(printed) === false) {
-        throw new Error(`${at} printed:\n${printed}\nand not:\n${output}`);
-      }
+const TIMEOUT_MS = 240_000;
+const SEPARATOR = "--- end of block ---";
+
+/** Runs a guide. Throws an error with the line number if a block fails or prints unexpected output. */
+export async function runDocument(name: string, markdown: string, options: ShellOptions): Promise<void> {
+  const steps = codeBlocks(markdown)
+    .map((block, index, blocks) => ({ ...block, next: blocks[index + 1] }))
+    .filter(({ language }) => language === "sh");
+  assert(steps.length > 0, `${name} has no commands`);
+  await using shell = startShell(steps.map(({ text }) => `${text}echo '${SEPARATOR}'\n`).join(""), options);
+  await shell.finished;
+
+  const outputs = shell.output().split(SEPARATOR);
+  for (const [index, { line, next }] of steps.entries()) {
+    assert(index < outputs.length - 1, `${name}:${line} failed or timed out:\n${outputs[index]}`);
+    if (next?.language !== "text") continue;
+    for (const expected of next.text.trim().split("\n")) {
+      assertMatch(outputs[index]!, linePattern(expected), `${name}:${line} printed unexpected output`);
     }
-    return ran;
-  } finally {
-    await shell.end();
   }
 }
 
-/** One bash that reads block after block, and what was left running beside it. */
-class Shell {
-  readonly #bash: Running;
-  readonly #left: Running[] = [];
-  #number = 0;
-
-  constructor(private readonly directory: string, private readonly env: Readonly<Record<string, string>>) {
-    this.#bash = new Running(["bash", "--noprofile", "--norc"], directory, env);
-  }
-
-  async run(commands: string, limitMs: number, at: string): Promise<string> {
-    const file = await Deno.makeTempFile({ suffix: ".sh" });
-    await Deno.writeTextFile(file, commands);
-    const end = `end of block ${++this.#number}`;
-    const from = this.#bash.out.length;
-    // In the same shell, so that functions and variables last; nothing eats the lines that follow.
-    await this.#bash.write(`set -e; . ${file} < /dev/null; set +e; printf '\\n%s\\n' "${end}"\n`);
-    try {
-      await this.#bash.until((out) => out.includes(`\n${end}\n`, from), limitMs, at);
-    } finally {
-      await Deno.remove(file);
-    }
-    return `${this.#bash.out.slice(from, this.#bash.out.indexOf(`\n${end}\n`, from))}\n`;
-  }
-
-  /** Runs it in a terminal of its own until it has printed what is wanted. */
-  async leave(commands: string, wanted: RegExp, limitMs: number, at: string): Promise<string> {
-    const terminal = ["setsid", "bash", "--noprofile", "--norc", "-c", commands];
-    const process = new Running(terminal, this.directory, this.env);
-    this.#left.push(process);
-    await process.until((out) => wanted.test(out), limitMs, at);
-    return process.out;
-  }
-
-  async end(): Promise<void> {
-    await this.#bash.end("KILL", false);
-    for (const process of this.#left) await process.end("INT", true);
-  }
+function linePattern(line: string): RegExp {
+  const words = line.trim().split(/ +/).map((word) => word.split("…").map(RegExp.escape).join(".*"));
+  return new RegExp(`^ *${words.join(" +")} *$`, "m");
 }
 
-/** A process with what it printed so far. */
-class Running {
-  readonly #process: Deno.ChildProcess;
-  readonly #reading: Promise<unknown>;
-  #ended = false;
-  #wake: () => void = () => {};
-  out = "";
-
-  constructor(
-    [command = "", ...args]: readonly string[],
-    cwd: string,
-    env: Readonly<Record<string, string>>,
-  ) {
-    this.#process = new Deno.Command(command, {
-      args,
-      cwd,
-      env: { ...env },
-      clearEnv: true,
-      stdin: "piped",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
-    this.#reading = Promise.all([this.#read(this.#process.stdout), this.#read(this.#process.stderr)])
-      .finally(() => {
-        this.#ended = true;
-        this.#wake();
-      });
-  }
-
-  async write(text: string): Promise<void> {
-    const writer = this.#process.stdin.getWriter();
+/** Runs a script in its own process group. Disposal or a timeout kills the whole group. */
+function startShell(script: string, { directory, env, prelude = "" }: ShellOptions) {
+  const child = new Deno.Command("bash", {
+    args: ["-ec", `exec 2>&1\n${prelude}\n${script}`],
+    cwd: directory,
+    env,
+    clearEnv: true,
+    detached: true,
+    stdin: "null",
+    stdout: "piped",
+  }).spawn();
+  const kill = () => {
     try {
-      await writer.write(new TextEncoder().encode(text));
-    } finally {
-      writer.releaseLock();
+      Deno.kill(-child.pid, "SIGKILL");
+    } catch (error) {
+      if (!(error instanceof Deno.errors.NotFound)) throw error;
     }
-  }
-
-  async until(holds: (out: string) => boolean, limitMs: number, at: string): Promise<void> {
-    let late = false;
-    const timer = setTimeout(() => {
-      late = true;
-      this.#wake();
-    }, limitMs);
-    try {
-      while (!holds(this.out)) {
-        if (this.#ended || late) {
-          const what = late ? `took longer than ${limitMs} ms` : "failed";
-          throw new Error(`${at} ${what}; it printed:\n${this.out}`);
-        }
-        await new Promise<void>((resolve) => this.#wake = resolve);
-      }
-    } finally {
+  };
+  const timer = setTimeout(kill, TIMEOUT_MS);
+  let output = "";
+  const finished = (async () => {
+    for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) output += text;
+    await child.status;
+  })();
+  return {
+    finished,
+    output: () => output,
+    async [Symbol.asyncDispose]() {
       clearTimeout(timer);
-    }
-  }
-
-  /** Ends it, with all that it started where it has a group of its own. */
-  async end(signal: "INT" | "KILL", group: boolean): Promise<void> {
-    const { pid, status, stdin } = this.#process;
-    const kill = (name: string) =>
-      new Deno.Command("sh", {
-        args: ["-c", `kill -s ${name} -- ${group ? -pid : pid} 2> /dev/null || true`],
-      })
-        .output();
-    await kill(signal);
-    let late: Promise<unknown> = Promise.resolve();
-    const timer = setTimeout(() => late = kill("KILL"), 15_000);
-    await status;
-    clearTimeout(timer);
-    await late;
-    await stdin.close().catch(() => {}); // broken where it has ended
-    await this.#reading;
-  }
-
-  async #read(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
-    for await (const text of stream.pipeThrough(new TextDecoderStream())) {
-      this.out += text;
-      this.#wake();
-    }
-  }
+      kill();
+      await finished;
+    },
+  };
 }
 
-/** The demo with a simulated cloud, and how to end it. */
-export async function startDemo(
-  directory: string,
-  env: Readonly<Record<string, string>>,
-): Promise<{ end(): Promise<void> }> {
-  const command = ["setsid", "deno", "task", "demo", "--cloud", "simulated"];
-  const demo = new Running(command, directory, env);
+/** Starts the demo with the simulated cloud, and waits until its samples are ready. */
+export async function startDemo(options: ShellOptions): Promise<AsyncDisposable> {
+  const demo = startShell(
+    "deno task -q demo --cloud simulated --provisioning 1s --listen 127.0.0.1:0",
+    options,
+  );
   try {
-    await demo.until((out) => out.includes("All 3 are Ready"), 120_000, "deno task demo");
-  } catch (error) {
-    await demo.end("KILL", true);
-    throw error;
+    await eventually("the samples are ready", () => demo.output().includes("Available"), 120_000);
+    return demo;
+  } catch (cause) {
+    await demo[Symbol.asyncDispose]();
+    throw new Error(`The demo did not start:\n${demo.output()}`, { cause });
   }
-  return { end: () => demo.end("INT", true) };
 }
 
-const ROOT = new URL("../../", import.meta.url);
-const PARTS = ["main.ts", "deno.json", "deno.lock", "npm.import_map.json", "src", "tools", "crds", "deploy"];
-
-/** What a person has who has this repository: its program, in a directory of its own. */
+/** Copies the sources to a new temporary directory and returns its path. */
 export async function checkOut(): Promise<string> {
   const directory = await Deno.makeTempDir({ prefix: "docs-" });
-  for (const name of PARTS) await copy(new URL(name, ROOT).pathname, `${directory}/${name}`);
+  const files = ["main.ts", "deno.json", "deno.lock", "npm.import_map.json"];
+  for (const name of [...files, "src", "tools", "crds", "deploy", "examples"]) {
+    await cp(ROOT + name, `${directory}/${name}`, { recursive: true });
+  }
   return directory;
 }
 
-async function copy(from: string, to: string): Promise<void> {
-  if (!(await Deno.stat(from)).isDirectory) return await Deno.copyFile(from, to);
-  await Deno.mkdir(to);
-  for await (const { name } of Deno.readDir(from)) await copy(`${from}/${name}`, `${to}/${name}`);
-}
-
-/** The variables of a shell that has Deno on its path, and the programs of `folders` before it. */
+/** Returns a minimal environment with `folders` and Deno on the PATH. */
 export function shellEnv(...folders: readonly string[]): Record<string, string> {
-  const kept = ["HOME", "DENO_DIR", "TMPDIR"].flatMap((name) => {
-    const value = Deno.env.get(name);
-    return value === undefined ? [] : [[name, value] as const];
-  });
-  const deno = Deno.execPath().replace(/\/[^/]*$/, "");
-  return {
-    ...Object.fromEntries(kept),
-    NO_COLOR: "1",
-    PATH: [...folders, deno, Deno.env.get("PATH") ?? ""].join(":"),
-    EDB_LISTEN: "127.0.0.1:0", // the port that a document speaks of may be taken here
-  };
+  return cleanEnv({ PATH: [...folders, dirname(Deno.execPath()), Deno.env.get("PATH")].join(":") });
 }

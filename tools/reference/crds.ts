@@ -1,12 +1,12 @@
 /**
- * docs/reference/crds.md: every field of the two resources, from the schemas that the CRDs are made from.
+ * Generates docs/reference/crds.md from the CRD schemas.
  *
  * @module
  */
 import { classResourceDefinition, customResourceDefinition } from "../../src/api/crd.ts";
 import { code, codes, generatedFrom, page, table } from "./markdown.ts";
 
-/** The part of an OpenAPI schema that is read here. */
+/** The part of an OpenAPI schema that the page uses. */
 interface Schema {
   readonly type?: string;
   readonly description?: string;
@@ -48,14 +48,13 @@ interface Definition {
   };
 }
 
-/** The page about the resources. */
+/** Returns the API reference. */
 export function crdsPage(): string {
   const definitions = [customResourceDefinition(), classResourceDefinition()] as unknown as Definition[];
   return page(
     generatedFrom("src/api/schema.ts, src/api/class_schema.ts and src/api/rules.ts"),
-    "# Resources",
-    "Every field of the two kinds, as the API server checks them; `kubectl explain externaldatabase.spec` says the same. What the " +
-      "policies do is in [design.md](../design.md#policies), what a class is for in [classes.md](../classes.md).",
+    "# API reference",
+    "`kubectl explain` shows the same descriptions. For an introduction, see [Databases](../databases.md) and [Classes](../classes.md).",
     ...definitions.flatMap(kind),
   );
 }
@@ -69,29 +68,27 @@ function kind({ spec }: Definition): string[] {
   return [
     `## ${kind}`,
     schema.description ?? "",
-    table(["", ""], [
+    table(["Property", "Value"], [
       ["apiVersion", code(`${spec.group}/${version.name}`)],
-      ["names for kubectl", codes([plural, ...shortNames])],
-      ["categories", codes(categories)],
-      ["scope", spec.scope],
+      ["Resource names", codes([plural, ...shortNames])],
+      ["Categories", codes(categories)],
+      ["Scope", spec.scope],
     ]),
     ...["spec", "status"].flatMap((part) => {
-      const of = schema.properties?.[part];
-      return of === undefined ? [] : [
+      const section = schema.properties?.[part];
+      return section === undefined ? [] : [
         `### ${kind}: ${part}`,
-        of.description ?? "",
-        table(["field", "type", "meaning"], fields(of, "")),
+        section.description ?? "",
+        table(["Field", "Type", "Description"], fields(section, "")),
       ];
     }),
-    `### ${kind}: rules`,
-    rules.length === 0
-      ? "None beside those of the single fields."
-      : "What the API server refuses beside what the single fields do, by CEL:",
+    `### ${kind}: validation`,
+    "The API server also rejects invalid resources with these messages:",
     rules.map((rule) => `- ${rule}`).join("\n"),
     `### ${kind}: columns`,
-    "The columns of `kubectl get`; the marked ones show with `-o wide` alone.",
+    "`kubectl get` prints these columns. Wide columns need `-o wide`.",
     table(
-      ["column", "what it shows"],
+      ["Column", "Source"],
       version.additionalPrinterColumns.map(({ name, jsonPath, priority }) => [
         priority ? `${name} (wide)` : name,
         code(jsonPath),
@@ -102,12 +99,12 @@ function kind({ spec }: Definition): string[] {
 
 function fields(schema: Schema, path: string): string[][] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
-    const at = `${path}${name}`;
+    const fieldPath = `${path}${name}`;
     const required = schema.required?.includes(name) ? ", required" : "";
     return [
-      [code(at), `${typeOf(field)}${required}`, field.description ?? ""],
-      ...fields(field, `${at}.`),
-      ...(field.items === undefined ? [] : fields(field.items, `${at}[].`)),
+      [code(fieldPath), `${typeOf(field)}${required}`, field.description ?? ""],
+      ...fields(field, `${fieldPath}.`),
+      ...(field.items === undefined ? [] : fields(field.items, `${fieldPath}[].`)),
     ];
   });
 }
@@ -130,11 +127,11 @@ function bounds(
   const parts: string[] = [];
   if (minimum !== undefined && maximum !== undefined) parts.push(`${minimum} to ${maximum}`);
   else if (minimum !== undefined) parts.push(`${minimum} or more`);
-  else if (maximum !== undefined) parts.push(`${maximum} at most`);
+  else if (maximum !== undefined) parts.push(`at most ${maximum}`);
   if (maxLength !== undefined) parts.push(`${minLength} to ${maxLength} characters`);
-  const most = maxItems ?? maxProperties;
-  if (most !== undefined) parts.push(`${most} at most`);
-  if (pattern !== undefined) parts.push(`as ${code(pattern)}`);
+  const maxEntries = maxItems ?? maxProperties;
+  if (maxEntries !== undefined) parts.push(`at most ${maxEntries} entries`);
+  if (pattern !== undefined) parts.push(`matching ${code(pattern)}`);
   return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
 }
 

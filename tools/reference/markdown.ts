@@ -1,15 +1,15 @@
 /**
- * Pieces of Markdown that the generated pages are made of.
+ * Markdown helpers for the generated pages.
  *
  * @module
  */
 
-/** The line that tells a reader where a generated page comes from. */
+/** Returns the comment that marks a page as generated. */
 export function generatedFrom(source: string): string {
-  return `<!-- Made from ${source} by \`deno task generate\`; do not edit. -->`;
+  return `<!-- Generated from ${source} by \`deno task generate\`; do not edit. -->`;
 }
 
-/** A table; cells are Markdown, of one line each. */
+/** Formats a table of Markdown cells. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return [head, head.map(() => "---"), ...rows].map((row) => `| ${row.map(cell).join(" | ")} |`).join("\n");
 }
@@ -18,17 +18,17 @@ function cell(text: string): string {
   return text.replaceAll("|", "\\|").replace(/\s*\n\s*/g, " ");
 }
 
-/** Text as code; empty where there is none. */
+/** Formats inline code. Empty text stays empty. */
 export function code(text: string): string {
   return text === "" ? "" : `\`${text}\``;
 }
 
-/** Names as code, with commas between. */
+/** Formats a comma-separated list of inline code. */
 export function codes(names: readonly string[]): string {
   return names.map(code).join(", ");
 }
 
-/** Blocks with an empty line between each two, and a line's end at the end. */
+/** Joins the nonempty blocks into a document. */
 export function page(...blocks: readonly string[]): string {
   return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }

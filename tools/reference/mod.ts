@@ -1,22 +1,22 @@
 /**
- * The pages of the documentation that are made from the code.
+ * Lists the documentation pages that are generated from the code.
  *
  * @module
  */
 import { crdsPage } from "./crds.ts";
 import { flagsPage } from "./flags.ts";
-import { observabilityPage } from "./metrics.ts";
+import { observabilityPage } from "./observability.ts";
 import { reasonsPage } from "./reasons.ts";
 import { statechartPage, statechartSvg } from "./statechart.ts";
 
-/** One page. */
+/** A generated page. */
 export interface GeneratedPage {
-  /** From the repository's root. */
+  /** Relative to the repository root. */
   readonly path: string;
   readonly make: () => string | Promise<string>;
 }
 
-/** All of them. */
+/** The pages that `deno task generate` writes. */
 export const PAGES: readonly GeneratedPage[] = [
   { path: "docs/statechart.md", make: statechartPage },
   { path: "docs/statechart.svg", make: statechartSvg },

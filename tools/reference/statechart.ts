@@ -37,7 +37,7 @@ export function statechartPage(): string {
     "# The statechart",
     "Every `ExternalDatabase` is run by an actor of its own, and every actor runs this statechart. What is drawn and told " +
       "here is read from the machine that runs, so that it cannot be out of date; `deno task statechart` prints the same. " +
-      "[design.md](design.md#the-statechart) says why it is made so, [reasons.md](reasons.md) what the conditions say.",
+      "[architecture.md](architecture.md) says why it is made so, [reasons.md](reasons.md) what the conditions say.",
     "![The statechart, with all that is in each of its six states](statechart.svg)",
     "## How to read it",
     "`status.state` is the top-level state. Inside each but the last it is the same: `deciding` looks at all that is known " +

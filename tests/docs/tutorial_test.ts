@@ -1,0 +1,39 @@
+/** Runs the README and the tutorial in the demo, without kubectl. tests/e2e runs the other guides. @module */
+import { assertEquals, assertRejects } from "@std/assert";
+import { denoArgs, tempDirectory } from "../unit/cli/support.ts";
+import { runDocument, shellEnv, startDemo } from "./run.ts";
+import { codeBlocks, read, ROOT } from "./support.ts";
+
+const block = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\`\n`;
+
+Deno.test("the introductory guides work in the demo", async (t) => {
+  await using directory = await tempDirectory();
+  await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
+  // Replace `deno task -q` with main.ts, which avoids a dashboard build and a JSR request for every command.
+  const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
+  const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
+  const shell = { directory: directory.path, env: shellEnv(), prelude };
+  await using _demo = await startDemo(shell);
+
+  await t.step("README.md", async () => {
+    const blocks = codeBlocks(await read("README.md"));
+    const textOf = (language: string) => blocks.find((block) => block.language === language)!.text;
+    assertEquals(textOf("yaml"), await read("examples/database.yaml"));
+    const transcript = textOf("console").replace(/\S+:\d+ +\d+s$/m, "…"); // The endpoint and age vary.
+    const commands = transcript.match(/(?<=^\$ ).*/gm)!.join("\n");
+    const output = transcript.replace(/^\$ .*\n/gm, "");
+    const script = commands.replace(/^kubectl/gm, "deno task -q demo kubectl");
+    await runDocument("README.md", block("sh", script) + block("text", output), shell);
+  });
+  await t.step("tutorial.md", async () => {
+    await runDocument("tutorial.md", await read("docs/tutorial.md"), shell);
+  });
+});
+
+Deno.test("a guide fails if a command fails or prints unexpected output", async () => {
+  const run = (...blocks: string[]) =>
+    runDocument("guide.md", blocks.join(""), { directory: ROOT, env: shellEnv() });
+  await run(block("sh", "name=db"), block("sh", "echo $name-1 ready"), block("text", "db-…   ready"));
+  await assertRejects(() => run(block("sh", "echo not ready"), block("text", "ready")), Error, "guide.md:1");
+  await assertRejects(() => run(block("sh", "true"), block("sh", "false\ntrue")), Error, "guide.md:4");
+});

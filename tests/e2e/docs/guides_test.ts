@@ -1,0 +1,158 @@
+/** Runs the how-to guides with the real kubectl, in the demo or on real API servers. @module */
+import { dirname } from "node:path";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { serveCloud } from "../../../src/providers/simulated/server.ts";
+import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
+import { eventually } from "../../support/eventually.ts";
+import { awaitCrdDeletion } from "../support/crd.ts";
+import { startDeployed } from "../support/deployed.ts";
+import { NAME, SYSTEM } from "../support/installed.ts";
+import { findBinary, type Kube, startKube } from "../support/kube.ts";
+import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
+import { inOrder } from "../support/steps.ts";
+
+const ENV = shellEnv(dirname(await findBinary("kubectl")));
+
+/** These guides use different resources, so they can run concurrently. */
+const DEMO_GUIDES = [
+  "docs/how-to/adopt.md",
+  "docs/how-to/observe-only.md",
+  "docs/how-to/pause.md",
+  "docs/how-to/retain.md",
+  "docs/how-to/rotate-password.md",
+  "docs/how-to/snapshot.md",
+];
+
+Deno.test("the guides for database owners work in the demo", async () => {
+  await using stack = new AsyncDisposableStack();
+  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const shell = { directory, env: { ...ENV, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
+  stack.use(await startDemo(shell));
+  const results = await Promise.allSettled(
+    DEMO_GUIDES.map(async (path) => runDocument(path, await read(path), shell)),
+  );
+  assertEquals(results.flatMap((result) => result.status === "rejected" ? [`${result.reason}`] : []), []);
+});
+
+Deno.test("the guides for administrators work on real clusters", async (t) => {
+  const step = inOrder(t);
+  await using stack = new AsyncDisposableStack();
+  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const [cloud, newCloud] = [fastCloud({ account: "old" }), fastCloud({ account: "new" })];
+  const classes = {
+    "standard": stack.adopt(serveCloud(cloud), (server) => server.close()).url,
+    "new-account": stack.adopt(serveCloud(newCloud), (server) => server.close()).url,
+  };
+  const databases = () =>
+    [...cloud.databases(), ...newCloud.databases()].map(({ id, state }) => `${id} ${state}`);
+
+  const first = await startCluster(stack, directory, classes);
+  const id = (await create(first, "orders")).status!.providerId!;
+  const password = await passwordIn(first);
+  const second = await startCluster(stack, directory, classes);
+
+  async function follow(path: string, env: Record<string, string> = { KUBECONFIG: first.kubeconfig }) {
+    await runDocument(path, await read(path), { directory, env: { ...ENV, ...env } });
+  }
+  async function move(guide: string, from: Kube, to: Kube) {
+    await follow(guide, { OLD: from.kubeconfig, NEW: to.kubeconfig });
+    const { uid } = (await get(to, "orders")).metadata;
+    assertEquals(cloud.databases().map(({ id, tags }) => [id, tags["db.my.domain/uid"]]), [[id, uid]]);
+    assert(await passwordIn(to) === password && cloud.loginWorks(id, password), "the password is unchanged");
+  }
+
+  await step("the example classes are valid", async () => {
+    await kubectl(first, "apply", "--dry-run=server", "-f", `${directory}/examples/classes.yaml`);
+  });
+  await step("the same manifest in a new cluster reports the existing database", async () => {
+    assertStringIncludes(messageOf(await create(second, "orders", {}, "False/DatabaseExists"), "Ready"), id);
+    await kubectl(second, "delete", "edb", "orders", "--timeout=30s");
+    assertEquals(databases(), [`${id} Available`]);
+  });
+  await step("migrating keeps the database and its password", async () => {
+    await move("docs/how-to/migrate-cluster.md", first, second);
+  });
+  await step("restoring a backup keeps the database and its password", async () => {
+    // Without providerId, the restored resource must find its database by name.
+    await kubectl(second, "patch", "edb", "orders", "--type=merge", "-p", "spec: {providerId: null}");
+    await move("docs/how-to/restore-cluster-backup.md", second, first);
+  });
+  await step("moving to another account retains the old database", async () => {
+    // The adopted database defaults to Retain, which would hide a missing step in the guide.
+    await kubectl(first, "patch", "edb", "orders", "--type=merge", "-p", "spec: {deletionPolicy: Delete}");
+    await follow("docs/how-to/move-account.md");
+    const { status } = await get(first, "orders-2");
+    assertEquals(status?.className, "new-account");
+    assertEquals(newCloud.databases().map(({ id }) => id), [status?.providerId]);
+    assertEquals(databases(), [`${id} Available`, `${status?.providerId} Available`]);
+    assertEquals(await kubectl(first, "get", "edb", "orders", "--ignore-not-found"), "");
+  });
+  await step("abandoning a protected resource keeps its database", async () => {
+    await create(first, "my-database", { deletionProtection: true });
+    const before = databases();
+    await follow("docs/how-to/debug.md");
+    assertEquals(await kubectl(first, "get", "edb", "my-database", "--ignore-not-found"), "");
+    assertEquals(databases(), before);
+    assertStringIncludes(
+      await kubectl(first, "get", "events", "-o=jsonpath={.items[*].reason}"),
+      "Abandoned",
+    );
+  });
+  await step("uninstalling keeps all databases and removes the operator", async () => {
+    const before = databases();
+    await awaitCrdDeletion(first, follow("docs/upgrade.md"));
+    assertEquals(databases(), before);
+    const kinds = "crd,clusterroles,clusterrolebindings,deployments,services,namespaces";
+    assertEquals((await kubectl(first, "get", kinds, "-A", "-o=name")).match(/.*externaldatabase.*/g), null);
+  });
+});
+
+/** Starts a cluster and installs the operator. `classes` maps each class name to its cloud's URL. */
+async function startCluster(stack: AsyncDisposableStack, directory: string, classes: Record<string, string>) {
+  const kube = stack.adopt(await startKube(), (kube) => kube.stop());
+  await kubectl(kube, "apply", "-k", `${directory}/deploy`);
+  await kubectl(kube, "wait", "--for=condition=Established", "crd", "--all", "--timeout=30s");
+  const hosts = ["kubernetes.default.svc:443", "0.0.0.0:8080"];
+  for (const [name, url] of Object.entries(classes)) {
+    hosts.push(new URL(url).host);
+    const stdin = JSON.stringify({
+      apiVersion: "crd.my.domain/v1",
+      kind: "ExternalDatabaseClass",
+      metadata: { name },
+      // The guides follow each other faster than the default interval refreshes the list of databases.
+      spec: { provider: "http", parameters: { url }, defaults: { pollInterval: "10s" } },
+    });
+    assertEquals((await kube.kubectlWith({ stdin }, "apply", "-f", "-")).code, 0);
+  }
+  await kubectl(kube, "set", "env", `deployment/${NAME}`, "-n", SYSTEM, `ALLOWED_HOSTS=${hosts.join(",")}`);
+  stack.use(await startDeployed(kube, SYSTEM, NAME));
+  return kube;
+}
+
+/** Creates a resource and waits until its Ready condition has the given status and reason. */
+async function create(kube: Kube, name: string, spec = {}, ready = "True/Available") {
+  await apply(kube, manifest("default", name, { className: "standard", connectionSecretRef: {}, ...spec }));
+  await eventually(
+    `${name} is ${ready}`,
+    async () => conditionOf(await get(kube, name), "Ready") === ready,
+    60_000,
+    100,
+  );
+  return get(kube, name);
+}
+
+async function get(kube: Kube, name: string): Promise<ExternalDatabase> {
+  return (await kube.fetch(`/apis/crd.my.domain/v1/namespaces/default/externaldatabases/${name}`)).json();
+}
+
+async function passwordIn(kube: Kube): Promise<string> {
+  return atob(await kubectl(kube, "get", "secret", "orders-connection", "-o=jsonpath={.data.password}"));
+}
+
+async function kubectl(kube: Kube, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await kube.kubectl(...args);
+  assertEquals(code, 0, `kubectl ${args.join(" ")}: ${stderr}`);
+  return stdout;
+}
