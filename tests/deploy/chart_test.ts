@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Ajv } from "ajv";
 import { parse, parseAllDocuments } from "yaml";
-import { START_FLAGS } from "../../src/cli/options.ts";
+import { START_FLAGS } from "../../src/cli/flags/start.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 const CHART = `${ROOT}deploy/helm/externaldatabase-operator`;
@@ -37,7 +37,14 @@ const DERIVED_FLAGS = new Set([
   ...["leader-elect", "lease-name", "http-auth", "tls-cert-file", "tls-key-file"],
 ]);
 /** Flags that a pod does not need. */
-const UNUSED_FLAGS = new Set(["kubeconfig", "context", "local-folder", "lease-namespace", "shards"]);
+const UNUSED_FLAGS = new Set([
+  "kubeconfig",
+  "context",
+  "local-folder",
+  "lease-namespace",
+  "operator-namespace",
+  "shards",
+]);
 
 Deno.test("every flag has a Helm value with the same choices", () => {
   const camel = (name: string) => name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());

@@ -1,7 +1,7 @@
 /** Installs, upgrades and removes the manifests on a real API server. No pods run. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
-import { whileCrdsGo } from "../support/crd.ts";
+import { awaitCrdDeletion } from "../support/crd.ts";
 import {
   applyAll,
   CHART,
@@ -16,7 +16,7 @@ import {
 import { NAME, SYSTEM, withKube } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { manifest, read } from "../support/operator.ts";
-import { must } from "../support/process.ts";
+import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { assertSecretWritesAreLimited, client, documentedCommands, post, shell } from "./support.ts";
 
@@ -84,13 +84,13 @@ Deno.test("installing with kubectl", async (t) => {
       );
     }
     await t.step("install.yaml can be deleted", async () => {
-      await whileCrdsGo(kube, succeeds(kube.kubectl("delete", "-f", MANIFEST, "--timeout=180s")));
+      await awaitCrdDeletion(kube, succeeds(kube.kubectl("delete", "-f", MANIFEST, "--timeout=180s")));
     });
     await t.step(
       "the documented kustomization keeps the Secret policy with another namespace and prefix",
       async () => {
         const [, example] = /```yaml\n(.*?)```/s.exec(await Deno.readTextFile(`${ROOT}docs/install.md`))!;
-        await must("cp", ["-R", `${ROOT}deploy`, kube.dir]);
+        await runOrThrow("cp", ["-R", `${ROOT}deploy`, kube.dir]);
         await Deno.mkdir(`${kube.dir}/overlay`);
         await Deno.writeTextFile(
           `${kube.dir}/overlay/kustomization.yaml`,
@@ -118,7 +118,7 @@ Deno.test("installing with Helm", async (t) => {
 
     await step("an upgrade updates the CRD and keeps resources", async () => {
       const oldChart = `${kube.dir}/old-chart`;
-      await must("cp", ["-R", CHART, oldChart]);
+      await runOrThrow("cp", ["-R", CHART, oldChart]);
       const file = `${oldChart}/files/crds/${CRD}.yaml`;
       await Deno.writeTextFile(file, Deno.readTextFileSync(file).replace("name: Version", "name: OldColumn"));
       await succeeds(release("install", oldChart, "--create-namespace"));
@@ -173,7 +173,7 @@ Deno.test("installing with Helm", async (t) => {
     });
     await step("the documented command deletes both CRDs", async () => {
       await admin.ok('patch edb orders --type=merge -p {"metadata":{"finalizers":null}}');
-      await whileCrdsGo(kube, runDocumented("upgrade.md", "kubectl delete crd"));
+      await awaitCrdDeletion(kube, runDocumented("upgrade.md", "kubectl delete crd"));
       assertEquals(await admin.ok("get crd -o name"), "");
     });
   });

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
-import { whileCrdsGo } from "../support/crd.ts";
+import { awaitCrdDeletion } from "../support/crd.ts";
 import { applyAll, exampleValues } from "../support/helm.ts";
 import {
   assertCleanExit,
@@ -92,7 +92,7 @@ Deno.test("restricted installations", async (t) => {
         const { code } = await admin.run(`wait --for=delete ${crd} --timeout=3s`);
         assert(code !== 0, "the finalizer must block the deletion");
         const operator = await installForClasses();
-        await whileCrdsGo(kube, admin.ok(`wait --for=delete ${crd} --timeout=60s`));
+        await awaitCrdDeletion(kube, admin.ok(`wait --for=delete ${crd} --timeout=60s`));
         assertEquals(cloud.databases().length, 1);
         assertStringIncludes(operator.out, cloud.databases()[0]!.id);
       },

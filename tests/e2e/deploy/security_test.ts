@@ -4,7 +4,7 @@ import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { getFrom, REMOTE_PEER } from "../../support/peer.ts";
 import { accountKubeconfig } from "../support/account.ts";
-import { whileCrdsGo } from "../support/crd.ts";
+import { awaitCrdDeletion } from "../support/crd.ts";
 import {
   createDatabase,
   HTTP_PROVIDER,
@@ -123,7 +123,7 @@ Deno.test("default Helm installation", async (t) => {
         await admin.ok("delete crd externaldatabases.crd.my.domain --wait=false");
         const held = async () =>
           conditionOf(await read(kube, "elsewhere", "orders"), "Synced") === "False/DeletionProtected";
-        await whileCrdsGo(kube, eventually("the operator holds the deletion", held, 30_000, 100));
+        await awaitCrdDeletion(kube, eventually("the operator holds the deletion", held, 30_000, 100));
         await protect("elsewhere", false);
         await eventually(
           "the resource is gone",

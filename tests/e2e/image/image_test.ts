@@ -15,7 +15,7 @@ import {
 import { buildContainer, writeFiles } from "../support/image.ts";
 import { createDatabase, NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
 import { startKube } from "../support/kube.ts";
-import { freePorts, must } from "../support/process.ts";
+import { freePorts, runOrThrow } from "../support/process.ts";
 
 Deno.test("the image", async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -27,7 +27,9 @@ Deno.test("the image", async (t) => {
   });
 
   await t.step("contains exactly the npm packages in the SBOM", async () => {
-    const sbom = JSON.parse(await must(Deno.execPath(), ["task", "tool", "tools/release.ts"], { cwd: ROOT }));
+    const sbom = JSON.parse(
+      await runOrThrow(Deno.execPath(), ["task", "tool", "tools/release.ts"], { cwd: ROOT }),
+    );
     const listed = sbom.components.filter(({ purl }: Manifest) => purl.startsWith("pkg:npm/"));
     const cwd = `${container.root}/deno-dir/npm`;
     const installed = globSync(["*/[!@]*/*/package.json", "*/@*/*/*/package.json"], { cwd })
@@ -43,7 +45,7 @@ Deno.test("the image", async (t) => {
   });
 
   // Chroot isolation does not support a read-only root file system.
-  await must("chmod", ["-R", "a-w", container.root]);
+  await runOrThrow("chmod", ["-R", "a-w", container.root]);
   const outputs = {
     "--version": [OPERATOR_VERSION],
     "--help": ["statechart"],

@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import { DENO_VERSION } from "../../../tools/release/versions.ts";
 import { type Manifest, ROOT } from "./helm.ts";
 import { findBinary } from "./kube.ts";
-import { endBackground, guard, must, run, startBackground } from "./process.ts";
+import { cleanUpOnExit, run, runOrThrow, startBackground, stopBackground } from "./process.ts";
 
 const ISOLATION = ["--isolation=chroot", "--network=host"];
 
@@ -27,10 +27,10 @@ async function writeBaseImageContext(root: string): Promise<void> {
     "etc/ca.crt": certificates ? await Deno.readTextFile(certificates) : "",
   });
   for (const folder of ["bin", "tmp"]) await Deno.mkdir(`${root}/${folder}`);
-  const libraries = (await must("ldd", [Deno.execPath()])).match(/\/\S+(?= \()/g)!;
+  const libraries = (await runOrThrow("ldd", [Deno.execPath()])).match(/\/\S+(?= \()/g)!;
   const libcFolder = dirname(libraries.find((path) => path.includes("libc.so"))!);
   const resolvers = ["nss_dns", "nss_files", "resolv"].map((name) => `${libcFolder}/lib${name}.so.2`);
-  await must("cp", ["-L", "--parents", ...libraries, ...resolvers, root]);
+  await runOrThrow("cp", ["-L", "--parents", ...libraries, ...resolvers, root]);
   await Deno.copyFile(Deno.execPath(), `${root}/bin/deno`);
   await Deno.copyFile(await findBinary("busybox"), `${root}/bin/busybox`);
   for (const applet of ["sh", "cp", "chmod", "mkdir", "id", "touch"]) {
@@ -41,13 +41,13 @@ async function writeBaseImageContext(root: string): Promise<void> {
 /** Builds the image and creates a container in which `kubernetes.default.svc` is 127.0.0.1. `stack` removes both. */
 export async function buildContainer(stack: AsyncDisposableStack) {
   const dir = await Deno.makeTempDir({ prefix: "externaldatabase-image-" });
-  await guard(dir);
+  await cleanUpOnExit(dir);
   stack.defer(() => Deno.remove(dir, { recursive: true }));
   // The container's non-root user must be able to traverse this folder.
   await Deno.chmod(dir, 0o755);
   const storage = ["--storage-driver=vfs", `--root=${dir}/root`, `--runroot=${dir}/run`];
   const buildah = async (...args: string[]) =>
-    (await must("buildah", [...storage, ...args], { timeoutMs: 600_000 })).trim();
+    (await runOrThrow("buildah", [...storage, ...args], { timeoutMs: 600_000 })).trim();
 
   await writeBaseImageContext(`${dir}/base`);
   const tags = ["debian", "distroless"].map((name) =>
@@ -76,7 +76,7 @@ export async function buildContainer(stack: AsyncDisposableStack) {
     async start(command: string[], env: Record<string, string>) {
       const flags = Object.entries(env).map(([key, value]) => `--env=${key}=${value}`);
       await startBackground({ name: "pod", dir, command: "buildah", args: runArgs(command, flags) });
-      stack.defer(() => endBackground(dir, "pod", "SIGTERM"));
+      stack.defer(() => stopBackground(dir, "pod", "SIGTERM"));
       return () => Deno.readTextFileSync(`${dir}/pod.log`);
     },
   };
