@@ -8,7 +8,7 @@ const ROOT = new URL("../../", import.meta.url).pathname;
 const CHART = `${ROOT}deploy/helm/externaldatabase-operator`;
 const read = (path: string) => Deno.readTextFile(path);
 const schema = JSON.parse(await read(`${CHART}/values.schema.json`));
-const values: Any = parse(await read(`${CHART}/values.yaml`));
+const values = parse(await read(`${CHART}/values.yaml`));
 const installed = parseAllDocuments(await read(`${ROOT}deploy/install.yaml`)).map((document) =>
   document.toJS()
 );
@@ -18,7 +18,7 @@ const validate = new Ajv({ allErrors: true, strict: false }).compile(schema);
 type Any = any;
 
 Deno.test("values.yaml matches the schema and has a default for every value", () => {
-  assert(validate(values), JSON.stringify(validate.errors));
+  assertEquals(validate(values), true, JSON.stringify(validate.errors));
   const check = (node: Any, defaults: Any, path: string) => {
     const { properties = {} } = node.$ref ? schema.definitions[node.$ref.split("/").at(-1)] : node;
     for (const [key, child] of Object.entries(properties)) {
