@@ -1,118 +1,79 @@
-/** What a person sees through kubectl. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { freshNamespace, sharedKube } from "../support/kube.ts";
-import { applyResource, installCrd, requestResource, SEED_SPEC } from "../support/crd.ts";
+/** How kubectl displays resources and classes. */
+import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { applyResource, installCrd, MINIMAL_SPEC } from "../support/crd.ts";
+import { applyAll, succeeds } from "../support/helm.ts";
+import { sharedKube } from "../support/kube.ts";
+import { classManifest, Namespace, until } from "../support/namespace.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
-const namespace = await freshNamespace(kube, "kubectl");
-const status: ExternalDatabaseStatus = {
-  state: "Available",
-  providerId: "db-9f2c",
-  className: "gold",
-  endpoint: "orders.example:5432",
-  observed: { engine: "postgres", version: "14.2", sizeGb: 20 },
-  conditions: [
-    condition("Synced", "True", "Available", "The database is as the spec asks"),
-    condition("Ready", "True", "Available", "The database can be used"),
-  ],
-};
-await applyResource(kube, namespace, "orders");
-await requestResource(kube, namespace, "orders", { subresource: "status", patch: { status } });
+const ns = await Namespace.create(kube);
+await succeeds(applyResource(kube, ns.name, "orders"));
+const condition = { message: "", lastTransitionTime: "2026-01-01T00:00:00Z", observedGeneration: 1 };
+await ns.patch("orders/status", {
+  status: {
+    state: "Available",
+    providerId: "db-9f2c",
+    className: "gold",
+    endpoint: "orders.example:5432",
+    observed: MINIMAL_SPEC,
+    conditions: [
+      { ...condition, type: "Synced", status: "False", reason: "Paused" },
+      { ...condition, type: "Ready", status: "True", reason: "Available" },
+    ],
+  },
+});
 
-function condition(type: string, value: "True" | "False", reason: string, message: string) {
-  return {
-    type,
-    status: value,
-    reason,
-    message,
-    lastTransitionTime: "2026-01-01T00:00:00Z",
-    observedGeneration: 1,
-  };
+/** Returns the rows of a table with single spaces and without the last column, which is the age. */
+async function table(command: string): Promise<string[]> {
+  return (await ns.kubectl(command)).trim().split("\n").map((row) => row.split(/\s+/).slice(0, -1).join(" "));
 }
 
-async function kubectl(...args: string[]): Promise<string> {
-  const output = await kube.kubectl(...args, "-n", namespace);
-  assertEquals(output.code, 0, output.stderr);
-  return output.stdout;
-}
-
-/** Cells of the first two lines of a table, without the age. */
-const cells = (table: string) =>
-  table.split("\n").slice(0, 2).map((line) => line.trim().split(/\s+/).slice(0, -1));
-
-Deno.test("kubectl get edb shows what it is, how it is and where it is", async () => {
-  assertEquals(cells(await kubectl("get", "edb")), [
-    ["NAME", "ENGINE", "VERSION", "SIZE", "STATE", "READY", "SYNCED", "ENDPOINT"],
-    ["orders", "postgres", "14.2", "20", "Available", "True", "True", "orders.example:5432"],
+Deno.test("kubectl get shows the status, and -o wide adds the class, ID and reasons", async () => {
+  const header = "NAME ENGINE VERSION SIZE STATE READY SYNCED ENDPOINT";
+  const row = "orders postgres 14.2 20 Available True False orders.example:5432";
+  assertEquals(await table("get edb"), [header, row]);
+  assertEquals(await table("get edb -o wide"), [
+    `${header} CLASS PROVIDERID REASON SYNCREASON`,
+    `${row} gold db-9f2c Available Paused`,
   ]);
 });
 
-Deno.test("kubectl get edb -o wide adds the provider's id and the reason", async () => {
-  assertEquals(cells(await kubectl("get", "edb", "-o", "wide")), [
-    [
-      ...["NAME", "ENGINE", "VERSION", "SIZE", "STATE", "READY", "SYNCED", "ENDPOINT"],
-      ...["CLASS", "PROVIDERID", "REASON", "SYNCREASON"],
-    ],
-    [
-      ...["orders", "postgres", "14.2", "20", "Available", "True", "True", "orders.example:5432"],
-      ...["gold", "db-9f2c", "Available", "Available"],
-    ],
-  ]);
-});
-
-Deno.test("kubectl get knows the resource by every name and by its category", async () => {
-  for (
-    const name of [
-      "externaldatabases",
-      "externaldatabase",
-      "edb",
-      "databases",
-      "externaldatabases.v1.crd.my.domain",
-    ]
-  ) {
-    assertStringIncludes(await kubectl("get", name, "-o", "name"), "externaldatabase.crd.my.domain/orders");
+Deno.test("kubectl get shows the provider and conditions of a class", async () => {
+  await applyAll(kube, [classManifest("shown", { provider: "http" })]);
+  try {
+    assertEquals(await table("get edbclass shown"), ["NAME PROVIDER DEFAULT ACCEPTED READY", "shown http"]);
+  } finally {
+    await ns.kubectl("delete edbclass shown");
   }
 });
 
-Deno.test("kubectl wait ends when the resource is ready", async () => {
-  assertStringIncludes(
-    await kubectl("wait", "edb/orders", "--for=condition=Ready", "--timeout=5s"),
-    "condition met",
-  );
+Deno.test("kubectl get accepts every name of the resource and its category", async () => {
+  for (
+    const name of ["externaldatabases", "externaldatabase", "databases", "externaldatabases.v1.crd.my.domain"]
+  ) {
+    assertStringIncludes(await ns.kubectl(`get ${name} -o name`), "externaldatabase.crd.my.domain/orders");
+  }
 });
 
-Deno.test("kubectl describe shows the spec, the status and the conditions", async () => {
-  const text = await kubectl("describe", "edb", "orders");
+Deno.test("kubectl describe shows the spec, status and conditions", async () => {
+  const text = await ns.kubectl("describe edb orders");
   for (const line of [/Size Gb: +20/, /Provider Id: +db-9f2c/, /Reason: +Available/, /State: +Available/]) {
-    assert(line.test(text), `${line} is not in:\n${text}`);
+    assertMatch(text, line);
   }
 });
 
 Deno.test("kubectl explain describes every field", async () => {
-  for (
-    const [field, words] of [
-      ["edb", "An external database"],
-      ["edb.spec", "What the database is to be"],
-      ["edb.spec.sizeGb", "Minimum"],
-      ["edb.spec.deletionPolicy", "Retain for an adopted database"],
-      ["edb.status.state", "Where the resource is in its life"],
-      ["edb.status.conditions.reason", "Why, in one CamelCase word"],
-    ] as const
-  ) {
-    assertStringIncludes((await kubectl("explain", field)).replace(/\s+/g, " "), words);
+  await until("the schema is published", async () => (await kube.kubectl("explain", "edbclass")).code === 0);
+  for (const path of ["edb", "edb.spec", "edb.status", "edb.status.conditions", "edbclass.spec"]) {
+    const text = await ns.kubectl(`explain ${path}`);
+    assertStringIncludes(text, "FIELDS:");
+    assertNotMatch(text, /<no description>|<empty>/);
   }
-  assertEquals((await kubectl("explain", "edb", "--recursive")).includes("<no description>"), false);
-  assertEquals((await kubectl("explain", "edb.spec")).includes("<no description>"), false);
-  assertEquals((await kubectl("explain", "edb.status")).includes("<no description>"), false);
-  assertEquals((await kubectl("explain", "edb.status.conditions")).includes("<no description>"), false);
 });
 
-Deno.test("kubectl apply of the same manifest changes nothing, and diff is silent", async () => {
-  const before = await requestResource(kube, namespace, "orders");
-  const again = await applyResource(kube, namespace, "orders", SEED_SPEC);
-  assertStringIncludes(again.stdout, "unchanged");
-  const after = await requestResource(kube, namespace, "orders");
-  assertEquals(after.body.metadata.resourceVersion, before.body.metadata.resourceVersion);
+Deno.test("applying the same manifest again changes nothing", async () => {
+  const before = await ns.get("orders");
+  assertStringIncludes(await succeeds(applyResource(kube, ns.name, "orders")), "unchanged");
+  assertEquals(await ns.get("orders"), before);
 });

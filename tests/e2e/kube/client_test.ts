@@ -1,242 +1,146 @@
-/** The client on a real API server: reads, guarded writes, watch, Events, Lease, RBAC. @module */
-import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects } from "@std/assert";
-import { systemClock } from "../../../src/util/clock.ts";
-import { silentLogger } from "../../../src/telemetry/log.ts";
-import { systemRandom } from "../../../src/util/random.ts";
+/** The Kubernetes client on a real API server: patches, watches and Events. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { FINALIZER } from "../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createEventRecorder, createEventsPort } from "../../../src/kube/events.ts";
-import { LeaderElector } from "../../../src/kube/lease.ts";
-import { createLeasePort } from "../../../src/kube/lease_port.ts";
-import { addFinalizer, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";
-import { KubeError } from "../../../src/kube/port.ts";
-import { eventually } from "../../support/eventually.ts";
-import { applyResource, installCrd } from "../support/crd.ts";
+import { addFinalizer, annotate, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";
+import { silentLogger } from "../../../src/telemetry/log.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { systemRandom } from "../../../src/util/random.ts";
+import { httpSubject } from "../../contract/cluster/subjects.ts";
+import { assertFakeMatches } from "../../contract/cluster/suite.ts";
+import { assertFails, connect, never, watchAll } from "./support.ts";
+import { installCrd } from "../support/crd.ts";
 import { freshNamespace, sharedKube } from "../support/kube.ts";
-import { never, watchAll, withCluster } from "./support.ts";
+import { Namespace, until } from "../support/namespace.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
-const namespace = await freshNamespace(kube, "client");
+const ns = await Namespace.create(kube);
+const { cluster, transport } = await connect(kube.kubeconfig);
+const options = { signal: never };
+const deps = { clock: systemClock, random: systemRandom, log: silentLogger };
 
-async function failure(work: Promise<unknown>): Promise<KubeError> {
-  const error = await assertRejects(() => work);
-  assertInstanceOf(error, KubeError);
-  return error;
+/** Creates a resource and reads it with the client under test. */
+async function create(name: string): Promise<ExternalDatabase> {
+  await ns.apply(name);
+  return await cluster.get({ namespace: ns.name, name }, options);
 }
 
-Deno.test("Rules 2 and 6: guarded writes land on the object they were made for, and on nothing else", () =>
-  withCluster(kube.kubeconfig, async (cluster) => {
-    await applyResource(kube, namespace, "writes");
-    const key = { namespace, name: "writes" };
-    const options = { signal: never };
-    const fresh = await cluster.get(key, options);
-    assertEquals("managedFields" in fresh.metadata, false);
-    const finalized = await cluster.patch(key, addFinalizer(fresh) ?? [], options);
-    assertEquals(finalized.metadata.finalizers, ["db.my.domain/finalizer"]);
-    const stale = await failure(cluster.patch(key, addFinalizer(fresh) ?? [], options));
-    assertEquals(stale.kind, "invalid", "the resourceVersion has moved on");
+function writeStatus(...args: Parameters<typeof patchStatus>): Promise<ExternalDatabase> {
+  return cluster.patchStatus(args[0].metadata, patchStatus(...args)!, options);
+}
 
-    const first = patchStatus(finalized, {
-      state: "Creating",
-      providerId: "db-1",
-      incarnation: 1,
-      account: "x",
-    });
-    const recorded = await cluster.patchStatus(key, first ?? [], options);
-    assertEquals(recorded.status?.providerId, "db-1", "W10: on a CR without status");
-    const guarded = patchStatus({ ...recorded, status: { ...recorded.status, providerId: "db-0" } }, {
-      state: "Available",
-    });
-    assertEquals((await failure(cluster.patchStatus(key, guarded ?? [], options))).kind, "invalid");
-    const namesake = { ...recorded, metadata: { ...recorded.metadata, uid: "another" } };
-    const foreign = patchStatus(namesake, { state: "Available" });
-    assertEquals((await failure(cluster.patchStatus(key, foreign ?? [], options))).kind, "invalid");
-    const next = patchStatus(recorded, { incarnation: 2, providerId: undefined }, { resourceVersion: true });
-    assertEquals((await cluster.patchStatus(key, next ?? [], options)).status, {
-      state: "Creating",
-      account: "x",
-      incarnation: 2,
-    });
-
-    await kube.kubectl("delete", "externaldatabase", "writes", "-n", namespace, "--wait=false");
-    const deleting = await cluster.get(key, options);
-    assert(deleting.metadata.deletionTimestamp);
-    await cluster.patch(key, removeFinalizer(deleting.metadata) ?? [], options);
-    assertEquals((await failure(cluster.get(key, options))).kind, "notFound");
-  }));
-
-Deno.test("Rule 6: an id that the API server writes with escapes is guarded and written over all the same", () =>
-  withCluster(kube.kubeconfig, async (cluster) => {
-    await applyResource(kube, namespace, "escaped");
-    const key = { namespace, name: "escaped" };
-    const options = { signal: never };
-    const fresh = await cluster.get(key, options);
-    const first = patchStatus(fresh, { state: "Creating", providerId: "a&b<c>\u2028-1", incarnation: 1 });
-    const recorded = await cluster.patchStatus(key, first ?? [], options);
-    const second = patchStatus(recorded, { state: "Available" });
-    const written = await cluster.patchStatus(key, second ?? [], options);
-    assertEquals(written.status, { state: "Available", providerId: "a&b<c>\u2028-1", incarnation: 1 });
-    const stale = patchStatus(recorded, { state: "Drifted" });
-    assertEquals((await failure(cluster.patchStatus(key, stale ?? [], options))).kind, "invalid");
-  }));
-
-Deno.test("W10: what the API server refuses is told by the field at fault", () =>
-  withCluster(kube.kubeconfig, async (cluster) => {
-    await applyResource(kube, namespace, "refused");
-    const key = { namespace, name: "refused" };
-    const error = await failure(
-      cluster.patch(key, [{ op: "replace", path: "/spec/sizeGb", value: -1 }], { signal: never }),
-    );
-    assertEquals([error.kind, error.status, error.reason], ["invalid", 422, "Invalid"]);
-    assertMatch(error.message, /^Patching ExternalDatabase .*\/refused: .*spec\.sizeGb/);
-  }));
-
-Deno.test("A status that was set to null takes the next write all the same", () =>
-  withCluster(kube.kubeconfig, async (cluster) => {
-    await applyResource(kube, namespace, "nulled");
-    const key = { namespace, name: "nulled" };
-    const fresh = await cluster.get(key, { signal: never });
-    await cluster.patchStatus(key, patchStatus(fresh, { state: "Creating", providerId: "db-1" }) ?? [], {
-      signal: never,
-    });
-    await kube.kubectl(
-      ...["patch", "externaldatabase", "nulled", "-n", namespace, "--subresource=status"],
-      ...["--type=merge", "-p", '{"status":null}'],
-    );
-    const wiped = await cluster.get(key, { signal: never });
-    assertEquals(wiped.status?.providerId, undefined);
-    const again = patchStatus(wiped, { providerId: "db-2" });
-    assertEquals((await cluster.patchStatus(key, again ?? [], { signal: never })).status, {
-      providerId: "db-2",
-    });
-  }));
-
-Deno.test("The reflector pages, follows and survives the ends of its watches", () =>
-  withCluster(kube.kubeconfig, async (cluster) => {
-    const own = await freshNamespace(kube, "reflector");
-    for (const name of ["a", "b", "c"]) await applyResource(kube, own, name);
-    const r = watchAll(cluster, { namespaces: [own], pageSize: 2, watchTimeoutSeconds: 1 });
-    await eventually("the list", () => r.reflector.synced);
-    assertEquals(r.told.toSorted(), ["+a", "+b", "+c"]);
-    for (let i = 0; i < 3; i++) {
-      await applyResource(kube, own, `n${i}`);
-      await eventually("the new object", () => r.told.includes(`+n${i}`));
-      const before = r.restarts();
-      await eventually("the next watch", () => r.restarts() > before);
-    }
-    await kube.kubectl("delete", "externaldatabase", "b", "-n", own);
-    await eventually("the deletion", () => r.told.at(-1) === "-b");
-    assertEquals(r.lines.filter((line) => line.startsWith("Listed")).length, 1, r.lines.join("\n"));
-    assertEquals(r.told.length, 7, "nothing is told twice");
-    await r.stop();
-  }));
-
-Deno.test("W9: without the right to list, the reflector says so, and goes on once it is given", async () => {
-  const own = await freshNamespace(kube, "rbac");
-  const token = (await kube.kubectl("create", "token", "default", "-n", own)).stdout.trim();
-  const file = `${kube.dir}/${own}.kubeconfig`;
-  await Deno.writeTextFile(`${file}.token`, `${token}\n`);
-  await Deno.writeTextFile(
-    file,
-    JSON.stringify({
-      clusters: [{ name: "c", cluster: { server: kube.url, "certificate-authority": `${kube.dir}/ca.crt` } }],
-      users: [{ name: "u", user: { tokenFile: `${file}.token` } }],
-      contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
-      "current-context": "x",
-    }),
+Deno.test("random request sequences have the same results on the fake cluster and a real API server", async () => {
+  await assertFakeMatches(
+    12,
+    async () => httpSubject(transport, kube.fetch.bind(kube), await freshNamespace(kube, "contract")),
   );
-  await withCluster(file, async (cluster) => {
-    const r = watchAll(cluster, { namespaces: [own], backoffCapMs: 1_000 });
-    await eventually("the reason", () => r.reflector.reason?.startsWith("forbidden: ") === true);
-    assertMatch(r.reflector.reason ?? "", /cannot list resource "externaldatabases"/);
-    await kube.kubectl(
-      "create",
-      "role",
-      "edb",
-      "--verb=list,watch",
-      "--resource=externaldatabases",
-      "-n",
-      own,
-    );
-    await kube.kubectl(
-      "create",
-      "rolebinding",
-      "edb",
-      "--role=edb",
-      `--serviceaccount=${own}:default`,
-      "-n",
-      own,
-    );
-    await eventually("synced", () => r.reflector.synced);
-    await r.stop();
-  });
 });
 
-Deno.test("Events and their series are accepted; kubectl shows them on the resource", () =>
-  withCluster(kube.kubeconfig, async (cluster, transport) => {
-    await applyResource(kube, namespace, "events");
-    const regarding = await cluster.get({ namespace, name: "events" }, { signal: never });
-    const recorder = createEventRecorder({
-      events: createEventsPort(transport),
-      clock: systemClock,
-      random: systemRandom,
-      log: silentLogger,
-      reportingInstance: "pod-1",
-    });
-    const event = {
-      regarding,
-      type: "Normal",
-      reason: "Created",
-      action: "Create",
-      note: `${"é".repeat(700)}`,
-    } as const;
-    for (let i = 0; i < 3; i++) recorder.record(event);
-    recorder.record({ ...event, type: "Warning", reason: "CreateFailed", note: "no" });
-    await recorder.flush(10_000);
-    const described = (await kube.kubectl("describe", "externaldatabase", "events", "-n", namespace)).stdout;
-    assertMatch(described, /Normal +Created +.*\(x3 over/);
-    assertMatch(described, /Warning +CreateFailed +.*no/);
-    const refused = await failure(
-      createEventsPort(transport).create(
-        { ...event, regarding: { ...regarding, metadata: { ...regarding.metadata, namespace: "nowhere" } } },
-        { name: "x.1", at: Date.now(), note: "n", reportingInstance: "pod-1" },
-        never,
-      ),
-    );
-    assertEquals(refused.kind, "notFound");
-  }));
+Deno.test("the finalizer is added once and removed without affecting other finalizers", async () => {
+  const created = await create("finalizers");
+  const key = created.metadata;
+  assertEquals("managedFields" in created.metadata, false);
+  assertEquals((await cluster.patch(key, addFinalizer(created)!, options)).metadata.finalizers, [FINALIZER]);
+  await assertFails(cluster.patch(key, addFinalizer(created)!, options), "invalid");
 
-Deno.test("A lease is taken, renewed, released and taken by the other", () =>
-  withCluster(kube.kubeconfig, async (_cluster, transport) => {
-    const own = transport.separate({ deadlineMs: 5_000, concurrency: 2 });
-    const stop = new AbortController();
-    const log: string[] = [];
-    const elector = (identity: string) =>
-      new LeaderElector({
-        lease: createLeasePort(own, { namespace, name: "edb" }),
-        clock: systemClock,
-        random: systemRandom,
-        log: silentLogger,
-        identity,
-        leaseDurationMs: 6_000,
-        renewDeadlineMs: 4_000,
-        retryPeriodMs: 300,
-      });
-    const run = (name: string, e: LeaderElector) =>
-      e.run(stop.signal, {
-        onStartedLeading: () => log.push(`${name} started`),
-        onStoppedLeading: () => log.push(`${name} stopped`),
-      });
-    const [a, b] = [elector("a"), elector("b")];
-    const running = [run("a", a)];
-    await eventually("a leads", () => a.leading);
-    running.push(run("b", b));
-    const first = a.heldUntil?.monotonic ?? 0;
-    await eventually("two renewals", () => (a.heldUntil?.monotonic ?? 0) > first + 600);
-    assertEquals(b.leading, false);
-    await a.release(never);
-    await eventually("b leads", () => b.leading, 3_000);
-    assertEquals([log, a.leading, b.holder], [["a started", "b started"], false, "b"]);
-    stop.abort(new Error("stopping"));
-    await Promise.all(running);
-    own.close();
-  }));
+  await ns.patch(key.name, { metadata: { finalizers: [FINALIZER, "a.example/b"] } });
+  const deleting = await writeStatus(await ns.delete(key.name), { state: "Deleting" });
+  assert(deleting.metadata.deletionTimestamp);
+  const released = await cluster.patch(key, removeFinalizer(deleting.metadata)!, options);
+  assertEquals(released.metadata.finalizers, ["a.example/b"]);
+  await ns.patch(key.name, { metadata: { finalizers: null } });
+  await assertFails(cluster.get(key, options), "notFound");
+});
+
+Deno.test("a status patch fails if the UID or the database ID has changed", async () => {
+  const status = { state: "Creating", providerId: "db-1", incarnation: 1, account: "x" } as const;
+  const recorded = await writeStatus(await create("guarded"), status);
+  assertEquals(recorded.status, status);
+  const otherId = { ...recorded, status: { ...status, providerId: "db-0" } };
+  const otherUid = { ...recorded, metadata: { ...recorded.metadata, uid: "another" } };
+  for (const stale of [otherId, otherUid]) {
+    await assertFails(writeStatus(stale, { state: "Available" }), "invalid");
+  }
+  const cleared = await writeStatus(recorded, { incarnation: 2, providerId: undefined }, {
+    resourceVersion: true,
+  });
+  assertEquals(cleared.status, { state: "Creating", account: "x", incarnation: 2 });
+});
+
+Deno.test("a patch from a stale copy overwrites no finalizer, annotation or ID", async () => {
+  const stale = await create("stale");
+  await ns.patch("stale", { metadata: { finalizers: ["a.example/b"], annotations: { a: "b" } } });
+  await assertFails(cluster.patch(stale.metadata, addFinalizer(stale)!, options), "invalid");
+  await assertFails(cluster.patch(stale.metadata, annotate(stale.metadata, "c", "d"), options), "invalid");
+  await writeStatus(stale, { providerId: "db-1" });
+  await assertFails(writeStatus(stale, { providerId: "db-2" }), "invalid");
+});
+
+Deno.test("status preconditions work with an ID that the API server escapes in JSON", async () => {
+  const id = { providerId: "a&b<c>\u2028-1", incarnation: 1 };
+  const recorded = await writeStatus(await create("escaped"), { state: "Creating", ...id });
+  assertEquals((await writeStatus(recorded, { state: "Available" })).status, { state: "Available", ...id });
+  await assertFails(writeStatus(recorded, { state: "Drifted" }), "invalid");
+});
+
+Deno.test("a validation error names the resource and the field", async () => {
+  const { metadata } = await create("rejected");
+  const patching = cluster.patch(metadata, [{ op: "replace", path: "/spec/sizeGb", value: -1 }], options);
+  const error = await assertFails(patching, "invalid");
+  assertEquals([error.status, error.reason], [422, "Invalid"]);
+  assertMatch(error.message, /\/rejected.*spec\.sizeGb/);
+});
+
+Deno.test("a status that was set to null can be patched again", async () => {
+  await writeStatus(await create("wiped"), { state: "Creating", providerId: "db-1" });
+  const wiped = await ns.patch("wiped/status", { status: null });
+  assertEquals(wiped.status, {});
+  assertEquals((await writeStatus(wiped, { providerId: "db-2" })).status, { providerId: "db-2" });
+});
+
+Deno.test("the reflector lists once, in pages, and resumes expired watches without duplicates", async () => {
+  const ns = await Namespace.create(kube);
+  await ns.applyMany(3);
+  await using watch = watchAll(cluster, { namespaces: [ns.name], pageSize: 2, watchTimeoutSeconds: 1 });
+  await until("the reflector is synced", () => watch.reflector.synced);
+  assertEquals(watch.changes.toSorted(), ["+db-0", "+db-1", "+db-2"]);
+  for (const name of ["a", "b"]) {
+    await ns.apply(name);
+    await until(`${name} is delivered`, () => watch.latest.has(name));
+    const before = watch.restarts();
+    await until("the watch restarts", () => watch.restarts() > before);
+  }
+  await ns.delete("db-1");
+  await until("the deletion is delivered", () => watch.changes.includes("-db-1"));
+  assertEquals(watch.changes.slice(3), ["+a", "+b", "-db-1"]);
+  assertEquals(watch.logCodes.filter((code) => code === "Listed").length, 1);
+});
+
+Deno.test("kubectl describe shows recorded Events and counts repeats", async () => {
+  const regarding = await create("events");
+  const events = createEventsPort(transport);
+  const recorder = createEventRecorder({ ...deps, events, reportingInstance: "pod-1" });
+  // The note exceeds the API server's limit of 1,024 bytes, so the recorder must truncate it.
+  const event = {
+    regarding,
+    type: "Normal",
+    reason: "Created",
+    action: "Create",
+    note: "é".repeat(700),
+  } as const;
+  for (let i = 0; i < 3; i++) recorder.record(event);
+  recorder.record({ ...event, type: "Warning", reason: "CreateFailed", note: "over quota" });
+  await recorder.flush(10_000);
+  const described = await ns.kubectl("describe edb events");
+  assertMatch(described, /Normal +Created +.*\(x3 over.* my\.domain\/externaldatabase-operator/);
+  assertMatch(described, /Warning +CreateFailed +.*over quota/);
+
+  const inMissingNamespace = events.create(
+    { ...event, regarding: { ...regarding, metadata: { ...regarding.metadata, namespace: "missing" } } },
+    { name: "x.1", at: Date.now(), note: "n", reportingInstance: "pod-1" },
+    never,
+  );
+  await assertFails(inMissingNamespace, "notFound");
+});

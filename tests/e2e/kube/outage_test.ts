@@ -1,101 +1,83 @@
-/** Outages of a real API server: killed, frozen, and its CRD removed. @module */
-import { assert, assertEquals } from "@std/assert";
+/** The Kubernetes client during outages of a real API server. */
+import { assertEquals } from "@std/assert";
 import { CRD_NAME } from "../../../src/api/constants.ts";
-import { KubeError } from "../../../src/kube/port.ts";
-import { eventually } from "../../support/eventually.ts";
-import { applyResource, installCrd, whileCrdsGo } from "../support/crd.ts";
+import { INSTALL_CRDS } from "../../../src/kube/reflector/options.ts";
+import { FaultProxy } from "../../support/fault_proxy.ts";
+import { assertFails, connect, never, watchAll } from "./support.ts";
+import { awaitCrdDeletion, installCrd } from "../support/crd.ts";
 import { startKube } from "../support/kube.ts";
+import { Namespace, until } from "../support/namespace.ts";
 import { backgroundPid } from "../support/process.ts";
-import { DeafProxy, never, watchAll, withCluster } from "./support.ts";
+import { inOrder } from "../support/steps.ts";
 
-Deno.test("W2, W6, W9: the reflector gets over an API server that is killed, one that is frozen, and a CRD that goes and comes", async (t) => {
-  const kube = await startKube();
-  try {
+Deno.test("the client recovers from outages", async (t) => {
+  const step = inOrder(t);
+  await using kube = await startKube();
+  await installCrd(kube);
+  const ns = new Namespace(kube, "default");
+  await ns.applyMany(3);
+
+  await using proxy = new FaultProxy(Number(new URL(kube.url).port));
+  const kubeconfig = `${kube.dir}/proxied.kubeconfig`;
+  const config = await Deno.readTextFile(kube.kubeconfig);
+  await Deno.writeTextFile(kubeconfig, config.replace(kube.url, `https://127.0.0.1:${proxy.port}`));
+  using client = await connect(kubeconfig, { deadlineMs: 3_000 });
+  const { cluster } = client;
+  const get = () => cluster.get({ namespace: "default", name: "db-0" }, { signal: never });
+  await using watch = watchAll(cluster, { backoffCapMs: 1_000, watchTimeoutSeconds: 3, idleMarginMs: 500 });
+  const { reflector } = watch;
+  await until("the reflector is synced", () => reflector.synced);
+
+  await step("a connection that dies without a reset is replaced after one timeout", async () => {
+    await get();
+    proxy.hold();
+    await assertFails(get(), "timeout");
+    await get();
+    await ns.apply("after-stall");
+    await until("the new resource is delivered", () => watch.latest.has("after-stall"));
+  });
+
+  await step("the API server freezes with its connections open", async () => {
+    const pid = (await backgroundPid(kube.dir, "kube-apiserver"))!;
+    Deno.kill(pid, "SIGSTOP");
+    try {
+      await assertFails(get(), "timeout");
+      await until("the reflector reports the outage", () => reflector.reason !== undefined, 15_000);
+    } finally {
+      Deno.kill(pid, "SIGCONT");
+    }
+    await ns.apply("after-freeze");
+    await until("the new resource is delivered", () => watch.latest.has("after-freeze"), 15_000);
+    await get();
+  });
+
+  await step("after the API server and etcd restart, only changed resources are delivered", async () => {
+    const before = watch.changes.length;
+    await kube.killApiServer();
+    await kube.killEtcd("SIGTERM");
+    await until("the reflector reports the outage", () => reflector.reason !== undefined);
+    await assertFails(get(), "network");
+    await kube.startEtcd();
+    await kube.startApiServer();
+    await ns.apply("db-1", { sizeGb: 30 });
+    await until("the change is delivered", () => watch.latest.get("db-1")?.spec.sizeGb === 30);
+    assertEquals(watch.changes.slice(before), ["+db-1"]);
+    await until("the reflector has recovered", () => reflector.reason === undefined);
+  });
+
+  await step("the CRD is deleted and installed again", async () => {
+    assertEquals([reflector.size, await cluster.crdState({ signal: never })], [5, "established"]);
+    const syncs = watch.synced();
+    await awaitCrdDeletion(kube, ns.kubectl(`delete crd ${CRD_NAME}`));
+    await until(
+      "the reflector reports the CRD",
+      () => reflector.reason?.includes(INSTALL_CRDS) === true,
+      15_000,
+    );
+    assertEquals([reflector.synced, await cluster.crdState({ signal: never })], [false, "missing"]);
     await installCrd(kube);
-    for (const name of ["a", "b", "c"]) await applyResource(kube, "default", name);
-    await withCluster(kube.kubeconfig, async (cluster) => {
-      const key = { namespace: "default", name: "a" };
-      const r = watchAll(cluster, { backoffCapMs: 2_000, watchTimeoutSeconds: 8, idleMarginMs: 500 });
-      await eventually("the list", () => r.reflector.synced);
-
-      await t.step("W6: killed and started again with a change", async () => {
-        await kube.killApiServer();
-        await eventually("the reason", () => r.reflector.reason !== undefined);
-        const error = await cluster.get(key, { signal: never }).catch((error) => error);
-        assert(error instanceof KubeError && error.kind === "network", String(error));
-        await kube.startApiServer();
-        const told = r.told.length;
-        await applyResource(kube, "default", "b", { engine: "postgres", version: "14.2", sizeGb: 30 });
-        await eventually("the change", () => r.newest.get("b")?.spec.sizeGb === 30);
-        assertEquals(r.told.slice(told), ["+b"], "what did not change is not told");
-        await eventually("contact", () => r.reflector.reason === undefined);
-      });
-
-      await t.step("W2: frozen, its connection still open", async () => {
-        const pid = await backgroundPid(kube.dir, "kube-apiserver");
-        assert(pid);
-        Deno.kill(pid, "SIGSTOP");
-        try {
-          const error = await cluster.get(key, { signal: never }).catch((error) => error);
-          assert(error instanceof KubeError && error.kind === "timeout", String(error));
-          await eventually("silence is noticed", () => r.reflector.reason !== undefined, 15_000);
-        } finally {
-          Deno.kill(pid, "SIGCONT");
-        }
-        await applyResource(kube, "default", "d");
-        await eventually("the object created after it", () => r.newest.has("d"), 15_000);
-        assertEquals((await cluster.get(key, { signal: never })).metadata.name, "a");
-      });
-
-      await t.step("W2: a connection that died without a reset is given up after one deadline", async () => {
-        const proxy = new DeafProxy(Number(new URL(kube.url).port));
-        const file = `${kube.dir}/proxied.kubeconfig`;
-        await Deno.writeTextFile(
-          file,
-          (await Deno.readTextFile(kube.kubeconfig)).replace(kube.url, proxy.url),
-        );
-        try {
-          await withCluster(file, async (proxied) => {
-            const follower = watchAll(proxied, {
-              backoffCapMs: 500,
-              watchTimeoutSeconds: 3,
-              idleMarginMs: 200,
-            });
-            await eventually("the list", () => follower.reflector.synced);
-            proxy.deafen();
-            await applyResource(kube, "default", "e");
-            const error = await proxied.get(key, { signal: never }).catch((error) => error);
-            assert(error instanceof KubeError && error.kind === "timeout", String(error));
-            assertEquals((await proxied.get(key, { signal: never })).metadata.name, "a");
-            await eventually("the object created meanwhile", () => follower.newest.has("e"));
-            await follower.stop();
-          }, { deadlineMs: 1_500 });
-        } finally {
-          await proxy.close();
-        }
-        await kube.kubectl("delete", "externaldatabase", "e");
-        await eventually("the deletion", () => r.told.at(-1) === "-e");
-      });
-
-      await t.step("W9: the CRD is deleted and created again", async () => {
-        const ids = r.reflector.size;
-        assertEquals(ids, 4);
-        assertEquals(await cluster.crdState({ signal: never }), "established");
-        await whileCrdsGo(kube, kube.kubectl("delete", "crd", CRD_NAME));
-        await eventually(
-          "not installed",
-          () => r.reflector.reason === `the CRD ${CRD_NAME} is not installed`,
-          15_000,
-        );
-        assertEquals([r.reflector.synced, await cluster.crdState({ signal: never })], [false, "missing"]);
-        await installCrd(kube);
-        await applyResource(kube, "default", "a");
-        await eventually("synced again", () => r.reflector.synced && r.reflector.size === 1, 15_000);
-        assertEquals(r.synced(), 2);
-      });
-      await r.stop();
-    }, { deadlineMs: 3_000 });
-  } finally {
-    await kube.stop();
-  }
+    await ns.apply("db-0");
+    await until("the reflector is synced", () => reflector.synced && reflector.size === 1, 15_000);
+    assertEquals(watch.synced(), syncs + 1);
+  });
 });

@@ -5,53 +5,33 @@
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { serveCloud } from "../../../src/providers/simulated/server.ts";
-import { eventually } from "../../support/eventually.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
-import { applyAll, renderRbac } from "../support/helm.ts";
+import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
-import { conditionOf, fastCloud, manifest, messageOf, read } from "../support/operator.ts";
+import { classManifest, Namespace } from "../support/namespace.ts";
+import { conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
+import { concurrently } from "../support/steps.ts";
+import { serve } from "./support.ts";
 
 type Fields = Record<string, unknown>;
 
-/** Runs kubectl and throws if it fails. */
-async function kubectl(kube: Kube, command: string, input: unknown = {}, kubeconfig = kube.kubeconfig) {
-  const stdin = command.includes("-f -") ? { stdin: JSON.stringify(input) } : {};
-  const output = await kube.kubectlWith({ ...stdin, kubeconfig }, ...command.split(" "));
-  assertEquals(output.code, 0, output.stderr);
-  return output.stdout;
-}
-
 /** Creates a namespace and a user who can edit its ExternalDatabases. */
 async function createTenant(kube: Kube, ns: string) {
-  await kubectl(kube, `create namespace ${ns}`);
-  await kubectl(kube, `-n ${ns} create serviceaccount tenant`);
+  const admin = new Namespace(kube, ns);
+  await admin.kubectl(`create namespace ${ns}`);
+  await admin.kubectl("create serviceaccount tenant");
   for (const role of ["externaldatabase-view", "externaldatabase-edit"]) {
-    await kubectl(
-      kube,
-      `-n ${ns} create rolebinding ${role} --clusterrole=${role} --serviceaccount=${ns}:tenant`,
-    );
+    await admin.kubectl(`create rolebinding ${role} --clusterrole=${role} --serviceaccount=${ns}:tenant`);
   }
   const kubeconfig = await accountKubeconfig(kube, ns, "tenant");
-  const run = (command: string, input?: unknown) => kubectl(kube, `-n ${ns} ${command}`, input, kubeconfig);
-  const reaches = async (name: string, synced: string): Promise<ExternalDatabase> => {
-    let object: ExternalDatabase | undefined;
-    await eventually(`${ns}/${name} is ${synced}`, async () => {
-      object = await read(kube, ns, name);
-      return object?.status?.observedGeneration === object?.metadata.generation &&
-        conditionOf(object, "Synced").startsWith(synced);
-    }, 30_000).catch((cause) => {
-      throw new Error(`${ns}/${name} is ${conditionOf(object, "Synced")}: ${messageOf(object, "Synced")}`, {
-        cause,
-      });
-    });
-    return object!;
-  };
+  const run = (command: string, input?: unknown) =>
+    succeeds(kube.kubectlWith({ kubeconfig, stdin: JSON.stringify(input) }, "-n", ns, ...command.split(" ")));
+  const reaches = (name: string, synced: string) => admin.reaches(name, "Synced", synced);
   return {
     ns,
+    admin,
     reaches,
     /** Runs `kubectl apply --force` and waits for a Synced condition that starts with `synced`. */
     async apply(name: string, spec: Fields, synced = "True/Available", metadata: Fields = {}) {
@@ -62,25 +42,26 @@ async function createTenant(kube: Kube, ns: string) {
   };
 }
 
-Deno.test("tenants", async (t) => {
+Deno.test("tenant isolation", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const kube = stack.adopt(await startKube(), (kube) => kube.stop());
+  const kube = stack.use(await startKube());
   await installCrd(kube);
   await applyAll(kube, await renderRbac("--show-only=templates/access.yaml"));
-  const [flags, cloud, production] = [
+  const [defaultCloud, cloud, production] = [
     fastCloud(),
     fastCloud({ account: "standard" }),
     fastCloud({ account: "production" }),
   ];
-  const serve = (served: typeof cloud) => stack.adopt(serveCloud(served), (server) => server.close()).url;
-  const urls = { standard: serve(cloud), production: serve(production) };
+  const urls = { standard: stack.use(serve(cloud)).url, production: stack.use(serve(production)).url };
   const applyClass = (name: keyof typeof urls, spec: Fields = {}) =>
-    kubectl(kube, "apply -f -", {
-      apiVersion: "crd.my.domain/v1",
-      kind: "ExternalDatabaseClass",
-      metadata: { name, annotations: { "db.my.domain/is-default-class": String(name === "standard") } },
-      spec: { provider: "http", parameters: { url: urls[name] }, allowed: { sizeGb: { max: 100 } }, ...spec },
-    });
+    applyAll(kube, [
+      classManifest(name, {
+        provider: "http",
+        parameters: { url: urls[name] },
+        allowed: { sizeGb: { max: 100 } },
+        ...spec,
+      }, { "db.my.domain/is-default-class": String(name === "standard") }),
+    ]);
   const grant = (...adoption: Fields[]) => applyClass("standard", { adoption });
   await applyClass("standard");
   await applyClass("production", {
@@ -89,7 +70,7 @@ Deno.test("tenants", async (t) => {
       deletionPolicies: ["Retain"],
     },
   });
-  stack.adopt(startOperator(kube, { cloudUrl: serve(flags) }), (child) => child.end());
+  stack.use(startOperator(kube, { cloudUrl: stack.use(serve(defaultCloud)).url }));
   const [a, b] = await Promise.all([createTenant(kube, "team-a"), createTenant(kube, "team-b")]);
 
   async function retained(tenant: typeof a, name: string): Promise<string> {
@@ -118,10 +99,7 @@ Deno.test("tenants", async (t) => {
             undefined,
           ]);
           await tenant.delete(name);
-          const events = await kube.fetch(
-            `/api/v1/namespaces/${tenant.ns}/events?fieldSelector=involvedObject.name=${name}`,
-          );
-          const shown = JSON.stringify(status) + await events.text();
+          const shown = JSON.stringify([status, await tenant.admin.events(name)]);
           assertEquals(hidden.filter((text) => text && text !== tenant.ns && shown.includes(text)), []);
         },
       ),
@@ -175,64 +153,64 @@ Deno.test("tenants", async (t) => {
     await assertRefused(b, id);
   });
 
-  await t.step("repointing to another namespace's database changes nothing", async () => {
-    const providerId = await retained(a, "archive");
-    const own = (await b.apply("shop", {})).status!.providerId!;
-    const before = structuredClone([cloud.get(own), cloud.get(providerId)]);
-    assertEquals((await b.apply("shop", { providerId }, "False/Conflict")).status?.providerId, own);
-    assertEquals([cloud.get(own), cloud.get(providerId)], before);
-  });
+  // The remaining cases do not change the grants, so they can overlap.
+  await concurrently(t, {
+    "repointing to another namespace's database changes nothing": async () => {
+      const providerId = await retained(a, "archive");
+      const own = (await b.apply("shop", {})).status!.providerId!;
+      const before = structuredClone([cloud.get(own), cloud.get(providerId)]);
+      assertEquals((await b.apply("shop", { providerId }, "False/Conflict")).status?.providerId, own);
+      assertEquals([cloud.get(own), cloud.get(providerId)], before);
+    },
 
-  await t.step("a recreated namespace does not inherit retained databases", async () => {
-    const id = await retained(await createTenant(kube, "reused"), "customers");
-    await kubectl(kube, "delete namespace reused --timeout=90s");
-    const successor = await createTenant(kube, "reused");
-    await assertRefused(successor, id);
-    await successor.apply("customers", { ifExists: "Adopt" }, "False/Conflict");
-  });
+    "a recreated namespace does not inherit retained databases": async () => {
+      const id = await retained(await createTenant(kube, "reused"), "customers");
+      await a.admin.kubectl("delete namespace reused --timeout=90s");
+      const successor = await createTenant(kube, "reused");
+      await assertRefused(successor, id);
+      await successor.apply("customers", { ifExists: "Adopt" }, "False/Conflict");
+    },
 
-  await t.step("no field, annotation or finalizer bypasses the limits of a class", async () => {
-    const finalizers = ["db.my.domain/finalizer"];
-    const pinned = (name: string) => ({ annotations: { "db.my.domain/class": name } });
-    const cases: [Fields, Fields][] = [
-      [{ className: "production" }, {}],
-      [{ className: "" }, {}],
-      [{}, pinned("production")],
-      [{}, { finalizers, ...pinned("production") }],
-      [{}, { finalizers, ...pinned("") }],
-      [{}, { finalizers }],
-      [{ className: "" }, { finalizers }],
-    ];
-    await Promise.all(cases.map(async ([spec, metadata], i) => {
-      await b.apply(
-        `bypass-${i}`,
-        { sizeGb: 500, deletionPolicy: "Retain", ...spec },
-        "False/NotAllowed",
-        metadata,
+    "no field, annotation or finalizer bypasses the limits of a class": async () => {
+      const finalizers = ["db.my.domain/finalizer"];
+      const pinned = (name: string) => ({ annotations: { "db.my.domain/class": name } });
+      const cases: [Fields, Fields][] = [
+        [{ className: "production" }, {}],
+        [{ className: "" }, {}],
+        [{}, pinned("production")],
+        [{}, { finalizers, ...pinned("production") }],
+        [{}, { finalizers, ...pinned("") }],
+        [{}, { finalizers }],
+        [{ className: "" }, { finalizers }],
+      ];
+      await Promise.all(cases.map(async ([spec, metadata], i) => {
+        await b.apply(
+          `bypass-${i}`,
+          { sizeGb: 500, deletionPolicy: "Retain", ...spec },
+          "False/NotAllowed",
+          metadata,
+        );
+        await b.delete(`bypass-${i}`);
+      }));
+      assertEquals(
+        [defaultCloud, cloud, production].flatMap((c) => c.databases()).filter((d) => d.sizeGb === 500),
+        [],
       );
-      await b.delete(`bypass-${i}`);
-    }));
-    assertEquals(
-      [flags, cloud, production].flatMap((c) => c.databases()).filter((d) => d.sizeGb === 500),
-      [],
-    );
-  });
+    },
 
-  await t.step("a class enforces its deletion policies on creation and on deletion", async () => {
-    const spec = (deletionPolicy: string) => ({ className: "production", deletionPolicy });
-    await a.apply("books", spec("Delete"), "False/NotAllowed");
-    const id = (await a.apply("books", spec("Retain"))).status!.providerId!;
-    await a.apply("books", spec("Delete"), "False/NotAllowed");
-    await kubectl(kube, "-n team-a delete edb books --wait=false");
-    await a.reaches("books", "False/NotAllowed");
-    await kubectl(kube, '-n team-a patch edb books --type=merge -p {"spec":{"deletionPolicy":"Retain"}}');
-    await eventually("the resource is gone", async () => await read(kube, "team-a", "books") === undefined);
-    assertEquals(production.get(id)?.state, "Available");
-  });
+    "a class enforces its deletion policies on creation and on deletion": async () => {
+      const spec = (deletionPolicy: string) => ({ className: "production", deletionPolicy });
+      await a.apply("books", spec("Delete"), "False/NotAllowed");
+      const id = (await a.apply("books", spec("Retain"))).status!.providerId!;
+      await a.apply("books", spec("Delete"), "False/NotAllowed");
+      await a.admin.delete("books");
+      await a.reaches("books", "False/NotAllowed");
+      await a.admin.patch("books", { spec: { deletionPolicy: "Retain" } });
+      await a.admin.gone("books");
+      assertEquals(production.get(id)?.state, "Available");
+    },
 
-  await t.step(
-    "kubectl apply --force keeps the database when the size, engine or class changes",
-    async () => {
+    "kubectl apply --force keeps the database when the size, engine or class changes": async () => {
       const { metadata, status } = await a.apply("forced", {});
       await a.apply("forced", { sizeGb: 50 });
       const edits: [Fields, string][] = [[{ sizeGb: 20 }, "True"], [{ engine: "mysql" }, "False"], [{
@@ -246,14 +224,14 @@ Deno.test("tenants", async (t) => {
         );
       }
     },
-  );
 
-  await t.step("reapplying a retained resource reports its database and creates none", async () => {
-    const id = await retained(a, "again");
-    const object = await a.apply("again", {}, "False/DatabaseExists");
-    assert(conditionOf(object, "Ready").startsWith("False"));
-    assertStringIncludes(messageOf(object, "Ready"), id);
-    assertEquals((await a.apply("again", { ifExists: "Adopt" })).status?.providerId, id);
-    assertEquals(cloud.databases().filter((d) => d.name === "again").length, 1);
+    "reapplying a retained resource reports its database and creates none": async () => {
+      const id = await retained(a, "again");
+      const object = await a.apply("again", {}, "False/DatabaseExists");
+      assert(conditionOf(object, "Ready").startsWith("False"));
+      assertStringIncludes(messageOf(object, "Ready"), id);
+      assertEquals((await a.apply("again", { ifExists: "Adopt" })).status?.providerId, id);
+      assertEquals(cloud.databases().filter((d) => d.name === "again").length, 1);
+    },
   });
 });

@@ -7,9 +7,10 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { concurrently, RESOURCES, TestCluster } from "../providers/cluster.ts";
+import { RESOURCES, TestCluster } from "../providers/cluster.ts";
+import { concurrently } from "../support/steps.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
-import { must } from "../support/process.ts";
+import { runOrThrow } from "../support/process.ts";
 import { leftovers, logsIn, MAJORS, newServer, OPERATOR, sql } from "./support.ts";
 
 /** Kills the operator during a create, a password rotation and a delete. The long run covers every statement. */
@@ -124,7 +125,7 @@ async function copyServer(from: PostgresServer, to: PostgresServer): Promise<voi
     directories.push(String((await sql(server, "SHOW data_directory"))[0]!["data_directory"]));
     await server.halt();
   }
-  await must("sh", ["-c", 'rm -r "$1" && cp -a "$0" "$1"', ...directories]);
+  await runOrThrow("sh", ["-c", 'rm -r "$1" && cp -a "$0" "$1"', ...directories]);
   await from.start();
   await to.start();
 }

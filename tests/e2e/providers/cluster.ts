@@ -254,12 +254,3 @@ export class TestCluster {
     });
   }
 }
-
-/** Runs independent scenarios as concurrent steps, so that they wait for the same polls. */
-export async function concurrently(
-  t: Deno.TestContext,
-  scenarios: Record<string, (t: Deno.TestContext) => Promise<void>>,
-): Promise<void> {
-  const options = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
-  await Promise.all(Object.entries(scenarios).map(([name, fn]) => t.step({ name, fn, ...options })));
-}

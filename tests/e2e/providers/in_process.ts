@@ -48,11 +48,12 @@ export class InProcessCluster extends TestCluster {
   /** The mutations that the operator sent. */
   changes: string[] = [];
   /** The provider that receives the operator's calls. */
-  account: DatabaseProvider;
+  #account: DatabaseProvider;
+  #refreshAccount = () => {};
 
   private constructor(served: ServedApi, readonly backend: Backend) {
     super(served);
-    this.account = backend.provider;
+    this.#account = backend.provider;
     this.version = backend.version;
   }
 
@@ -76,6 +77,7 @@ export class InProcessCluster extends TestCluster {
       callTimeoutMs: 20_000,
       missingGraceMs: 1_000,
     });
+    cluster.#refreshAccount = () => operator.flagAccount.identity.requestRefresh();
     const abort = new AbortController();
     const running = operator.run(abort.signal);
     cleanup.defer(async () => {
@@ -87,16 +89,22 @@ export class InProcessCluster extends TestCluster {
     await scenario(cluster);
   }
 
+  /** Simulates new credentials, without waiting a minute for the operator's next account check. */
+  switchAccount(provider: DatabaseProvider): void {
+    this.#account = provider;
+    this.#refreshAccount();
+  }
+
   #recordingProvider(): DatabaseProvider {
     const record = (change: string) => {
       this.changes.push(change);
-      return this.account;
+      return this.#account;
     };
     return {
-      name: this.account.name,
-      info: (call) => this.account.info(call),
-      get: (id, call) => this.account.get(id, call),
-      list: (call) => this.account.list(call),
+      name: this.#account.name,
+      info: (call) => this.#account.info(call),
+      get: (id, call) => this.#account.get(id, call),
+      list: (call) => this.#account.list(call),
       create: (request, call) => record("create").create(request, call),
       modify: (id, request, call) =>
         record(`modify ${Object.keys(request).sort()}`).modify(id, request, call),

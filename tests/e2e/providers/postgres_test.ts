@@ -4,7 +4,7 @@ import { systemClock } from "../../../src/util/clock.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { leftovers, newServer, OPERATOR, providerOn, sharedServer, sql } from "../postgres/support.ts";
 import { olderBuild } from "../support/postgres.ts";
-import { must } from "../support/process.ts";
+import { runOrThrow } from "../support/process.ts";
 import { logsInBy } from "./logins.ts";
 import type { Backend } from "./in_process.ts";
 import { runScenarios } from "./suite.ts";
@@ -30,7 +30,7 @@ async function setUp(): Promise<Backend> {
   /** Runs a shell script while the server is stopped. `$0` is the data folder. */
   const whileDown = async (script: string) => {
     await server.halt();
-    await must("sh", ["-c", `set -e; ${script}`, data]);
+    await runOrThrow("sh", ["-c", `set -e; ${script}`, data]);
     await server.start();
   };
   return {

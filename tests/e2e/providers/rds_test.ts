@@ -3,7 +3,7 @@ import type { Database } from "../../../src/providers/provider.ts";
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
 import { emptyRds, providerAt } from "../rds/support.ts";
 import type { RdsInstance, RdsServer } from "../support/rds.ts";
-import { concurrently } from "./cluster.ts";
+import { concurrently } from "../support/steps.ts";
 import { type Backend, InProcessCluster } from "./in_process.ts";
 import { runScenarios } from "./suite.ts";
 

@@ -6,7 +6,8 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { CALL } from "../../support/provider_calls.ts";
-import { concurrently, RESOURCES, SECRETS } from "./cluster.ts";
+import { RESOURCES, SECRETS } from "./cluster.ts";
+import { concurrently } from "../support/steps.ts";
 import { type Backend, InProcessCluster } from "./in_process.ts";
 
 /** Runs scenarios concurrently, each on its own backend. */
@@ -123,13 +124,13 @@ const SCENARIOS = {
     await cluster.apply("orders");
     const { status } = await cluster.available("orders");
     cluster.changes = [];
-    cluster.account = cluster.backend.other;
+    cluster.switchAccount(cluster.backend.other);
     await cluster.syncReason("orders", "Conflict");
     await cluster.delete("orders", { wait: false });
     await cluster.assertIdle();
     assert(await cluster.get("orders") !== undefined);
     assertEquals([(await cluster.databases()).length, cluster.changes.length], [1, 0]);
-    cluster.account = cluster.backend.provider;
+    cluster.switchAccount(cluster.backend.provider);
     await cluster.gone("orders");
     assertEquals(await cluster.databases(), []);
     assertNotEquals(status?.account, undefined);

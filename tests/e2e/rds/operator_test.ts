@@ -8,7 +8,8 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, createRequest, waitFor } from "../../support/provider_calls.ts";
-import { concurrently, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { concurrently } from "../support/steps.ts";
 import type { RdsServer } from "../support/rds.ts";
 import { emptyRds, KEYS, providerAt, REGION } from "./support.ts";
 

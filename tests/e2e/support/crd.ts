@@ -1,8 +1,4 @@
-/**
- * The operator's CRD on a real cluster, and resources for tests.
- *
- * @module
- */
+/** Installs and deletes the CRDs in a test cluster. */
 import {
   API_VERSION,
   CLASS_CRD_NAME,
@@ -12,7 +8,7 @@ import {
   PLURAL,
   VERSION,
 } from "../../../src/api/constants.ts";
-import { pause } from "../../soak/pause.ts";
+import { delay } from "@std/async";
 import type { Kube } from "./kube.ts";
 import type { Output } from "./process.ts";
 
@@ -20,7 +16,7 @@ const CRD_FILES = [CRD_NAME, CLASS_CRD_NAME].map((name) =>
   new URL(`../../../crds/${name}.yaml`, import.meta.url).pathname
 );
 
-/** Applies the CRDs with strict validation and waits until they are served. May be called again. */
+/** Applies the CRDs with strict validation and waits until they are served. Safe to call again. */
 export async function installCrd(kube: Kube): Promise<void> {
   for (
     const args of [
@@ -33,7 +29,7 @@ export async function installCrd(kube: Kube): Promise<void> {
   }
 }
 
-/** Installs the CRD as a first, careless version might have been: it takes any spec. */
+/** Installs a CRD that accepts any spec, to simulate an older schema. */
 export async function installLooseCrd(kube: Kube): Promise<void> {
   const crd = {
     apiVersion: "apiextensions.k8s.io/v1",
@@ -60,75 +56,41 @@ export async function installLooseCrd(kube: Kube): Promise<void> {
   await kube.kubectl("wait", "--for=condition=Established", `crd/${CRD_NAME}`, "--timeout=30s");
 }
 
-/** Between two reminders, in milliseconds: longer than the 5 s after which the API server looks for resources again. */
-const REMIND_MS = 12_000;
+/** Longer than the API server's 5-second interval for checking whether a deleted CRD still has resources. */
+const TOUCH_INTERVAL_MS = 12_000;
 
 /**
- * Awaits work that deletes CRDs, and meanwhile reminds the API server of those that are to go. Its finalizer drops a CRD
- * whose status write met a conflict, and looks again only at another change or after five minutes
- * (apiextensions-apiserver, crd_finalizer.go).
+ * Waits for `work` while periodically annotating terminating CRDs. After a write conflict, the API server
+ * resumes a CRD deletion only on the next change or after five minutes (see crd_finalizer.go in
+ * Kubernetes).
  */
-export async function whileCrdsGo<T>(kube: Kube, work: Promise<T>): Promise<T> {
-  const over = new AbortController();
-  const remind = async () => {
+export async function awaitCrdDeletion<T>(kube: Kube, work: Promise<T>): Promise<T> {
+  const finished = new AbortController();
+  const touch = async () => {
     for (let round = 1;; round++) {
-      await pause(REMIND_MS, over.signal);
-      if (over.signal.aborted) return;
-      const going = "-o=jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}";
-      for (const name of (await kube.kubectl("get", "crd", going)).stdout.match(/\S+/g) ?? []) {
-        await kube.kubectl("annotate", "crd", name, `reminded=${round}`, "--overwrite"); // it may be gone by now
+      await delay(TOUCH_INTERVAL_MS, { signal: finished.signal }).catch(() => {});
+      if (finished.signal.aborted) return;
+      const terminating = "-o=jsonpath={.items[?(@.metadata.deletionTimestamp)].metadata.name}";
+      for (const name of (await kube.kubectl("get", "crd", terminating)).stdout.match(/\S+/g) ?? []) {
+        await kube.kubectl("annotate", "crd", name, `touched=${round}`, "--overwrite");
       }
     }
   };
-  const [result] = await Promise.all([work.finally(() => over.abort()), remind()]);
+  const [result] = await Promise.all([work.finally(() => finished.abort()), touch()]);
   return result;
 }
 
-/** The original design's example, whose three fields are a whole spec. */
-export const SEED_SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 } as const;
+/** A spec with only the required fields. */
+export const MINIMAL_SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 } as const;
 
-/** A manifest, as JSON. */
-export function manifest(
-  name: string,
-  spec: unknown = SEED_SPEC,
-  more: Record<string, unknown> = {},
-): string {
-  return JSON.stringify({ apiVersion: API_VERSION, kind: KIND, metadata: { name, ...more }, spec });
-}
-
-/** `kubectl apply` with strict validation of one resource. */
+/** Runs `kubectl apply` for one resource with strict validation. */
 export function applyResource(
   kube: Kube,
   namespace: string,
   name: string,
-  spec: unknown = SEED_SPEC,
+  spec: unknown = MINIMAL_SPEC,
 ): Promise<Output> {
   const args = ["apply", "--validate=strict", "-n", namespace, "-f", "-"];
-  return kube.kubectlWith({ stdin: manifest(name, spec) }, ...args);
-}
-
-/** An answer of the API server. */
-export interface Answer {
-  readonly status: number;
-  // deno-lint-ignore no-explicit-any
-  readonly body: any;
-}
-
-/** One request for a resource: `patch` is a merge patch, or a JSON patch where it is a list. */
-export async function requestResource(
-  kube: Kube,
-  namespace: string,
-  name: string,
-  options: { readonly patch?: unknown; readonly subresource?: "status"; readonly method?: string } = {},
-): Promise<Answer> {
-  const { patch, subresource } = options;
-  const path = `/apis/${GROUP}/${VERSION}/namespaces/${namespace}/${PLURAL}/${name}`;
-  const kind = Array.isArray(patch) ? "json-patch" : "merge-patch";
-  const answer = await kube.fetch(subresource === undefined ? path : `${path}/${subresource}`, {
-    method: options.method ?? (patch === undefined ? "GET" : "PATCH"),
-    ...(patch === undefined
-      ? {}
-      : { headers: { "content-type": `application/${kind}+json` }, body: JSON.stringify(patch) }),
-  });
-  return { status: answer.status, body: await answer.json() };
+  const stdin = JSON.stringify({ apiVersion: API_VERSION, kind: KIND, metadata: { name }, spec });
+  return kube.kubectlWith({ stdin }, ...args);
 }

@@ -1,26 +1,19 @@
 /**
- * A real Kubernetes API on loopback: etcd, kube-apiserver and the garbage-collector, namespace and service-account
- * controllers, for tests that must see what a real API server does.
- *
- * The binaries come from `KUBEBUILDER_ASSETS` or the PATH. A missing tool throws; it never
- * skips a test. Everything is ended by pid and removed at {@linkcode Kube.stop}, or when the test process is gone.
- *
- * @module
+ * Runs a real Kubernetes control plane on loopback: etcd, kube-apiserver, and the controllers for garbage
+ * collection, namespaces and ServiceAccounts. A missing binary fails the test instead of skipping it.
  */
+import { delay } from "@std/async";
 import { resolve } from "node:path";
 import { eventually } from "../../support/eventually.ts";
 import { makeCertificates } from "./certificates.ts";
-import { endBackground, freePorts, guard, type Output, run, startBackground } from "./process.ts";
+import { cleanUpOnExit, freePorts, type Output, run, startBackground, stopBackground } from "./process.ts";
 
-/** How a cluster is started. */
 export interface KubeOptions {
-  /** The API server's `--feature-gates`, such as `ShardedListAndWatch=true`. */
-  readonly featureGates?: string;
   /** More flags for the API server, such as `--audit-log-path=…`. */
   readonly apiServerArgs?: readonly string[];
 }
 
-/** All that is needed to find a running cluster again from another test file of the same process. */
+/** Saved to disk so that other test files of the same process can attach to the cluster. */
 interface KubeState {
   readonly dir: string;
   readonly ports: { readonly api: number; readonly etcd: number; readonly etcdPeer: number };
@@ -28,10 +21,11 @@ interface KubeState {
   readonly apiServerArgs: readonly string[];
 }
 
-/** How long a server may take to become ready, in milliseconds. */
-const READY_MS = 120_000;
-/** How long kubectl may take, in milliseconds: longer than any `--timeout` that it is given, so that it says why. */
-const KUBECTL_MS = 200_000;
+const STARTUP_TIMEOUT_MS = 120_000;
+/** Longer than any `--timeout` passed to kubectl, so that kubectl reports its own error. */
+const KUBECTL_TIMEOUT_MS = 200_000;
+/** Less frequent garbage collection reduces the CPU time of the Go programs, especially at startup. */
+const GO_ENV = { GOGC: "400" };
 
 /** Returns the path of a program in `KUBEBUILDER_ASSETS` or on the PATH. Throws if it is not installed. */
 export async function findBinary(name: string): Promise<string> {
@@ -60,27 +54,26 @@ export class Kube {
     this.#state = state;
   }
 
-  /** Directory of its data, certificates and logs (`kube-apiserver.log`, …). */
+  /** The directory that holds the cluster's data, certificates and logs. */
   get dir(): string {
     return this.#state.dir;
   }
-  /** Base URL of the API server. It stays the same when the server is started again. */
+  /** The URL of the API server, which does not change on restart. */
   get url(): string {
     return `https://127.0.0.1:${this.#state.ports.api}`;
   }
-  /** Path of an admin's kubeconfig. */
+  /** The path of the administrator's kubeconfig. */
   get kubeconfig(): string {
     return `${this.dir}/kubeconfig`;
   }
-  /** Path of the kubectl binary. */
   get kubectlBin(): string {
     return this.#bin("kubectl");
   }
-  /** The CA's certificate, PEM. */
+  /** The CA certificate in PEM format. */
   get ca(): string {
     return Deno.readTextFileSync(`${this.dir}/ca.crt`);
   }
-  /** The admin's client certificate and key, PEM. */
+  /** The administrator's client certificate and key in PEM format. */
   get admin(): { readonly cert: string; readonly key: string } {
     return {
       cert: Deno.readTextFileSync(`${this.dir}/admin.crt`),
@@ -88,7 +81,7 @@ export class Kube {
     };
   }
 
-  /** Starts a cluster in an empty directory that a {@linkcode guard} watches. Callers use {@linkcode startKube}. */
+  /** Starts a cluster in `dir`. Tests use {@linkcode startKube} or {@linkcode sharedKube}. */
   static async start(dir: string, options: KubeOptions = {}): Promise<Kube> {
     const bin = await kubeBinaries();
     const [api, etcd, etcdPeer] = freePorts(3) as [number, number, number];
@@ -96,10 +89,7 @@ export class Kube {
       dir,
       bin,
       ports: { api, etcd, etcdPeer },
-      apiServerArgs: [
-        ...(options.featureGates === undefined ? [] : [`--feature-gates=${options.featureGates}`]),
-        ...(options.apiServerArgs ?? []),
-      ],
+      apiServerArgs: options.apiServerArgs ?? [],
     });
     try {
       await makeCertificates(dir);
@@ -115,29 +105,29 @@ export class Kube {
     return kube;
   }
 
-  /** Finds a cluster that this test process has started, by its directory. */
+  /** Attaches to a cluster that is already running in `dir`. */
   static attach(dir: string): Kube {
     return new Kube(JSON.parse(Deno.readTextFileSync(`${dir}/state.json`)));
   }
 
-  /** Runs kubectl as the admin. A failure is in `code` and `stderr`. */
+  /** Runs kubectl as the administrator. Does not throw if kubectl fails. */
   kubectl(...args: string[]): Promise<Output> {
     return this.kubectlWith({}, ...args);
   }
 
-  /** As {@linkcode kubectl}, with a manifest on standard input (`apply -f -`) or another kubeconfig. */
+  /** Runs kubectl with standard input or another kubeconfig. */
   kubectlWith(
     options: { readonly stdin?: string; readonly kubeconfig?: string; readonly timeoutMs?: number },
     ...args: string[]
   ): Promise<Output> {
     return run(this.kubectlBin, args, {
       ...(options.stdin === undefined ? {} : { stdin: options.stdin }),
-      timeoutMs: options.timeoutMs ?? KUBECTL_MS,
-      env: { KUBECONFIG: options.kubeconfig ?? this.kubeconfig, HOME: this.dir },
+      timeoutMs: options.timeoutMs ?? KUBECTL_TIMEOUT_MS,
+      env: { ...GO_ENV, KUBECONFIG: options.kubeconfig ?? this.kubeconfig, HOME: this.dir },
     });
   }
 
-  /** One request as the admin: a path such as `/api/v1/namespaces`, with fetch's own init. Not for watches. */
+  /** Sends a request as the administrator. The default timeout makes it unsuitable for watches. */
   fetch(path: string, init: RequestInit = {}): Promise<Response> {
     this.#http ??= Deno.createHttpClient({ caCerts: [this.ca], ...this.admin });
     return fetch(`${this.url}${path}`, {
@@ -147,18 +137,19 @@ export class Kube {
     } as RequestInit);
   }
 
-  /** Ends the API server and waits until it is gone. */
+  /** Kills the API server and waits for it to exit. */
   async killApiServer(signal: Deno.Signal = "SIGKILL"): Promise<void> {
-    await endBackground(this.dir, "kube-apiserver", signal);
+    await stopBackground(this.dir, "kube-apiserver", signal);
   }
 
-  /** Starts the API server, again on the same port, and waits until it is ready. */
+  /** Starts the API server and waits until it is ready. */
   async startApiServer(): Promise<void> {
     const { dir, ports } = this.#state;
     await startBackground({
       name: "kube-apiserver",
       dir,
       command: this.#bin("kube-apiserver"),
+      env: GO_ENV,
       args: [
         ...[
           `--etcd-servers=http://127.0.0.1:${ports.etcd}`,
@@ -177,12 +168,12 @@ export class Kube {
     await this.#ready("kube-apiserver", async () => (await this.fetch("/readyz")).ok);
   }
 
-  /** Ends etcd and waits until it is gone. */
+  /** Kills etcd and waits for it to exit. */
   async killEtcd(signal: Deno.Signal = "SIGKILL"): Promise<void> {
-    await endBackground(this.dir, "etcd", signal);
+    await stopBackground(this.dir, "etcd", signal);
   }
 
-  /** Starts etcd, again on the same data, and waits until it answers. */
+  /** Starts etcd with any existing data and waits until it is healthy. */
   async startEtcd(): Promise<void> {
     const { dir, ports } = this.#state;
     const [client, peer] = [`http://127.0.0.1:${ports.etcd}`, `http://127.0.0.1:${ports.etcdPeer}`];
@@ -190,31 +181,38 @@ export class Kube {
       name: "etcd",
       dir,
       command: this.#bin("etcd"),
+      env: GO_ENV,
       args: [
         ...["--data-dir=etcd", `--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
         ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
         ...[`--initial-cluster=default=${peer}`, "--unsafe-no-fsync"],
+        // A single member also waits for an election at startup.
+        ...["--heartbeat-interval=20", "--election-timeout=200"],
       ],
     });
     await this.#ready("etcd", async () => {
-      const answer = await fetch(`${client}/health`, { signal: AbortSignal.timeout(2_000) });
-      await answer.body?.cancel();
-      return answer.ok;
+      const response = await fetch(`${client}/health`, { signal: AbortSignal.timeout(2_000) });
+      await response.body?.cancel();
+      return response.ok;
     });
   }
 
-  /** Ends every process and removes the data. May be called twice. */
+  /** Stops all processes and removes the data. Safe to call twice. */
   async stop(): Promise<void> {
     this.close();
     for (const name of ["kube-controller-manager", "kube-apiserver", "etcd"]) {
-      await endBackground(this.dir, name);
+      await stopBackground(this.dir, name);
     }
     await Deno.remove(this.dir, { recursive: true }).catch((error) => {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
     });
   }
 
-  /** Lets go of this handle's connections; the cluster runs on. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  /** Closes this client's connections and leaves the cluster running. */
   close(): void {
     this.#http?.close();
     this.#http = undefined;
@@ -233,24 +231,26 @@ export class Kube {
       name: "kube-controller-manager",
       dir: this.dir,
       command: this.#bin("kube-controller-manager"),
+      env: GO_ENV,
       args: [
         ...["--kubeconfig=kubeconfig", "--service-account-private-key-file=sa.key", "--root-ca-file=ca.crt"],
         ...["--use-service-account-credentials=true", "--leader-elect=false", "--secure-port=0"],
+        "--kube-api-qps=200",
         "--controllers=garbage-collector-controller,namespace-controller,serviceaccount-controller,root-ca-certificate-publisher-controller",
       ],
     });
   }
 
   async #ready(name: string, probe: () => Promise<boolean>): Promise<void> {
-    const end = performance.now() + READY_MS;
+    const end = performance.now() + STARTUP_TIMEOUT_MS;
     let last: unknown;
     while (performance.now() < end) {
       try {
         if (await probe()) return;
       } catch (error) {
-        last = error; // not listening yet
+        last = error; // The server is not listening yet.
       }
-      await new Promise((resolve) => setTimeout(resolve, 100));
+      await delay(100);
     }
     const log = await Deno.readTextFile(`${this.dir}/${name}.log`);
     throw new Error(`Starting ${name} failed: ${log.trim().split("\n").slice(-5).join("\n")}`, {
@@ -269,19 +269,19 @@ current-context: test
   }
 }
 
-/** Starts a cluster of its own, which the caller stops. For tests that kill it or want other flags. */
+/** Starts a dedicated cluster, for tests that change cluster-wide state. The caller must stop it. */
 export async function startKube(options: KubeOptions = {}): Promise<Kube> {
   const dir = await Deno.makeTempDir({ prefix: "externaldatabase-kube-" });
-  await guard(dir);
+  await cleanUpOnExit(dir);
   return await Kube.start(dir, options);
 }
 
 /**
- * The one cluster that all test files of this process share, started by the first that asks. Never stop or kill it: it
- * ends with the test process.
+ * Returns the cluster that all test files of this process share, starting it on first use. It stops when
+ * the process exits, and tests must not stop it.
  */
 export async function sharedKube(): Promise<Kube> {
-  // Each test file has its own module instances, so they meet in a directory named after the process.
+  // Each test file has its own module instances, so the shared state is on disk, keyed by process ID.
   const dir = `${await Deno.realPath(
     Deno.env.get("TMPDIR") ?? "/tmp",
   )}/externaldatabase-kube-shared-${Deno.pid}`;
@@ -289,24 +289,29 @@ export async function sharedKube(): Promise<Kube> {
   using lock = await Deno.open(`${dir}/lock`, { create: true, write: true });
   await lock.lock(true);
   if (await Deno.stat(`${dir}/state.json`).then(() => true, () => false)) return Kube.attach(dir);
-  await guard(dir);
+  await cleanUpOnExit(dir);
   return await Kube.start(dir);
 }
 
-/** Makes a namespace with a name that no other has, waits for its default service account, and returns the name. */
+/** Creates a uniquely named namespace, waits for its default ServiceAccount, and returns the name. */
 export async function freshNamespace(kube: Kube, prefix = "test"): Promise<string> {
-  const answer = await kube.fetch("/api/v1/namespaces", {
+  const response = await kube.fetch("/api/v1/namespaces", {
     method: "POST",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({ apiVersion: "v1", kind: "Namespace", metadata: { generateName: `${prefix}-` } }),
   });
-  const body = await answer.json();
-  if (!answer.ok) throw new Error(`Creating a namespace failed with ${answer.status}: ${body.message}`);
+  const body = await response.json();
+  if (!response.ok) throw new Error(`Creating a namespace failed with ${response.status}: ${body.message}`);
   const name: string = body.metadata.name;
-  await eventually(`namespace "${name}" has its service account`, async () => {
-    const account = await kube.fetch(`/api/v1/namespaces/${name}/serviceaccounts/default`);
-    await account.body?.cancel();
-    return account.ok;
-  });
+  await eventually(
+    `namespace "${name}" has its service account`,
+    async () => {
+      const account = await kube.fetch(`/api/v1/namespaces/${name}/serviceaccounts/default`);
+      await account.body?.cancel();
+      return account.ok;
+    },
+    30_000,
+    50,
+  );
   return name;
 }

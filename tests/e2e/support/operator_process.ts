@@ -1,12 +1,8 @@
-/**
- * The operator as a process of its own, run as `deno task start` runs it.
- *
- * @module
- */
+/** Runs the operator in a subprocess. */
+import type { LogCode } from "../../../src/telemetry/log.ts";
 import { Child } from "../../unit/cli/support.ts";
 import type { Kube } from "./kube.ts";
 
-/** What a test may set. */
 export interface StartArgs {
   readonly cloudUrl: string;
   readonly namespace?: string;
@@ -36,21 +32,19 @@ export function startOperator(
   );
 }
 
-/** What the operator's HTTP server answered. */
-export interface Probed {
-  readonly status: number;
-  readonly text: string;
+/** Waits for a log line with this code and returns its fields. */
+export async function waitForLog(child: Child, code: LogCode): Promise<Record<string, unknown>> {
+  return JSON.parse(await child.line((line) => line.includes(`"code":"${code}"`)));
 }
 
-/** Asks the operator's own HTTP server for `/readyz`, `/metrics` …; waits first until it says where it listens. */
-export async function probe(child: Child, path: string): Promise<Probed> {
-  const started = await child.line((line) => line.includes('"msg":"The operator has started"'));
-  const { url } = JSON.parse(started) as { readonly url: string };
-  const answer = await fetch(`${url}${path}`, { signal: AbortSignal.timeout(5_000) });
-  return { status: answer.status, text: await answer.text() };
+/** Waits for the operator to start, then sends a GET request to its HTTP server. */
+export async function probe(child: Child, path: string, headers: HeadersInit = {}) {
+  const { url } = await waitForLog(child, "OperatorStarted");
+  const response = await fetch(`${url}${path}`, { headers, signal: AbortSignal.timeout(30_000) });
+  return { status: response.status, text: await response.text() };
 }
 
-/** What it logged so far, each line an object. */
-export function logged(child: Child): readonly Readonly<Record<string, unknown>>[] {
+/** Returns the parsed log lines so far. */
+export function logged(child: Child): Record<string, unknown>[] {
   return child.out.split("\n").slice(0, -1).map((line) => JSON.parse(line));
 }

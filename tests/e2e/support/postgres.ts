@@ -6,7 +6,7 @@
 import { delay } from "@std/async";
 import { type Build, buildOf, installBinaries } from "../../../src/providers/local/binaries.ts";
 import { formatVersion } from "../../../src/providers/postgres/versions.ts";
-import { endBackground, freePorts, guard } from "./process.ts";
+import { cleanUpOnExit, freePorts, stopBackground } from "./process.ts";
 
 export type PostgresMajor = 14 | 15 | 16 | 17 | 18;
 
@@ -54,7 +54,7 @@ export async function startPostgres(
   build: Build | undefined = buildOf(String(major)),
 ): Promise<PostgresServer> {
   const dir = await Deno.makeTempDir({ prefix: `postgres-${major}-` });
-  await guard(dir);
+  await cleanUpOnExit(dir);
   try {
     let native = `${dir}/native`;
     if (build === undefined) throw new Error(`npm has no PostgreSQL ${major} for this machine`);
@@ -75,7 +75,7 @@ export async function startPostgres(
         encodeURIComponent(part.database ?? "postgres")
       }`;
     };
-    const halt = (signal: Deno.Signal = "SIGINT") => endBackground(dir, "postgres", signal);
+    const halt = (signal: Deno.Signal = "SIGINT") => stopBackground(dir, "postgres", signal);
     return {
       major,
       version: formatVersion(build.version),
@@ -101,7 +101,7 @@ export async function startPostgres(
       },
     };
   } catch (error) {
-    await endBackground(dir, "postgres").catch(() => {});
+    await stopBackground(dir, "postgres").catch(() => {});
     await Deno.remove(dir, { recursive: true });
     throw error;
   }
@@ -136,7 +136,7 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
     ]);
     await Deno.writeTextFile(`${dir}/postgres.pid`, pid);
     if (await isReady(`${dir}/data/postmaster.pid`, pid.trim())) return port;
-    await endBackground(dir, "postgres");
+    await stopBackground(dir, "postgres");
     if (tries === 3) {
       throw new Error(
         `Starting PostgreSQL failed ${tries} times: ${(await Deno.readTextFile(log)).slice(-500)}`,

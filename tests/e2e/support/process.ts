@@ -1,30 +1,24 @@
 /**
- * Processes that tests start: in the background, with a log file and a pid file, ended by pid alone.
- *
- * A process belongs to the whole test process, not to one test: it is started detached, so that neither the test
- * runner's resource checks nor the end of one test file ends it. {@linkcode guard} ends it however the test process ends.
- *
- * @module
+ * Runs commands and background servers. Servers are detached so that they can outlive a test file. Each
+ * has a log file and a PID file.
  */
+import { delay } from "@std/async";
 
-/** What a finished command said. */
 export interface Output {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Options of {@linkcode run}. */
 export interface RunOptions {
   readonly cwd?: string;
   readonly env?: Record<string, string>;
-  /** Text for its standard input. */
   readonly stdin?: string;
   /** @default 60000 */
   readonly timeoutMs?: number;
 }
 
-/** Runs a command to its end. Throws when it cannot be started; a time-out kills it and throws. */
+/** Runs a command and returns its output. Throws if it cannot start or times out. */
 export async function run(
   command: string,
   args: readonly string[],
@@ -44,16 +38,16 @@ export async function run(
   } catch (cause) {
     throw new Error(`Starting "${command}" failed: is it installed and on PATH?`, { cause });
   }
-  let late = false;
+  let timedOut = false;
   const timer = setTimeout(() => {
-    late = true;
+    timedOut = true;
     child.kill("SIGKILL");
   }, timeoutMs);
   try {
-    const fed = options.stdin === undefined ? undefined : feed(child, options.stdin);
+    const writing = options.stdin === undefined ? undefined : writeStdin(child, options.stdin);
     const output = await child.output();
-    await fed;
-    if (late) throw new Error(`Running "${command} ${args.join(" ")}" took longer than ${timeoutMs} ms`);
+    await writing;
+    if (timedOut) throw new Error(`Running "${command} ${args.join(" ")}" took longer than ${timeoutMs} ms`);
     const text = new TextDecoder();
     return { code: output.code, stdout: text.decode(output.stdout), stderr: text.decode(output.stderr) };
   } finally {
@@ -61,19 +55,19 @@ export async function run(
   }
 }
 
-async function feed(child: Deno.ChildProcess, text: string): Promise<void> {
+async function writeStdin(child: Deno.ChildProcess, text: string): Promise<void> {
   const writer = child.stdin.getWriter();
   try {
     await writer.write(new TextEncoder().encode(text));
     await writer.close();
   } catch (error) {
-    // The command ended without reading all of it: its own code and output say why.
+    // If the command exits before reading its input, its own output explains the failure.
     if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
   }
 }
 
-/** Runs a command and throws, with what it said, unless it ends with 0. Returns its standard output. */
-export async function must(
+/** Runs a command and returns its standard output. Throws if the exit code is not 0. */
+export async function runOrThrow(
   command: string,
   args: readonly string[],
   options: RunOptions = {},
@@ -81,7 +75,7 @@ export async function must(
   const output = await run(command, args, options);
   if (output.code !== 0) {
     throw new Error(
-      `Running "${command} ${args.join(" ")}" ended with ${output.code}: ${
+      `Running "${command} ${args.join(" ")}" failed with exit code ${output.code}: ${
         (output.stderr || output.stdout).trim()
       }`,
     );
@@ -89,27 +83,28 @@ export async function must(
   return output.stdout;
 }
 
-/** A process to be started in the background. */
 export interface BackgroundCommand {
-  /** Names its files: `<dir>/<name>.log` and `<dir>/<name>.pid`. */
+  /** The base name of the log and PID files in `dir`. */
   readonly name: string;
   readonly dir: string;
   readonly command: string;
   readonly args: readonly string[];
+  readonly env?: Record<string, string>;
 }
 
-/** Starts a process detached from this one, its output appended to its log. Returns its pid. */
+/** Starts a detached process and returns its PID. */
 export async function startBackground(process: BackgroundCommand): Promise<number> {
-  const { dir, name, command, args } = process;
+  const { dir, name, command, args, env = {} } = process;
   const script = 'log=$1; shift; "$@" >> "$log" 2>&1 < /dev/null & echo $!';
   const pid = Number(
-    (await must("sh", ["-c", script, "sh", `${dir}/${name}.log`, command, ...args], { cwd: dir })).trim(),
+    (await runOrThrow("sh", ["-c", script, "sh", `${dir}/${name}.log`, command, ...args], { cwd: dir, env }))
+      .trim(),
   );
   await Deno.writeTextFile(`${dir}/${name}.pid`, `${pid}\n`);
   return pid;
 }
 
-/** Pid of a process started by {@linkcode startBackground}, or undefined when it was never started or has been ended. */
+/** Returns the PID of a background process, or `undefined` if it has no PID file. */
 export async function backgroundPid(dir: string, name: string): Promise<number | undefined> {
   try {
     return Number((await Deno.readTextFile(`${dir}/${name}.pid`)).trim());
@@ -119,11 +114,8 @@ export async function backgroundPid(dir: string, name: string): Promise<number |
   }
 }
 
-/**
- * True while a process runs; a dead one that nobody has reaped yet counts as ended, once the last of its threads is
- * gone too: until then it holds its ports.
- */
-export async function alive(pid: number): Promise<boolean> {
+/** Checks whether a process is running. A zombie counts until its last thread exits and frees its ports. */
+export async function isRunning(pid: number): Promise<boolean> {
   const probe = await run("sh", [
     "-c",
     'kill -0 "$1" 2> /dev/null || exit 1; ls "/proc/$1/task" 2> /dev/null | wc -l; cat "/proc/$1/stat" 2> /dev/null || true',
@@ -135,8 +127,8 @@ export async function alive(pid: number): Promise<boolean> {
   return dead === undefined || Number(threads) > 1;
 }
 
-/** Ends a background process and waits until it is gone: the given signal, then SIGKILL after 10 s. */
-export async function endBackground(
+/** Signals a background process and waits for it to exit. Sends SIGKILL after 10 seconds. */
+export async function stopBackground(
   dir: string,
   name: string,
   signal: Deno.Signal = "SIGKILL",
@@ -144,18 +136,20 @@ export async function endBackground(
   const pid = await backgroundPid(dir, name);
   if (pid === undefined) return;
   kill(pid, signal);
-  if (!await gone(pid, 10_000)) {
+  if (!await waitForExit(pid, 10_000)) {
     kill(pid, "SIGKILL");
-    if (!await gone(pid, 10_000)) throw new Error(`Ending ${name} (pid ${pid}) failed: it outlived SIGKILL`);
+    if (!await waitForExit(pid, 10_000)) {
+      throw new Error(`${name} (PID ${pid}) is still running after SIGKILL`);
+    }
   }
   await Deno.remove(`${dir}/${name}.pid`);
 }
 
-async function gone(pid: number, withinMs: number): Promise<boolean> {
+async function waitForExit(pid: number, withinMs: number): Promise<boolean> {
   const end = performance.now() + withinMs;
-  while (await alive(pid)) {
+  while (await isRunning(pid)) {
     if (performance.now() > end) return false;
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await delay(50);
   }
   return true;
 }
@@ -164,21 +158,21 @@ function kill(pid: number, signal: Deno.Signal): void {
   try {
     Deno.kill(pid, signal);
   } catch (error) {
-    if (!(error instanceof Deno.errors.NotFound)) throw error; // it ended by itself in between
+    if (!(error instanceof Deno.errors.NotFound)) throw error; // The process has already exited.
   }
 }
 
 /**
- * Ends every process that has a pid file in `dir` and removes `dir`, as soon as this process is gone, whatever ended
- * it (SIGKILL included). The guard ends by itself when `dir` is removed.
+ * Starts a watchdog that kills the background processes of `dir` and removes `dir` when the test process
+ * exits, even by SIGKILL. The watchdog exits early if `dir` is removed.
  */
-export async function guard(dir: string): Promise<void> {
+export async function cleanUpOnExit(dir: string): Promise<void> {
   const script = `( while kill -0 "$1" 2> /dev/null && [ -d "$2" ]; do sleep 1; done
     for f in "$2"/*.pid; do [ -f "$f" ] && kill -9 "$(cat "$f")"; done; rm -rf "$2" ) > /dev/null 2>&1 < /dev/null &`;
-  await must("sh", ["-c", script, "sh", `${Deno.pid}`, dir]);
+  await runOrThrow("sh", ["-c", script, "sh", `${Deno.pid}`, dir]);
 }
 
-/** `count` loopback ports that nothing listens on, below the range that outgoing connections use. */
+/** Returns unused loopback ports below the ephemeral range. */
 export function freePorts(count: number): number[] {
   const held: Deno.Listener[] = [];
   try {

@@ -5,7 +5,7 @@
  * @module
  */
 import { delay } from "@std/async";
-import { backgroundPid, endBackground, guard, must, run, startBackground } from "./process.ts";
+import { backgroundPid, cleanUpOnExit, run, runOrThrow, startBackground, stopBackground } from "./process.ts";
 
 const MOTO = "5.2.5";
 const AWS_CLI = "1.45.11";
@@ -53,7 +53,7 @@ export interface RdsServer {
 export async function startRds(timing: Readonly<Record<string, number>> = {}): Promise<RdsServer> {
   const python = await pythonWith("moto", MOTO, "[server]");
   const dir = await Deno.makeTempDir({ prefix: "rds-" });
-  await guard(dir);
+  await cleanUpOnExit(dir);
   try {
     await startBackground({
       name: "rds",
@@ -89,12 +89,12 @@ export async function startRds(timing: Readonly<Record<string, number>> = {}): P
       clear: () => request("/clear", {}),
       timing: (seconds) => request("/timing", seconds),
       async stop() {
-        await endBackground(dir, "rds");
+        await stopBackground(dir, "rds");
         await Deno.remove(dir, { recursive: true });
       },
     };
   } catch (error) {
-    await endBackground(dir, "rds").catch(() => {});
+    await stopBackground(dir, "rds").catch(() => {});
     await Deno.remove(dir, { recursive: true });
     throw error;
   }
@@ -137,7 +137,7 @@ async function pythonWith(name: string, wanted: string, extras = ""): Promise<st
   // Install into a temporary folder, so that concurrent tests never see a partial installation.
   const temporary = await Deno.makeTempDir({ dir: parent, prefix: `${name}-` });
   try {
-    await must("python3", ["-m", "venv", temporary], { timeoutMs: INSTALL_MS });
+    await runOrThrow("python3", ["-m", "venv", temporary], { timeoutMs: INSTALL_MS });
     const pip = [
       "-m",
       "pip",
@@ -147,7 +147,7 @@ async function pythonWith(name: string, wanted: string, extras = ""): Promise<st
       "--disable-pip-version-check",
       `${name}${extras}==${wanted}`,
     ];
-    await must(`${temporary}/bin/python`, pip, { timeoutMs: INSTALL_MS });
+    await runOrThrow(`${temporary}/bin/python`, pip, { timeoutMs: INSTALL_MS });
     await Deno.rename(temporary, target).catch(async (error: unknown) => {
       if (!await works(target)) throw error; // Another process may have finished first.
     });

@@ -1,12 +1,19 @@
-/**
- * Steps of a test that build on one another.
- *
- * @module
- */
+/** Runs test steps in sequence or concurrently. */
 
-/** Runs each as a step of `t`, and throws when one failed, so that what builds on it is not tried. */
+/** Returns a function that runs a step and aborts the test if the step fails. */
 export function inOrder(t: Deno.TestContext): (name: string, work: () => Promise<void>) => Promise<void> {
   return async (name, work) => {
-    if (!await t.step(name, work)) throw new Error(`What follows builds on the step that failed: ${name}`);
+    if (!await t.step(name, work)) {
+      throw new Error(`Skipping the remaining steps because this step failed: ${name}`);
+    }
   };
+}
+
+/** Runs independent scenarios as concurrent steps, so that their waits overlap. */
+export async function concurrently(
+  t: Deno.TestContext,
+  scenarios: Record<string, (t: Deno.TestContext) => Promise<void>>,
+): Promise<void> {
+  const options = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
+  await Promise.all(Object.entries(scenarios).map(([name, fn]) => t.step({ name, fn, ...options })));
 }

@@ -1,0 +1,112 @@
+/** Connection Secrets on a real API server with garbage collection. */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { installCrd } from "../support/crd.ts";
+import { sharedKube } from "../support/kube.ts";
+import { Namespace, until } from "../support/namespace.ts";
+import { fastCloud } from "../support/operator.ts";
+import { inOrder } from "../support/steps.ts";
+import { runOperator } from "./support.ts";
+
+const kube = await sharedKube();
+await installCrd(kube);
+
+const SECRET = "orders-connection";
+
+Deno.test("the lifecycle of a connection Secret", async (t) => {
+  const step = inOrder(t);
+  const ns = await Namespace.create(kube);
+  const cloud = fastCloud();
+  await using operator = await runOperator(ns, cloud);
+  const id = await ns.provision("orders", { connectionSecretRef: {} });
+  const passwords: string[] = [];
+  const currentPassword = async () => (await ns.secret(SECRET))?.password ?? "";
+
+  async function assertNewWorkingPassword(): Promise<void> {
+    await ns.ready("orders");
+    const password = await currentPassword();
+    assert(cloud.loginWorks(id, password));
+    assert(!passwords.includes(password));
+    passwords.push(password);
+  }
+
+  await step("the Secret has the Service Binding keys and no owner reference", async () => {
+    await assertNewWorkingPassword();
+    const data = (await ns.secret(SECRET))!;
+    const { status } = await ns.ready("orders");
+    assertEquals(Object.keys(data).sort().join(), "database,host,password,port,provider,type,uri,username");
+    assertEquals(data.uri, `postgresql://dbadmin:${data.password}@${status?.endpoint}/orders`);
+    assertEquals(status?.binding?.name, SECRET);
+    const { type, metadata } = JSON.parse(await ns.kubectl(`get secret ${SECRET} -o json`));
+    assertEquals([type, metadata.ownerReferences], ["servicebinding.io/postgresql", undefined]);
+  });
+
+  await step("a deleted Secret is rebuilt with a new password", async () => {
+    await ns.kubectl(`delete secret ${SECRET}`);
+    await until("the Secret is rebuilt", async () => cloud.loginWorks(id, await currentPassword()));
+    await assertNewWorkingPassword();
+  });
+
+  await step("a removed key is restored", async () => {
+    const before = await ns.secret(SECRET);
+    await ns.kubectl(`patch secret ${SECRET} -p {"data":{"host":null}}`);
+    await until("the key is restored", async () => (await ns.secret(SECRET))?.host !== undefined);
+    assertEquals(await ns.secret(SECRET), before);
+  });
+
+  await step("the password is rotated on request", async () => {
+    await ns.annotate("orders", ANNOTATION.rotatePassword, "1");
+    await ns.waitFor("orders", ({ status }) => status?.binding?.rotation === "1");
+    await assertNewWorkingPassword();
+  });
+
+  await step("an unrelated Secret is not overwritten", async () => {
+    await ns.kubectl("create secret generic unrelated --from-literal=key=value");
+    await ns.apply("orders", { connectionSecretRef: { name: "unrelated" } });
+    await ns.reaches("orders", "Ready", "False/SecretConflict");
+    assertEquals(await ns.secret("unrelated"), { key: "value" });
+  });
+
+  await step("renaming the Secret keeps the password", async () => {
+    await ns.provision("orders", { connectionSecretRef: { name: "login" } });
+    await until("the old Secret is deleted", async () => await ns.secret(SECRET) === undefined);
+    assertEquals((await ns.secret("login"))?.password, passwords.at(-1));
+  });
+
+  await step("no password appears in logs, Events or the status", async () => {
+    const output = JSON.stringify([
+      operator.logs,
+      await ns.events("orders", "SecretWritten"),
+      await ns.list(),
+    ]);
+    assertEquals(passwords.filter((password) => output.includes(password)), []);
+  });
+
+  await step("the Secret is deleted with the database", async () => {
+    await ns.deleteAll();
+    assertEquals([cloud.databases(), await ns.secret("login")], [[], undefined]);
+  });
+});
+
+Deno.test("foreground deletion keeps the Secret of a retained or protected database", async () => {
+  const ns = await Namespace.create(kube);
+  await using _operator = await runOperator(ns, fastCloud());
+  const specs = { retained: { deletionPolicy: "Retain" }, protected: { deletionProtection: true } };
+  await Promise.all(
+    Object.entries(specs).map(async ([name, spec]) => {
+      await ns.provision(name, { connectionSecretRef: {}, ...spec });
+      const before = await ns.secret(`${name}-connection`);
+      await ns.kubectl(`delete edb ${name} --cascade=foreground --wait=false`);
+      await until(
+        "garbage collection has finished",
+        async () => !(await ns.get(name))?.metadata.finalizers?.includes("foregroundDeletion"),
+        90_000,
+      );
+      assertEquals(await ns.secret(`${name}-connection`), before);
+    }),
+  );
+  await ns.patch("protected", { spec: { deletionProtection: false } });
+  await ns.allGone();
+  assertEquals(await ns.secret("protected-connection"), undefined);
+  assert(await ns.secret("retained-connection"));
+});

@@ -1,0 +1,192 @@
+/** A client for one namespace of a real cluster. */
+import { assert } from "@std/assert";
+import { API_VERSION } from "../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
+import { type Manifest, succeeds } from "./helm.ts";
+import { freshNamespace, type Kube } from "./kube.ts";
+import { apply, conditionOf, list, manifest, read } from "./operator.ts";
+
+export const CLASSES = `/apis/${API_VERSION}/externaldatabaseclasses`;
+const FLEET_TIMEOUT_MS = LONG ? 300_000 : 120_000;
+
+/** Waits for a condition, polling slowly enough not to load the API server. */
+export function until(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 60_000) {
+  return eventually(what, condition, timeoutMs, 150);
+}
+
+/** Sends a request as the administrator. A PATCH is a JSON patch if `body` is an array, or else a merge patch. */
+export async function request(kube: Kube, method: string, path: string, body?: unknown) {
+  const patchType = Array.isArray(body) ? "json-patch+json" : "merge-patch+json";
+  const response = await kube.fetch(path, {
+    method,
+    headers: { "content-type": `application/${method === "PATCH" ? patchType : "json"}` },
+    body: JSON.stringify(body),
+  });
+  return { status: response.status, body: await response.json() as Manifest };
+}
+
+export function classManifest(name: string, spec: object, annotations = {}) {
+  return { apiVersion: API_VERSION, kind: "ExternalDatabaseClass", metadata: { name, annotations }, spec };
+}
+
+/** Waits until a condition of a class has the expected `status/reason`. */
+export function classReaches(kube: Kube, name: string, type: string, expected: string, timeoutMs?: number) {
+  return until(`class ${name} has ${type} ${expected}`, async () => {
+    const { body } = await request(kube, "GET", `${CLASSES}/${name}`);
+    return conditionOf(body as ExternalDatabase, type) === expected;
+  }, timeoutMs);
+}
+
+function isCurrent({ metadata, status }: ExternalDatabase): boolean {
+  return status?.observedGeneration === metadata.generation;
+}
+
+function isReady(resource: ExternalDatabase): boolean {
+  return isCurrent(resource) &&
+    ["Ready", "Synced"].every((type) => conditionOf(resource, type) === "True/Available");
+}
+
+/** Acts on the ExternalDatabases of a namespace as the administrator. Methods throw if a request fails. */
+export class Namespace {
+  constructor(readonly kube: Kube, readonly name: string) {}
+
+  static async create(kube: Kube): Promise<Namespace> {
+    return new Namespace(kube, await freshNamespace(kube));
+  }
+
+  /** The API path of the namespace's ExternalDatabases. */
+  get path(): string {
+    return `/apis/${API_VERSION}/namespaces/${this.name}/externaldatabases`;
+  }
+
+  /** Runs a kubectl command, split at spaces, and returns its output. */
+  kubectl(command: string): Promise<string> {
+    return succeeds(this.kube.kubectl("-n", this.name, ...command.split(" ")));
+  }
+
+  apply(name: string, spec: Manifest = {}, metadata: Manifest = {}): Promise<ExternalDatabase> {
+    const resource = manifest(this.name, name, spec);
+    return apply(this.kube, { ...resource, metadata: { ...resource.metadata, ...metadata } });
+  }
+
+  /** Applies the resources `PREFIX-0`, `PREFIX-1` and so on. */
+  async applyMany(count: number, spec: Manifest = {}, prefix = "db"): Promise<void> {
+    await Promise.all(Array.from({ length: count }, (_, i) => this.apply(`${prefix}-${i}`, spec)));
+  }
+
+  /** Applies a resource, waits until it is ready, and returns the ID of its database. */
+  async provision(name: string, spec: Manifest = {}): Promise<string> {
+    await this.apply(name, spec);
+    return (await this.ready(name)).status!.providerId!;
+  }
+
+  get(name: string): Promise<ExternalDatabase | undefined> {
+    return read(this.kube, this.name, name);
+  }
+
+  list(): Promise<ExternalDatabase[]> {
+    return list(this.kube, this.name);
+  }
+
+  /** Patches a resource, or its status if `name` ends with `/status`. */
+  patch(name: string, patch: unknown): Promise<ExternalDatabase> {
+    return this.#send("PATCH", `${this.path}/${name}`, patch);
+  }
+
+  annotate(name: string, key: string, value: string): Promise<ExternalDatabase> {
+    return this.patch(name, { metadata: { annotations: { [key]: value } } });
+  }
+
+  /** Requests a deletion without waiting for finalizers. */
+  delete(name: string): Promise<ExternalDatabase> {
+    return this.#send("DELETE", `${this.path}/${name}`);
+  }
+
+  /** Deletes all resources and waits until they are gone. */
+  async deleteAll(): Promise<void> {
+    await this.#send("DELETE", this.path);
+    await this.allGone();
+  }
+
+  /** Returns the decoded data of a Secret, or `undefined` if it does not exist. */
+  async secret(name: string): Promise<Record<string, string> | undefined> {
+    const { status, body } = await request(
+      this.kube,
+      "GET",
+      `/api/v1/namespaces/${this.name}/secrets/${name}`,
+    );
+    if (status === 404) return undefined;
+    return Object.fromEntries(Object.entries<string>(body.data).map(([key, value]) => [key, atob(value)]));
+  }
+
+  /** Returns the Events of a resource, after waiting for one with each of `reasons`. */
+  async events(name: string, ...reasons: string[]): Promise<Manifest[]> {
+    const path = `/api/v1/namespaces/${this.name}/events?fieldSelector=involvedObject.name=${name}`;
+    let events: Manifest[] = [];
+    await until(`${name} has the Events ${reasons}`, async () => {
+      events = (await this.#send<Manifest>("GET", path)).items;
+      return reasons.every((reason) => events.some((event) => event.reason === reason));
+    });
+    return events;
+  }
+
+  /** Waits until a resource matches, and returns it. A timeout reports the last status. */
+  async waitFor(name: string, matches: (resource: ExternalDatabase) => boolean): Promise<ExternalDatabase> {
+    let resource: ExternalDatabase | undefined;
+    try {
+      await until(`${this.name}/${name}`, async () => {
+        resource = await this.get(name);
+        return resource !== undefined && matches(resource);
+      });
+    } catch (cause) {
+      throw new Error(`Unexpected status of ${name}: ${JSON.stringify(resource?.status)}`, { cause });
+    }
+    return resource!;
+  }
+
+  /** Waits for a condition of the current generation whose `status/reason` starts with `expected`. */
+  reaches(name: string, type: string, expected: string): Promise<ExternalDatabase> {
+    return this.waitFor(
+      name,
+      (resource) => isCurrent(resource) && conditionOf(resource, type).startsWith(expected),
+    );
+  }
+
+  /** Waits until the current generation is Ready and Synced. */
+  ready(name: string): Promise<ExternalDatabase> {
+    return this.waitFor(name, isReady);
+  }
+
+  gone(name: string): Promise<void> {
+    return until(`${name} is gone`, async () => await this.get(name) === undefined);
+  }
+
+  /** Waits until all resources are ready and report the size in their spec. */
+  allReady(): Promise<void> {
+    const converged = (each: ExternalDatabase) =>
+      isReady(each) && each.status?.observed?.sizeGb === each.spec.sizeGb;
+    return eventually(
+      "all resources are ready",
+      async () => (await this.list()).every(converged),
+      FLEET_TIMEOUT_MS,
+      500,
+    );
+  }
+
+  allGone(): Promise<void> {
+    return eventually(
+      "all resources are gone",
+      async () => (await this.list()).length === 0,
+      FLEET_TIMEOUT_MS,
+      500,
+    );
+  }
+
+  async #send<T>(method: string, path: string, payload?: unknown): Promise<T> {
+    const { status, body } = await request(this.kube, method, path, payload);
+    assert(status === 200, `${method} ${path} returned HTTP ${status}: ${body.message}`);
+    return body as T;
+  }
+}
