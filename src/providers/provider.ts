@@ -79,7 +79,7 @@ export interface ProviderInfo {
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
-  /** The fields that the account did not report. They hold assumed values. @default nothing: it said all */
+  /** The fields that the account did not report. They hold assumed values. */
   readonly unreported?: readonly InfoField[] | undefined;
   /** Set if the response may have come from a proxy or gateway instead of the provider. */
   readonly unverified?: true | undefined;

@@ -93,8 +93,8 @@ export type CloudResponse =
 /** Thrown by a backend to return an error response. */
 export class CloudApiError extends Error {
   override readonly name = "RefusalError";
-  constructor(readonly refusal: ErrorResponse) {
-    super(refusal.message);
+  constructor(readonly details: ErrorResponse) {
+    super(details.message);
   }
 }
 

@@ -21,7 +21,7 @@ export function providerBackend(provider: DatabaseProvider): CloudBackend {
     try {
       return await execute(provider, call);
     } catch (error) {
-      if (error instanceof CloudApiError) return failed(error.refusal);
+      if (error instanceof CloudApiError) return failed(error.details);
       if (!(error instanceof ProviderError)) throw error;
       return failed(toErrorResponse(error));
     }

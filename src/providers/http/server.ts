@@ -78,7 +78,7 @@ export function createApiHandler(backend: CloudBackend, options: ApiHandlerOptio
   app.notFound(noRoute);
   app.onError((error) => {
     if (!(error instanceof CloudApiError)) throw error;
-    return toResponse({ status: error.refusal.status, error: error.refusal });
+    return toResponse({ status: error.details.status, error: error.details });
   });
   return async (request, signal) => await app.fetch(request, { signal });
 }
@@ -106,9 +106,9 @@ function readList(query: URLSearchParams): CloudCall {
 }
 
 function toResponse(response: CloudResponse): Response {
-  const { status, error: refusal } = response;
-  if (refusal === undefined) return Response.json(response.body, { status });
-  const { code, message, retryAfterSeconds } = refusal;
+  const { status, error: details } = response;
+  if (details === undefined) return Response.json(response.body, { status });
+  const { code, message, retryAfterSeconds } = details;
   const headers: HeadersInit = retryAfterSeconds === undefined
     ? {}
     : { "retry-after": String(retryAfterSeconds) };

@@ -30,7 +30,7 @@ export class LocalFolder {
     await Deno.mkdir(path, { recursive: true, mode: 0o711 });
     const real = await Deno.realPath(path);
     for await (const { name } of Deno.readDir(real)) {
-      if (!ENTRIES.some((ours) => name === ours || name === `${ours}${TEMP_SUFFIX}`)) {
+      if (!ENTRIES.some((entry) => name === entry || name === `${entry}${TEMP_SUFFIX}`)) {
         throw new Error(
           `"${real}" contains the unrelated file "${name}". Use a dedicated folder for the local provider`,
         );

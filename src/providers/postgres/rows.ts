@@ -80,7 +80,7 @@ LEFT JOIN pg_database d ON d.datname = $1 AND (r.oid IS NULL OR d.datdba = r.oid
  * Returns the query for up to $2 managed databases, after name $1, whose record contains every string in $3.
  */
 export const pageSql = (measured: boolean) =>
-  `WITH f AS (${SERVER_INFO}), ours AS (
+  `WITH f AS (${SERVER_INFO}), managed AS (
   SELECT r.rolname::text COLLATE "C" AS name, true AS role, d.oid AS db, s.description AS role_comment,
     NULL::text AS database_comment
   FROM pg_shdescription s JOIN pg_roles r ON r.oid = s.objoid
@@ -92,7 +92,7 @@ export const pageSql = (measured: boolean) =>
   WHERE s.classoid = 'pg_database'::regclass AND s.description ${HAS_MARKER}
     AND coalesce(shobj_description(o.oid, 'pg_authid') NOT ${HAS_MARKER}, true)
 ), page AS (
-  SELECT * FROM ours o WHERE o.name > $1::text COLLATE "C"
+  SELECT * FROM managed o WHERE o.name > $1::text COLLATE "C"
     AND NOT EXISTS (SELECT 1 FROM unnest($3::text[]) t WHERE strpos(coalesce(role_comment, database_comment), t) = 0)
   ORDER BY o.name LIMIT $2
 )

@@ -94,8 +94,8 @@ export class CloudModel {
       }
     } catch (error) {
       if (!(error instanceof CloudApiError)) throw error;
-      const { refusal } = error;
-      return { response: { status: refusal.status, error: refusal }, effect: "refused" };
+      const { details } = error;
+      return { response: { status: details.status, error: details }, effect: "refused" };
     }
   }
 

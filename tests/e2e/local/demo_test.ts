@@ -5,14 +5,12 @@ import { newFolder, serversUnder } from "./support.ts";
 
 /** The permissions of `deno task demo`. */
 const PERMISSIONS = [
-  ...[
-    "--allow-net",
-    "--allow-env",
-    "--allow-read",
-    "--allow-write=.demo,/tmp",
-    "--allow-run",
-    "--allow-sys=uid",
-  ],
+  "--allow-net",
+  "--allow-env",
+  "--allow-read",
+  "--allow-write=.demo,/tmp",
+  "--allow-run",
+  "--allow-sys=uid",
 ];
 
 function demoIn(cwd: string, args: readonly string[] = []): Child {
@@ -44,9 +42,9 @@ Deno.test("the demo runs working PostgreSQL databases and cleans up after a dele
     const kubeconfig = await Deno.readTextFile(`${directory}/.demo/kubeconfig`);
     const api = /"?server"?: *"?(http[^"\s,}]+)/.exec(kubeconfig)![1];
     const statusOf = async (path: string, method = "GET") => {
-      const answer = await fetch(`${api}${path}`, { method });
-      await answer.body?.cancel();
-      return answer.status;
+      const response = await fetch(`${api}${path}`, { method });
+      await response.body?.cancel();
+      return response.status;
     };
     const inventory = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases/inventory";
     const secret = "/api/v1/namespaces/default/secrets/inventory-connection";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { CALL, retryUntil } from "../../support/provider_calls.ts";
 import { makeCertificates } from "../support/certificates.ts";
-import { must } from "../support/process.ts";
+import { runOrThrow } from "../support/process.ts";
 import { logsIn, MAJORS, newServer, OPERATOR, providerOn, requestFor, sql } from "./support.ts";
 
 const [FIRST, SECOND] = ["first-Password/0123456789", "second-Password/0123456789"];
@@ -90,7 +90,7 @@ Deno.test("every TLS mode verifies the certificate and never falls back to plain
     for (const file of ["server.crt", "server.key"]) {
       await Deno.copyFile(`${dir}/${file}`, `${data}/${file}`);
     }
-    await must("sh", ["-c", 'chmod 600 "$0"/server.* && chown --reference="$0" "$0"/server.*', data]);
+    await runOrThrow("sh", ["-c", 'chmod 600 "$0"/server.* && chown --reference="$0" "$0"/server.*', data]);
     await sql(server, "ALTER SYSTEM SET ssl_cert_file = 'server.crt'");
     await sql(server, "ALTER SYSTEM SET ssl_key_file = 'server.key'");
     await sql(server, "ALTER SYSTEM SET ssl = on");
@@ -135,7 +135,7 @@ Deno.test("every TLS mode verifies the certificate and never falls back to plain
       "ca.key",
       "-CAcreateserial",
     ];
-    await must(
+    await runOrThrow(
       "openssl",
       [...signing, "-days", "30", "-out", `${data}/server.crt`, "-extfile", "other.ext"],
       {

@@ -154,7 +154,7 @@ const SCENARIOS = {
   async deletion(cluster: InProcessCluster) {
     await cluster.apply("wrong", { version: "9.6" });
     await cluster.until(
-      "the refusal",
+      "the create to be rejected",
       async () => (await cluster.condition("wrong", "Ready")) === "False/CreateFailed",
     );
     await cluster.delete("wrong");

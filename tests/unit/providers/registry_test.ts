@@ -108,7 +108,7 @@ interface Dependency {
 
 interface Graph {
   readonly roots: readonly [string];
-  readonly modules: readonly { readonly specifier: string; readonly dependencies?: readonly Dependency[] }[];
+  modules: readonly { readonly specifier: string; readonly dependencies?: readonly Dependency[] }[];
 }
 
 /** Specifier prefixes of the provider SDKs. */
@@ -140,6 +140,8 @@ Deno.test("pg and the AWS SDK are loaded only through the providers' dynamic imp
     LIBRARIES.map((library) => [...names].some((name) => name.startsWith(library)));
   const all = reached(graph, () => true);
   assertEquals(libraries(all), [true, true], "the module graph should include both");
+  // `demo psql` also needs pg, and is loaded on demand.
+  graph.modules = graph.modules.filter(({ specifier }) => !specifier.endsWith("/psql.ts"));
   const eager = reached(graph, (name) => !name.includes("/src/providers/"));
   assert([...eager].some((name) => name.endsWith("/src/providers/from_class.ts")));
   assertEquals(libraries(eager), [false, false]);
