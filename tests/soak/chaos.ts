@@ -6,10 +6,10 @@
  */
 import type { Random } from "../../src/util/random.ts";
 import type { Kube } from "../e2e/support/kube.ts";
+import type { FaultProxy } from "../support/fault_proxy.ts";
 import type { CloudMonitor } from "./cloud_monitor.ts";
 import { pause } from "./pause.ts";
 import type { Component } from "./processes.ts";
-import type { TcpProxy } from "./proxy.ts";
 import type { Stats } from "./stats.ts";
 
 export interface Targets {
@@ -17,7 +17,7 @@ export interface Targets {
   readonly operators: readonly Component[];
   readonly leader: () => Promise<Component | undefined>;
   readonly cloud: Component;
-  readonly proxy: TcpProxy;
+  readonly proxy: FaultProxy;
   readonly monitor: CloudMonitor;
 }
 

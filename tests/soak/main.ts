@@ -7,7 +7,7 @@
  */
 import { Command, InvalidArgumentError } from "commander";
 import { exitCodeOf } from "../../tools/flags.ts";
-import { say } from "../../tools/say.ts";
+import { printLine } from "../../tools/output.ts";
 import { runSoak, type SoakReport } from "./soak.ts";
 
 function number(min: number, max: number): (text: string) => number {
@@ -79,21 +79,21 @@ if (import.meta.main) {
     );
   const stop = new AbortController();
   const onSignal = () => {
-    say("stopping");
+    printLine("stopping");
     stop.abort(new Error("Interrupted"));
   };
   Deno.addSignalListener("SIGINT", onSignal);
   Deno.addSignalListener("SIGTERM", onSignal);
-  say(`seed ${seed}: ${minutes} minutes, ${databases} resources`);
+  printLine(`seed ${seed}: ${minutes} minutes, ${databases} resources`);
   const report = await runSoak({
-    ...{ minutes, databases, rate, seed, clientTokens, leaderElect, say, signal: stop.signal },
+    ...{ minutes, databases, rate, seed, clientTokens, leaderElect, say: printLine, signal: stop.signal },
   });
-  for (const line of reportLines(report)) say(line);
-  for (const violation of report.violations) say(`VIOLATION ${violation}`);
+  for (const line of reportLines(report)) printLine(line);
+  for (const violation of report.violations) printLine(`VIOLATION ${violation}`);
   const again = [`--minutes ${minutes} --databases ${databases} --rate ${rate} --seed ${seed}`];
   if (!clientTokens) again.push("--no-client-tokens");
   if (leaderElect) again.push("--leader-elect");
-  say(
+  printLine(
     stop.signal.aborted
       ? "interrupted before the final checks"
       : report.violations.length === 0

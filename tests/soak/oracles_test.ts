@@ -6,10 +6,10 @@ import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../src/providers/simulated/server.ts";
 import { systemClock } from "../../src/util/clock.ts";
 import { seededRandom } from "../../src/util/random.ts";
+import { FaultProxy } from "../support/fault_proxy.ts";
 import { Chaos, type Targets } from "./chaos.ts";
 import { CloudMonitor } from "./cloud_monitor.ts";
 import { changes, convergenceProblems, lostLease, reportedOrphans, unexpectedErrors } from "./oracles.ts";
-import { TcpProxy } from "./proxy.ts";
 import { emptyStats } from "./stats.ts";
 
 /** Runs `body` with a monitored cloud and the list of reported violations. */
@@ -197,7 +197,7 @@ Deno.test("The proxy carries bytes, holds them back, lets them go, and breaks co
   const serving = (async () => {
     for await (const conn of echo) void conn.readable.pipeTo(conn.writable).catch(() => {});
   })();
-  const proxy = new TcpProxy((echo.addr as Deno.NetAddr).port);
+  const proxy = new FaultProxy((echo.addr as Deno.NetAddr).port);
   const conn = await Deno.connect({ hostname: "127.0.0.1", port: proxy.port });
   const buffer = new Uint8Array(8);
   await conn.write(new Uint8Array([1]));

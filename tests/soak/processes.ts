@@ -1,6 +1,6 @@
 /** Runs the operator and the cloud as processes that the soak test can kill and restart. @module */
-import { usageOf } from "../../bench/process.ts";
-import { endBackground, startBackground } from "../e2e/support/process.ts";
+import { usageOf } from "./process_usage.ts";
+import { startBackground, stopBackground } from "../e2e/support/process.ts";
 import { eventually } from "../support/eventually.ts";
 import { denoArgs } from "../unit/cli/support.ts";
 
@@ -86,7 +86,7 @@ export class Component {
   async kill(): Promise<void> {
     this.measure();
     this.#pid = undefined;
-    await endBackground(this.options.dir, this.options.name);
+    await stopBackground(this.options.dir, this.options.name);
   }
 
   signal(signal: "SIGSTOP" | "SIGCONT"): void {

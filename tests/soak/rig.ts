@@ -6,8 +6,8 @@
 import { GROUP, PLURAL } from "../../src/api/constants.ts";
 import { type Kube, startKube } from "../e2e/support/kube.ts";
 import { freePorts } from "../e2e/support/process.ts";
+import { FaultProxy } from "../support/fault_proxy.ts";
 import { Component } from "./processes.ts";
-import { TcpProxy } from "./proxy.ts";
 
 /** The shortest poll interval that the operator accepts. */
 export const POLL_MS = 10_000;
@@ -83,7 +83,7 @@ export interface Rig {
   readonly cloud: Component;
   readonly cloudUrl: string;
   /** The proxy between the operators and the API server. */
-  readonly proxy: TcpProxy;
+  readonly proxy: FaultProxy;
 }
 
 export interface RigOptions {
@@ -98,7 +98,7 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
   const { dir } = kube;
   const [cloudPort, ...operatorPorts] = freePorts(options.leaderElect ? 3 : 2) as [number, number];
   const cloudUrl = `http://127.0.0.1:${cloudPort}`;
-  const proxy = new TcpProxy(Number(new URL(kube.url).port));
+  const proxy = new FaultProxy(Number(new URL(kube.url).port));
   const config = Deno.readTextFileSync(kube.kubeconfig).replace(kube.url, `https://127.0.0.1:${proxy.port}`);
   Deno.writeTextFileSync(`${dir}/proxied.kubeconfig`, config);
   const cloud = new Component({

@@ -1,7 +1,7 @@
 /** The flags of `deno task simulate`. @module */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "../../../src/api/duration.ts";
-import { whole } from "../../../tools/flags.ts";
+import { integerAtLeast } from "../../../tools/flags.ts";
 import { parsePin, type Pins } from "../harness/plans/pins.ts";
 
 export interface Flags {
@@ -35,9 +35,9 @@ function parsed<T>(parse: (text: string) => T): (text: string) => T {
 export function parseFlags(args: readonly string[]): Flags {
   const program = new Command("deno task simulate")
     .description("Runs the operator in seeded fault simulations and checks its invariants at every step.")
-    .option("--seeds <n>", "how many seeds to run", whole(1), 1_000)
-    .option("--from <seed>", "first seed", whole(0), 1)
-    .option("--seed <seed>", "run one seed and print its trace", whole(0))
+    .option("--seeds <n>", "how many seeds to run", integerAtLeast(1), 1_000)
+    .option("--from <seed>", "first seed", integerAtLeast(0), 1)
+    .option("--seed <seed>", "run one seed and print its trace", integerAtLeast(0))
     .option("--plan <file>", "run a plan from a JSON file (- for stdin) and print its trace")
     .addOption(
       new Option("--tokens <yes|no|drawn>", "whether the provider supports client tokens")
@@ -57,13 +57,13 @@ export function parseFlags(args: readonly string[]): Flags {
       )
         .choices(["operator", "article"]).default("operator"),
     )
-    .option("--workers <n>", "how many threads run seeds", whole(1), navigator.hardwareConcurrency)
+    .option("--workers <n>", "how many threads run seeds", integerAtLeast(1), navigator.hardwareConcurrency)
     .option("--shrink", "with --seed: find and print a smaller plan with the same violation")
     .option(
       "--exhaustive",
       "instead of seeds, combine every crash point of short scripts with one other fault",
     )
-    .option("--sample <n>", "with --exhaustive: about one schedule in n", whole(1), 1)
+    .option("--sample <n>", "with --exhaustive: about one schedule in n", integerAtLeast(1), 1)
     .option("--coverage", "print the actions, states, transitions and reasons that occurred")
     .option(
       "--strict",

@@ -6,7 +6,7 @@
  * @module
  */
 import { exitCodeOf } from "../../../tools/flags.ts";
-import { say } from "../../../tools/say.ts";
+import { printLine } from "../../../tools/output.ts";
 import { type Batch, Tally } from "../harness/batch.ts";
 import { coverageGaps, formatCoverage } from "../harness/coverage.ts";
 import { sampledGroups } from "../harness/exhaustive.ts";
@@ -48,16 +48,18 @@ async function replay(plan: Plan, flags: Flags): Promise<number> {
   let shown = plan;
   if (flags.shrink) {
     const { violation } = await runAndCompare(plan, { digest: false });
-    if (violation === undefined) say("The plan has no violation, so there is nothing to shrink");
+    if (violation === undefined) printLine("The plan has no violation, so there is nothing to shrink");
     else shown = await shrink(plan, violation.oracle);
   }
   const result = await runAndCompare(shown, { trace: true });
-  for (const line of result.trace) say(line);
-  say(JSON.stringify(shown));
-  say(`digest ${result.digest}, ${result.steps} steps, ${Math.round(result.ms / 1_000)} s of virtual time`);
+  for (const line of result.trace) printLine(line);
+  printLine(JSON.stringify(shown));
+  printLine(
+    `digest ${result.digest}, ${result.steps} steps, ${Math.round(result.ms / 1_000)} s of virtual time`,
+  );
   if (result.violation === undefined) return 0;
-  say(`VIOLATION of ${result.violation.oracle}: ${result.violation.what}`);
-  if (flags.seed !== undefined) say(`  deno task simulate --seed ${flags.seed}${pinFlags(flags.pins)}`);
+  printLine(`VIOLATION of ${result.violation.oracle}: ${result.violation.what}`);
+  if (flags.seed !== undefined) printLine(`  deno task simulate --seed ${flags.seed}${pinFlags(flags.pins)}`);
   return 1;
 }
 
@@ -85,8 +87,8 @@ async function campaign(flags: Flags): Promise<number> {
     for (const { name, violation, replay } of batch.failures) {
       if (++failed > SHOWN) continue;
       progress.clear();
-      say(`${name}: ${violation.oracle}: ${violation.what} (at ${Math.round(violation.at / 1_000)} s)`);
-      say(`  ${replay}`);
+      printLine(`${name}: ${violation.oracle}: ${violation.what} (at ${Math.round(violation.at / 1_000)} s)`);
+      printLine(`  ${replay}`);
     }
     progress.add(flags.exhaustive ? 1 : batch.count, failed);
   };
@@ -94,7 +96,7 @@ async function campaign(flags: Flags): Promise<number> {
     await runJobs(jobs, flags, take);
   } catch (error) {
     progress.clear();
-    say(error instanceof Error ? error.message : String(error));
+    printLine(error instanceof Error ? error.message : String(error));
     return 1;
   }
   progress.clear();
@@ -102,11 +104,13 @@ async function campaign(flags: Flags): Promise<number> {
   const digests = Object.entries(batch.digests).toSorted(([a], [b]) =>
     a.localeCompare(b, "en", { numeric: true })
   );
-  for (const [name, digest] of digests) say(`${name} ${digest}`);
-  if (flags.coverage) formatCoverage(batch.coverage).forEach((line) => say(line));
+  for (const [name, digest] of digests) printLine(`${name} ${digest}`);
+  if (flags.coverage) formatCoverage(batch.coverage).forEach((line) => printLine(line));
   const uncovered = flags.strict ? coverageGaps(batch.coverage) : [];
-  if (uncovered.length > 0) say(`Never reached: ${uncovered.join(", ")}`);
-  say(summary(batch, flags.exhaustive ? "schedules" : "seeds", (performance.now() - startedAt) / 1_000));
+  if (uncovered.length > 0) printLine(`Never reached: ${uncovered.join(", ")}`);
+  printLine(
+    summary(batch, flags.exhaustive ? "schedules" : "seeds", (performance.now() - startedAt) / 1_000),
+  );
   return failed === 0 && uncovered.length === 0 ? 0 : 1;
 }
 

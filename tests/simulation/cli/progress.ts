@@ -1,5 +1,5 @@
 /** Shows progress as a bar on a terminal, and as periodic lines otherwise. @module */
-import { write } from "../../../tools/say.ts";
+import { write } from "../../../tools/output.ts";
 
 /** Interval between lines when stderr is not a terminal. */
 const LINE_MS = 30_000;

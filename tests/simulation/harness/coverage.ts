@@ -20,7 +20,6 @@ const COMMON_REASONS: readonly Reason[] = [
   "Paused",
   "ProviderUnavailable",
   "SecretConflict",
-  "SnapshotFailed",
   "Throttled",
   "Unauthorized",
   "UpdateFailed",

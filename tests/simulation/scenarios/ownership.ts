@@ -168,7 +168,7 @@ for (const late of ["current", "target"] as const) {
         await sim.available("a");
         await sim.advance(MINUTE);
         const ids = { current: sim.id("a"), target: sim.cloud.insert().id };
-        const fault = { answer: "lost", effect: "late", delayMs: 2_900 } as const;
+        const fault = { response: "lost", effect: "late", delayMs: 2_900 } as const;
         sim.cloud.faults.add({ verbs: ["modify"], id: ids[late], times: 1, fault });
         sim.edit("a", { providerId: ids.target });
         await sim.until("sent", () => sim.calls("modify").some((call) => call.id === ids[late]));
