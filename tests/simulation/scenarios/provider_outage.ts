@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
 import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
 import { LONG } from "../../support/long.ts";
@@ -163,7 +163,10 @@ Deno.test("An edit and a deletion during an outage complete within one backoff a
       sim.remove("b");
       await sim.advance(80 * SECOND);
       assertEquals(sim.get("b").status?.state, "Deleting");
-      assert(!sim.condition("b", "Synced").startsWith("True/"));
+      assertMatch(
+        sim.condition("b", "Synced"),
+        /Unauthorized|Throttled|ObserveFailed|DeleteFailed|ProviderUnavailable/,
+      );
       assert(sim.get("a").status?.endpoint !== undefined);
       assertEquals([sim.effects("modify", mark), sim.effects("delete", mark)], [[], []]);
       await sim.gone("b", 2 * MINUTE);
