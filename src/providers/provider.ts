@@ -149,7 +149,7 @@ export interface UnreadableDatabase {
 export interface DatabasePage {
   readonly items: readonly Database[];
   /**
-   * Records that could not be parsed. These databases exist and must not be treated as deleted. @default none
+   * Records that could not be parsed. These databases exist and must not be treated as deleted.
    */
   readonly unreadable?: readonly UnreadableDatabase[];
   readonly nextPageToken?: string | undefined;

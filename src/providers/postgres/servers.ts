@@ -218,16 +218,16 @@ export class ServerSet {
     const { clock, timeoutMs, onStatement } = this.options;
     const at = clock.monotonic();
     const addresses = await readServersFile(this.options);
-    const before = new Map(this.#servers.map((server) => [JSON.stringify(server.address), server]));
+    const previous = new Map(this.#servers.map((server) => [JSON.stringify(server.address), server]));
     this.#servers = addresses.map((address) => {
       const key = JSON.stringify(address);
-      const known = before.get(key);
-      before.delete(key);
+      const known = previous.get(key);
+      previous.delete(key);
       const peers = () => this.#servers.filter(({ label }) => label !== `${address.host}:${address.port}`);
       return known ?? new Server(address, new ServerPool({ address, timeoutMs, onStatement }), clock, peers);
     });
     this.#readAt = at;
-    for (const gone of before.values()) this.#closing.push(gone.pool.close().catch(() => {}));
+    for (const gone of previous.values()) this.#closing.push(gone.pool.close().catch(() => {}));
     return this.#servers;
   }
 
