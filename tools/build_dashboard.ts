@@ -9,7 +9,7 @@
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { messageOf } from "../src/util/text.ts";
-import { write } from "./say.ts";
+import { write } from "./output.ts";
 
 const ROOT = new URL("../", import.meta.url);
 const SOURCE = new URL("src/dashboard/ui/", ROOT);
