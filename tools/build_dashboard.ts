@@ -8,6 +8,7 @@
  */
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
+import { diagramCss } from "../src/dashboard/chart/style.ts";
 import { messageOf } from "../src/util/text.ts";
 import { write } from "./output.ts";
 
@@ -34,10 +35,14 @@ export async function buildDashboard(target: URL = TARGET): Promise<BuiltFile[]>
     Deno.readTextFile(new URL("icon.svg", SOURCE)),
     Deno.readTextFile(new URL("index.html", SOURCE)),
   ]);
+  // A dynamic import keeps the up-to-date check from loading the machine.
+  const { allDiagrams } = await import("../src/dashboard/chart/layout.ts");
+  styles.push(diagramCss((light, dark) => `light-dark(${light}, ${dark})`));
   const assets = [
     asset("page", "js", script),
     asset("page", "css", minifyCss(styles.join("\n"))),
     asset("icon", "svg", icon),
+    { plain: "diagrams.json", name: "diagrams.json", text: JSON.stringify(allDiagrams()) },
   ];
   const index = assets.reduce(
     (text, { plain, name }) => text.replaceAll(`/assets/${plain}`, `/assets/${name}`),

@@ -6,7 +6,7 @@
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
-import { isObserveOnly } from "../statechart/facts.ts";
+import { isObserveOnly } from "../statechart/model/spec.ts";
 
 /**
  * The breaker opens when the databases missing within one period exceed both this count and this fraction.

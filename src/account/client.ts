@@ -21,11 +21,11 @@ import {
   type ProviderInfo,
 } from "../providers/provider.ts";
 import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
-import { RETRY_AFTER_CAP_MS } from "../statechart/operation_error.ts";
 import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
 import { redactPassword } from "./redact.ts";
 import { Inventory } from "./inventory.ts";
+import { RETRY_AFTER_CAP_MS } from "../statechart/stores/backoff.ts";
 
 /** A response, with the times of the request and the response in monotonic milliseconds. */
 export interface TimedResponse<T> {
@@ -112,6 +112,8 @@ export class ProviderClient {
   /** Identifiers by database ID, as each operation last read them. They are preconditions of its mutations. */
   readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   #mutations = 0;
+  /** How long each operation waited for its slot, until its first call reports that in its span. */
+  readonly #slotWaitMs = new WeakMap<AbortSignal, number>();
 
   constructor(options: ProviderClientOptions) {
     this.#o = options;
@@ -142,6 +144,17 @@ export class ProviderClient {
   /** Number of mutations in flight. The leader must not release its lease until this is zero. */
   get mutationsInFlight(): number {
     return this.#mutations;
+  }
+
+  /** Runs `work` in one concurrency slot, which all calls with the same signal share. */
+  withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { clock, limiter, tracing = noTracing } = this.#o;
+    const queuedAt = clock.monotonic();
+    const timed = () => {
+      if (tracing.enabled) this.#slotWaitMs.set(signal, clock.monotonic() - queuedAt);
+      return work();
+    };
+    return limiter.withSlot(priority, signal, tracing.bind(timed)).catch(retryIfFull);
   }
 
   /** Returns the provider's account ID and capabilities. */
@@ -325,7 +338,8 @@ export class ProviderClient {
   ): Promise<TimedResponse<T>> {
     const { clock, limiter, metrics, callTimeoutMs, onCall, tracing = noTracing } = this.#o;
     const { databaseClass } = this;
-    const queuedAt = clock.monotonic();
+    const queuedAt = clock.monotonic() - (this.#slotWaitMs.get(signal) ?? 0);
+    this.#slotWaitMs.delete(signal);
     // Bind the trace context, because the limiter starts this call from the context of an unrelated one.
     return limiter.run(
       priority,
@@ -378,13 +392,16 @@ export class ProviderClient {
           );
         }
       }),
-    ).catch((error: unknown) => {
-      if (error instanceof QueueFullError) {
-        throw new ProviderError("retryable", error.message, { cause: error });
-      }
-      throw error;
-    });
+      // Operations wait for the account check while they hold a slot, so it must not need one.
+      { needsSlot: verb !== "info" },
+    ).catch(retryIfFull);
   }
+}
+
+function retryIfFull(error: unknown): never {
+  throw error instanceof QueueFullError
+    ? new ProviderError("retryable", error.message, { cause: error })
+    : error;
 }
 
 /** Classifies a modification for the mutation lock. */

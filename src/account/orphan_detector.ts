@@ -8,8 +8,8 @@ import type { Logger } from "../telemetry/log.ts";
 import { messageOf } from "../util/text.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
-import { isRetained } from "../statechart/facts.ts";
 import type { ListResult } from "./poller.ts";
+import { isRetained } from "../statechart/model/database.ts";
 
 /** Maximum number of API server reads per poll. This limits the load when many resources are lost at once. */
 const MAX_CHECKS = 20;

@@ -70,6 +70,11 @@ export class RateLimiter {
   #window: number;
   /** Pauses since the last call that succeeded. */
   #pauses = 0;
+  /** Calls that need no slot of their own. They go first, so that started work finishes. */
+  readonly #slotted = new Queue();
+  /** The operations that hold a slot, identified by their signals. Taking the slot pays for the first call. */
+  readonly #holders = new WeakMap<AbortSignal, { prepaid: boolean }>();
+  #slots = 0;
   #running = 0;
   #waiting = 0;
   #tokens: number;
@@ -173,7 +178,44 @@ export class RateLimiter {
    * Queues `work` and returns its result. Rejects with the signal's reason if it aborts before `work` starts.
    * @throws {QueueFullError} If the queue is full.
    */
-  run<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  run<T>(
+    priority: Priority,
+    signal: AbortSignal,
+    work: () => Promise<T>,
+    { needsSlot = true } = {},
+  ): Promise<T> {
+    const call = async () => {
+      this.#running++;
+      try {
+        const value = await work();
+        this.#pauses = 0;
+        this.#window = Math.min(this.#concurrency, this.#window + 1 / this.#window);
+        return value;
+      } finally {
+        this.#running--;
+      }
+    };
+    const holder = this.#holders.get(signal);
+    if (holder?.prepaid && this.#rate > 0) this.#tokens += 1;
+    if (holder) holder.prepaid = false;
+    return this.#enqueue(needsSlot && !holder ? priority : undefined, signal, call);
+  }
+
+  /** Waits for a slot and holds it during `work`. Calls with the same signal use it, and still obey the rate limit. */
+  withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return this.#enqueue(priority, signal, async () => {
+      this.#holders.set(signal, { prepaid: true });
+      try {
+        return await work();
+      } finally {
+        this.#holders.delete(signal);
+      }
+    });
+  }
+
+  /** Queues `work`, which takes a slot if it has a priority. */
+  #enqueue<T>(priority: Priority | undefined, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const queue = priority ? this.#queues[priority] : this.#slotted;
     return new Promise<T>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
       if (this.#waiting >= this.#limit) {
@@ -183,7 +225,7 @@ export class RateLimiter {
       }
       const onAbort = () => {
         job.canceled = true;
-        this.#queues[priority].noteCanceled();
+        queue.noteCanceled();
         this.#setWaiting(this.#waiting - 1);
         reject(signal.reason);
       };
@@ -191,22 +233,19 @@ export class RateLimiter {
       const job: Job = {
         canceled: false,
         start: () => {
-          this.#onStart(priority, this.#clock.monotonic() - queuedAt);
           signal.removeEventListener("abort", onAbort);
-          this.#running++;
-          // The async wrapper frees the slot even if `work` throws synchronously.
-          (async () => await work())().then((value) => {
-            this.#pauses = 0;
-            this.#window = Math.min(this.#concurrency, this.#window + 1 / this.#window);
-            resolve(value);
-          }, reject).finally(() => {
-            this.#running--;
+          if (priority) {
+            this.#onStart(priority, this.#clock.monotonic() - queuedAt);
+            this.#slots++;
+          }
+          work().then(resolve, reject).finally(() => {
+            if (priority) this.#slots--;
             this.#pump();
           });
         },
       };
       signal.addEventListener("abort", onAbort, { once: true });
-      this.#queues[priority].push(job);
+      queue.push(job);
       this.#setWaiting(this.#waiting + 1);
       this.#pump();
     });
@@ -221,7 +260,8 @@ export class RateLimiter {
     while (this.#running < Math.floor(this.#window) && this.#waiting > 0) {
       const wait = this.#notBefore() - this.#clock.monotonic();
       if (wait > 0) return this.#wakeIn(wait);
-      const job = this.#next();
+      const job = this.#slotted.shift() ??
+        (this.#slots < Math.floor(this.#window) ? this.#next() : undefined);
       if (job === undefined) return;
       if (this.#rate > 0) this.#tokens -= 1;
       this.#setWaiting(this.#waiting - 1);

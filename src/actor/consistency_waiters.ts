@@ -3,9 +3,9 @@
  *
  * @module
  */
+import type { ProviderAccount } from "../account/account.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { ActorRunner } from "./runner.ts";
-import type { ProviderAccount } from "../account/account.ts";
 
 /** Counts waiting resources per account. */
 export class ConsistencyWaiters {

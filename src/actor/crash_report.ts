@@ -4,13 +4,13 @@
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import { messageOf } from "../util/text.ts";
 import { patchStatus } from "../kube/patches.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
-import { withTimes } from "../statechart/status.ts";
-import { keyOf, timestamp } from "./operations/env.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Clock } from "../util/clock.ts";
+import { messageOf } from "../util/text.ts";
+import { keyOf, timestamp } from "./env.ts";
+import { withTimes } from "./status/desired_status.ts";
 
 /** The dependencies of {@linkcode reportCrash}. */
 export interface CrashEnv {

@@ -4,10 +4,9 @@
  *
  * @module
  */
-import type { InspectionEvent } from "xstate";
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { Conditions } from "../statechart/conditions/condition.ts";
 import type { OpenSpan, Tracing } from "../telemetry/tracing.ts";
-import type { DatabaseSnapshot } from "./runner.ts";
 
 /** Tracks the open reconcile span of each actor. */
 export class ReconcileTracer {
@@ -39,34 +38,15 @@ export class ReconcileTracer {
     return pass === undefined ? work() : pass.within(work);
   }
 
-  /** Ends the span of a crashed actor, for which XState emits no inspection event. */
-  crashed(uid: string): void {
+  /** Ends the span when the actor waits or stops. A crashed actor has no report. */
+  end(uid: string, report?: Conditions & { readonly state: string }): void {
     const pass = this.#open.get(uid);
     this.#open.delete(uid);
-    pass?.set({ "externaldatabase.to": "crashed" });
+    pass?.set({
+      "externaldatabase.to": report?.state ?? "crashed",
+      "externaldatabase.ready": report?.ready.reason,
+      "externaldatabase.synced": report?.synced.reason,
+    });
     pass?.end();
   }
-
-  /** An XState inspector that ends the span when the actor waits or stops. */
-  readonly inspect = (inspection: InspectionEvent): void => {
-    if (!this.tracing.enabled || inspection.type !== "@xstate.snapshot") return;
-    const snapshot = inspection.snapshot as Partial<DatabaseSnapshot>;
-    const knowledge = snapshot.context?.knowledge;
-    if (knowledge === undefined) return; // Skip child actors.
-    const { uid } = knowledge.object.metadata;
-    const pass = this.#open.get(uid);
-    if (pass === undefined || (snapshot.status === "active" && !snapshot.hasTag?.("rest"))) return;
-    const { state, ready, synced } = snapshot.context!.decision;
-    pass.set({
-      "externaldatabase.to": state,
-      "externaldatabase.ready": ready.reason,
-      "externaldatabase.synced": synced.reason,
-    });
-    // Defer the end so that log lines from this tick belong to the span.
-    queueMicrotask(() => {
-      if (this.#open.get(uid) !== pass) return; // The actor crashed in the same tick.
-      this.#open.delete(uid);
-      pass.end();
-    });
-  };
 }

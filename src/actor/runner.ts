@@ -1,27 +1,39 @@
 /**
- * Starts and stops a resource's actor, restarts it after a crash and hibernates it when idle.
+ * Runs the actor of one resource: owns its stores and timer, restarts it and hibernates it.
  *
  * @module
  */
-import { type ActorRefFrom, createActor, type InspectionEvent, type SnapshotFrom } from "xstate";
-import { ANNOTATION } from "../api/constants.ts";
-import { isOlder, isOlderVersion, newerOf } from "../api/resource_version.ts";
+import { type Actor, createActor, type InspectionEvent, matchesState } from "xstate";
+import { PINNED_CLASS } from "../api/constants.ts";
+import { isOlder, isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { Context, Host } from "../statechart/context.ts";
+import { classifyDatabase, classifyResource } from "../statechart/events.ts";
+import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
+import type { ExternalState } from "../statechart/model/database.ts";
+import { hasFinalizer, isEdited, isTerminating, isUserChange } from "../statechart/model/resource.ts";
+import { nextIdleReadAt } from "../statechart/queries/deadlines.ts";
+import { secretOutdatedAt } from "../statechart/secret_machine.ts";
+import type { StateMeta } from "../statechart/setup.ts";
+import {
+  conditionsOf,
+  type DatabaseSnapshot,
+  deadlinesOf,
+  metaOf,
+  topStateOf,
+} from "../statechart/snapshot.ts";
+import { OperationError } from "../statechart/stores/backoff.ts";
+import type { View } from "../statechart/view.ts";
+import { type Operation, READS, type TopState } from "../statechart/vocabulary.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
-import type { Clock, TimerId } from "../util/clock.ts";
+import { type Clock, MAX_TIMER_MS, type TimerId } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import type { Random } from "../util/random.ts";
-import type { DatabaseInput, World } from "../statechart/context.ts";
-import { mustReport } from "../statechart/decide.ts";
-import type { DatabaseEvent } from "../statechart/events.ts";
-import { specOf } from "../statechart/facts.ts";
-import { hasFinalizer } from "../statechart/model/resource.ts";
-import type { DatabaseMachine } from "../statechart/machine.ts";
-import type { TopState } from "../statechart/vocabulary.ts";
-
-/** A machine's snapshot. */
-export type DatabaseSnapshot = SnapshotFrom<DatabaseMachine>;
+import type { OperationEnv, StateReport } from "./env.ts";
+import type { History } from "./history/history.ts";
+import { runOperation } from "./operations/run.ts";
+import { StatusWriter } from "./status/status_writer.ts";
+import { ActorStores } from "./stores.ts";
 
 /** One transition between top-level states. */
 export interface Transition {
@@ -36,13 +48,16 @@ export interface Transition {
 
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
-  readonly machine: DatabaseMachine;
-  readonly world: World;
+  /** Returns the state that the resource shares with others. */
+  readonly view: (object: ExternalDatabase) => View;
+  /** Returns the dependencies of the resource's operations. */
+  readonly operationEnv: (object: ExternalDatabase) => OperationEnv;
   readonly clock: Clock;
   readonly random: Random;
   readonly onTransition: (transition: Transition) => void;
   /** Receives the XState inspection events of every actor. */
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
+  readonly history?: Pick<History, "step"> | undefined;
   /** Called when an actor crashes. `crashes` counts consecutive crashes. */
   readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
@@ -50,296 +65,292 @@ export interface RunnerEnv {
   /** Called when an actor starts (1) or stops (-1) waiting for a consistency window. */
   readonly onSettling: (runner: ActorRunner, delta: 1 | -1) => void;
   /** Called when an actor reaches its final state. */
-  readonly onFinal: (runner: ActorRunner, snapshot: DatabaseSnapshot) => void;
+  readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
+  /** Called when an actor has nothing left to do for now. */
+  readonly onWaiting: (runner: ActorRunner) => void;
 }
 
 /** Backoff for restarting a crashed actor. */
 const RESTART = { baseMs: 1_000, capMs: 60_000 };
+
 /** Uptime after which an actor's crash count resets, in milliseconds. */
 const HEALTHY_MS = 300_000;
 
-type Kept = NonNullable<DatabaseInput["kept"]>;
-
 /** Manages the actor of one resource. */
-export class ActorRunner {
-  #object: ExternalDatabase;
-  #actor: ActorRefFrom<DatabaseMachine> | undefined;
-  /** State saved during hibernation. */
-  #kept: Kept | undefined;
-  /** The last observed connection Secret, saved during hibernation. */
-  #keptSecret: ObservedSecret | undefined;
-  /** State passed to the next actor after a crash or cluster restore. */
-  #carriedOver: Kept | undefined;
-  #state: TopState | undefined;
-  #since: number;
-  #idleSince: number | undefined;
-  #crashes = 0;
+export class ActorRunner implements Host {
+  /** After changing a store, call {@linkcode resync}. */
+  readonly stores: ActorStores;
+  /** The top-level state and its conditions, as of the actor's last step. */
+  report: StateReport | undefined;
+  /** The operation in progress. */
+  operation: Operation | undefined;
+  /** When the actor next resyncs without an event, in monotonic milliseconds. */
+  wakeAt = Infinity;
+  /** Whether the actor was stopped because it is idle. The next relevant change starts a new one. */
+  hibernating = false;
+  /** Whether the actor has finished. Other finalizers may still hold the resource. */
+  finished = false;
+  #actor: Actor<DatabaseMachine> | undefined;
+  #lastSnapshot: DatabaseSnapshot | undefined;
+  /** Wakes a waiting actor, or restarts a crashed one. */
+  #timer: TimerId | undefined;
+  #statusWrite: AbortController | undefined;
+  #stateSince: number;
+  #idleSince = Infinity;
   #startedAt = 0;
-  #restart: TimerId | undefined;
-  #finished = false;
-  #lastEvent = "start";
-  #settling = false;
+  #crashes = 0;
+  #awaitsConsistency = false;
 
-  /**
-   * Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated.
-   */
+  /** Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated. */
   constructor(private readonly env: RunnerEnv, object: ExternalDatabase, restored = false) {
-    this.#object = object;
-    this.#since = env.clock.monotonic();
-    if (restored) this.#carriedOver = this.#restored();
+    this.stores = new ActorStores(object, env, this);
+    this.#stateSince = env.clock.monotonic();
+    if (restored) this.stores.resource.restore(object);
   }
 
-  /** The runner's cached copy of the resource. */
-  get object(): ExternalDatabase {
-    return this.#object;
-  }
   /** The newest copy of the resource, including the actor's writes that the watch has not delivered yet. */
-  get newest(): ExternalDatabase {
-    return newerOf(this.#object, this.snapshot?.context?.knowledge.object);
+  get object(): ExternalDatabase {
+    return this.stores.resource.object;
   }
+
   /** The actor's snapshot, while one runs. */
   get snapshot(): DatabaseSnapshot | undefined {
     return this.#actor?.getSnapshot();
   }
-  /** The top-level state last seen. */
+
+  /** The top-level state. */
   get state(): TopState | undefined {
-    return this.#state;
-  }
-  /** Whether the actor is hibernating. */
-  get hibernating(): boolean {
-    return this.#kept !== undefined;
-  }
-  /** The last observed connection Secret. */
-  get secret(): ObservedSecret | undefined {
-    return this.snapshot?.context?.knowledge.secret ?? this.#keptSecret;
-  }
-  /** Whether the actor has finished. Other finalizers may still hold the resource. */
-  get finished(): boolean {
-    return this.#finished;
-  }
-  /** Whether a mutation or the write of a database ID is in flight. */
-  get busy(): boolean {
-    const snapshot = this.snapshot;
-    if (snapshot === undefined || snapshot.status !== "active") return false;
-    return snapshot.hasTag("mutating") || snapshot.matches({ Creating: "record" }) ||
-      snapshot.matches({ Deleting: "record" });
+    return this.report?.state;
   }
 
-  /** Starts the actor. */
+  /** Whether a mutation is in flight. It must finish before the actor stops, or its outcome would be lost. */
+  get busy(): boolean {
+    return this.operation !== undefined && this.operation !== "writeStatus" && !READS.has(this.operation);
+  }
+
+  context(): Context {
+    return this.stores.context();
+  }
+
+  async run(operation: Operation, signal: AbortSignal): Promise<void> {
+    this.operation = operation;
+    const ctx = this.context();
+    // XState starts an invocation before it publishes the state, whose conditions the operation may write.
+    await undefined;
+    if (signal.aborted) return;
+    const run = {
+      env: this.env.operationEnv(ctx.object),
+      stores: this.stores,
+      ctx,
+      report: this.report!,
+      signal,
+    };
+    const error = await runOperation(operation, run, this.env.random);
+    if (signal.aborted) return;
+    this.operation = undefined;
+    if (error instanceof OperationError && error.errorClass === "bug") this.#crashed(error);
+    else if (this.stores.resource.discontinuity) this.start();
+    else if (operation === "writeStatus") this.resync();
+    else if (error) throw error;
+  }
+
+  /** Starts a new actor from the stores. This is the one recovery path for every discontinuity. */
   start(): void {
-    if (this.#finished || this.#actor !== undefined) return;
-    const { clock, machine, world, inspect } = this.env;
-    const kept = this.#kept ?? this.#carriedOver;
-    this.#kept = undefined;
-    this.#keptSecret = undefined;
-    this.#carriedOver = undefined;
-    const actor = createActor(machine, {
-      input: { object: this.#object, world, ...(kept === undefined ? {} : { kept }) },
-      clock,
-      ...(inspect === undefined ? {} : { inspect }),
-    });
-    this.#actor = actor;
+    const { clock, inspect } = this.env;
+    this.#stopActor();
+    if (this.stores.resource.discontinuity) this.stores.recover();
+    this.hibernating = this.finished = false;
     this.#startedAt = clock.monotonic();
+    const actor = this.#actor = createActor(databaseMachine, {
+      input: this,
+      clock,
+      ...(inspect && { inspect }),
+    });
+    const crashed = (error: unknown) => this.#actor === actor && this.#crashed(error);
     actor.subscribe({
-      next: (snapshot) => this.#onSnapshot(actor, snapshot),
-      complete: () => this.#ended(actor),
-      // Without an error observer, an exception in a guard would crash the process.
-      error: (error) => this.#crashed(actor, error),
+      next: (snapshot) => {
+        try {
+          if (this.#actor === actor && snapshot !== this.#lastSnapshot) this.#onStep(snapshot);
+        } catch (error) {
+          crashed(error);
+        }
+      },
+      error: crashed,
     });
     actor.start();
   }
 
-  /**
-   * Delivers a changed resource. After a cluster restore, `lost` is the resourceVersion that no longer
-   * exists.
-   */
-  upsert(object: ExternalDatabase, lost?: string): void {
-    if (lost !== undefined && !isOlderVersion(this.newest.metadata.resourceVersion, lost)) {
-      return this.#handleRestore(object, lost);
-    }
-    if (isOlder(object, this.#object)) return;
-    // Kubernetes cannot undo a deletion or add a finalizer during one, so either change indicates a restore.
-    const { deletionTimestamp, resourceVersion } = object.metadata;
-    if (this.#finished && (hasFinalizer(object) || deletionTimestamp === undefined)) {
-      return this.#handleRestore(object, resourceVersion);
-    }
-    const before = this.#object;
-    this.#object = object;
-    if (this.#finished) return;
-    if (this.#kept !== undefined && !isRelevantChange(before, object)) return;
-    this.send({ type: "object.changed", object });
+  /** Makes the actor react to its stores. While an operation or a crash delays that, a later resync covers it. */
+  resync(type: "resync" | "read.due" | "resource.specChanged" = "resync"): void {
+    if (this.finished || this.busy || (this.#actor === undefined && !this.hibernating)) return;
+    if (this.hibernating || this.stores.resource.discontinuity) this.start();
+    else if (this.operation !== "writeStatus") this.#actor?.send({ type });
   }
 
-  /** Sends an event, waking the actor if needed. Drops events while a crashed actor waits to restart. */
-  send(event: DatabaseEvent): void {
-    if (this.#finished || this.#restart !== undefined) return;
-    if (this.#actor === undefined) this.start();
-    this.#actor?.send(event);
+  /** Delivers a watch event. After a cluster restore, `lost` is the resourceVersion that no longer exists. */
+  upsert(object: ExternalDatabase, lost?: string): void {
+    const { resource, cache } = this.stores;
+    const before = this.object;
+    // Kubernetes cannot undo a deletion or add a finalizer during one, so either change indicates a restore.
+    const revived = this.finished && isOlder(before, object) &&
+      (hasFinalizer(object) || !isTerminating(object));
+    if (revived || (lost !== undefined && !isOlderVersion(before.metadata.resourceVersion, lost))) {
+      resource.restore(object);
+      return this.finished ? this.start() : this.resync();
+    }
+    if (this.finished) return;
+    try {
+      this.stores.putResource(object, "watch");
+    } catch (error) {
+      return this.#crashed(error);
+    }
+
+    // Only the first of several edits cancels a read, so that frequent edits cannot starve it.
+    const urgent = isTerminating(this.object) !== isTerminating(before) ||
+      (isEdited(this.object) && !isEdited(before));
+    if (resource.discontinuity || isRelevantChange(before, this.object)) {
+      this.resync(urgent ? "resource.specChanged" : "resync");
+    }
+    if (cache.observation?.kind === "present" && this.snapshot?.hasTag("waiting")) this.env.onCacheHit();
   }
 
   /** Delivers a poll result. A hibernating actor wakes only if the result changed. */
-  listed(event: DatabaseEvent & { readonly type: "external.listed" }): void {
-    const seen = this.#kept?.observation;
-    if (
-      seen?.kind === "present" && equal(event.copies, this.#object.status?.copies ?? []) &&
-      equal(seen.database, event.database)
-    ) {
-      this.#kept = {
-        ...this.#kept,
-        observation: { ...seen, sentAt: event.sentAt },
-        lastReadAt: event.sentAt,
-      };
-      return;
-    }
-    this.send(event);
+  listed(database: ExternalState, sentAt: number, copies: readonly string[]): void {
+    const { cache } = this.stores;
+    const unchanged = this.hibernating && cache.observation?.kind === "present" &&
+      equal(cache.observation.database, database) && equal(cache.copies, copies);
+    this.stores.putObservation({ kind: "present", database, sentAt });
+    cache.copies = copies;
+    cache.error = undefined;
+    if (!unchanged) this.resync();
   }
 
-  /** Hibernates the actor if it has been idle for `ms` with no pending work. Returns whether it did. */
+  /** Stops the actor if it has been idle for `ms`. Returns whether it did. */
   hibernate(ms: number): boolean {
-    const snapshot = this.snapshot;
-    if (this.#actor === undefined || snapshot === undefined || this.#idleSince === undefined) return false;
-    if (this.env.clock.monotonic() - this.#idleSince < ms) return false;
-    const { knowledge: k, decision } = snapshot.context;
-    const ownTimer = specOf(this.#object).pollInterval !== undefined;
-    const now = this.env.clock.monotonic();
-    const pending = Object.values(k.failures).some((f) => f.until > now) || k.unreadable !== undefined ||
-      k.modifyUnknownSince !== undefined || decision.synced.status !== "True" ||
-      decision.ready.status !== "True" || ownTimer ||
-      mustReport(k, decision); // A failed status write can still be pending after its backoff.
-    if (pending || k.observation === undefined) return false;
-    const {
-      bornHere,
-      named,
-      unknownSince,
-      unknownUnder,
-      account,
-      observation,
-      mutatedAt,
-      lastReadAt,
-      secret,
-    } = k;
-    this.#object = this.newest;
+    if (this.operation !== undefined || this.env.clock.monotonic() - this.#idleSince < ms) return false;
     this.#stopActor();
-    this.#kept = { bornHere, named, unknownSince, unknownUnder, account, observation, mutatedAt, lastReadAt };
-    this.#keptSecret = secret;
-    return true;
+    return this.hibernating = true;
   }
 
-  /** Stops the actor and cancels any pending restart. */
+  /** Stops the actor for good. */
   stop(): void {
-    if (this.#restart !== undefined) this.env.clock.clearTimeout(this.#restart);
-    this.#restart = undefined;
     this.#stopActor();
-    this.#kept = undefined;
-    this.#moved(undefined, "stop");
-    this.#finished = true;
+    this.hibernating = false;
+    this.finished = true;
+    this.#setReport(undefined, "stop");
   }
 
-  /** Handles a cluster restore, which may have undone this process's writes. */
-  #handleRestore(object: ExternalDatabase, lost: string): void {
-    this.#object = object;
-    if (this.#actor !== undefined) {
-      return this.#actor.send({ type: "object.changed", object, lostVersion: lost });
+  #onStep(snapshot: DatabaseSnapshot): void {
+    const ctx = snapshot.context;
+    const meta = metaOf(snapshot);
+    const report = { state: topStateOf(snapshot), ...conditionsOf(snapshot, meta) };
+    const waiting = snapshot.hasTag("waiting");
+    this.env.history?.step(snapshot, report, this.#lastSnapshot === undefined);
+    this.#lastSnapshot = snapshot;
+    this.#setTimer(Infinity);
+    this.#setReport(report, ctx);
+    this.#setAwaitsConsistency(waiting && meta.awaitsConsistency?.(ctx) === true);
+    if (snapshot.status === "done") {
+      this.finished = true;
+      this.#stopActor();
+      this.env.onWaiting(this);
+      this.env.onFinal(this, ctx);
+    } else if (waiting) this.#whileWaiting(snapshot, meta, report);
+  }
+
+  /** Updates the Secret, then the status, and then sleeps until the next deadline. */
+  #whileWaiting(snapshot: DatabaseSnapshot, meta: StateMeta, report: StateReport): void {
+    const ctx = snapshot.context;
+    const { now } = ctx.view;
+    this.operation = undefined;
+    let secretAt = secretOutdatedAt(ctx);
+    if (secretAt < Infinity && !snapshot.can(SECRET_OUTDATED)) secretAt = Infinity;
+    if (secretAt <= now) return this.#actor?.send(SECRET_OUTDATED);
+
+    const statusAt = StatusWriter.isOutdated(ctx, report)
+      ? ctx.backoff.retryAt("writeStatus", ctx.view)
+      : Infinity;
+    if (statusAt <= now) {
+      this.#statusWrite = new AbortController();
+      return void this.run("writeStatus", this.#statusWrite.signal).catch((error) => this.#crashed(error));
     }
-    this.#carriedOver = { ...this.#kept, ...this.#carriedOver, ...this.#restored() };
-    this.#kept = undefined;
-    if (this.#restart !== undefined) return;
-    this.#finished = false; // A restore can bring back a finalized resource.
-    this.start();
+    this.#statusWrite = undefined;
+
+    const idle = Math.min(secretAt, statusAt, nextIdleReadAt(ctx)) === Infinity &&
+      report.ready.status === "True" && report.synced.status === "True" &&
+      matchesState("Available.inSync", snapshot.value);
+    this.#idleSince = idle ? Math.min(this.#idleSince, now) : Infinity;
+    const { operationAt, resyncAt } = deadlinesOf(snapshot, meta);
+    const wakeAt = Math.min(operationAt, resyncAt, secretAt, statusAt);
+    // Jitter keeps many resources from waking together.
+    this.#setTimer(
+      (wakeAt - now) * (1 + this.env.random.next() / 10),
+      wakeAt === operationAt ? "read.due" : "resync",
+    );
+    this.env.onWaiting(this);
   }
 
-  /** Returns initial state that reopens the consistency window, because a create may be in flight. */
-  #unsure(): Kept {
-    return { bornHere: false, unknownSince: this.env.clock.monotonic() };
+  #setTimer(ms: number, event?: "resync" | "read.due"): void {
+    const { clock } = this.env;
+    if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
+    this.wakeAt = clock.monotonic() + ms;
+    this.#timer = ms === Infinity ? undefined : clock.setTimeout(
+      () => this.#actor ? this.resync(event) : this.start(),
+      Math.min(Math.ceil(ms), MAX_TIMER_MS),
+    );
   }
 
-  /** Returns initial state after a restore, when the Secret may also hold an old password. */
-  #restored(): Kept {
-    return { ...this.#unsure(), passwordUnsure: true };
+  #setReport(report: StateReport | undefined, cause: Context | "stop"): void {
+    const from = this.state;
+    this.report = report;
+    if (from === report?.state) return;
+    const now = this.env.clock.monotonic();
+    this.env.onTransition({
+      object: this.object,
+      from,
+      to: report?.state,
+      event: cause === "stop" ? cause : classifyResource(cause) ?? classifyDatabase(cause),
+      reason: report?.synced.reason ?? "stop",
+      durationMs: Math.round(now - this.#stateSince),
+    });
+    this.#stateSince = now;
   }
 
-  #settles(settling: boolean): void {
-    if (settling === this.#settling) return;
-    this.#settling = settling;
-    this.env.onSettling(this, settling ? 1 : -1);
+  #setAwaitsConsistency(awaits: boolean): void {
+    if (awaits !== this.#awaitsConsistency) this.env.onSettling(this, awaits ? 1 : -1);
+    this.#awaitsConsistency = awaits;
   }
 
   #stopActor(): void {
-    this.#settles(false);
-    if (this.snapshot?.status === "active") this.#lastEvent = "xstate.stop";
-    this.#actor?.stop();
-    this.#actor = undefined;
-    this.#idleSince = undefined;
+    const actor = this.#actor;
+    this.#statusWrite?.abort();
+    this.#actor =
+      this.#lastSnapshot =
+      this.#statusWrite =
+      this.operation =
+        undefined;
+    this.#idleSince = Infinity;
+    this.#setTimer(Infinity);
+    this.#setAwaitsConsistency(false);
+    actor?.stop();
   }
 
-  /** Updates the runner from a new actor snapshot. */
-  #onSnapshot(actor: ActorRefFrom<DatabaseMachine>, snapshot: DatabaseSnapshot): void {
-    if (this.#actor !== actor) return;
-    const { decision, decidedOn, knowledge } = snapshot.context;
-    this.#lastEvent = decidedOn;
-    this.#settles(snapshot.status === "active" && decision.settling === true);
-    const reconciled = decidedOn === "object.changed" && snapshot.hasTag("rest");
-    if (reconciled && knowledge.observation?.kind === "present") this.env.onCacheHit();
-    const idle = snapshot.status === "active" && snapshot.matches({ Available: "idle" });
-    this.#idleSince = idle ? this.#idleSince ?? this.env.clock.monotonic() : undefined;
-    const value = snapshot.value;
-    const top = (typeof value === "string" ? value : Object.keys(value)[0]) as TopState;
-    this.#moved(top, decision.synced.reason);
-  }
-
-  /** Reports completion if the actor reached its final state rather than being stopped. */
-  #ended(actor: ActorRefFrom<DatabaseMachine>): void {
-    const snapshot = actor.getSnapshot();
-    if (this.#actor !== actor || snapshot.status !== "done") return;
-    this.#finished = true;
-    this.#object = this.newest;
-    this.#stopActor();
-    this.env.onFinal(this, snapshot);
-  }
-
-  #moved(to: TopState | undefined, reason: string): void {
-    const from = this.#state;
-    if (from === to) return;
-    const now = this.env.clock.monotonic();
-    this.#state = to;
-    this.env.onTransition({
-      object: this.#object,
-      from,
-      to,
-      event: this.#lastEvent,
-      reason,
-      durationMs: Math.round(now - this.#since),
-    });
-    this.#since = now;
-  }
-
-  #crashed(actor: ActorRefFrom<DatabaseMachine>, error: unknown): void {
-    if (this.#actor !== actor || this.#finished) return;
+  #crashed(error: unknown): void {
     const { clock, random } = this.env;
-    // An actor that crashes during initialization has no context.
-    const context = actor.getSnapshot()?.context as Partial<DatabaseSnapshot["context"]> | undefined;
-    this.#object = newerOf(this.#object, context?.knowledge?.object);
-    // A create may be in flight, so the next actor needs the account that received it.
-    const { account, seenUnder, unknownUnder, passwordUnsure } = context?.knowledge ?? {};
-    this.#carriedOver = { ...this.#unsure(), account, seenUnder, unknownUnder, passwordUnsure };
     this.#stopActor();
+    this.hibernating = false;
+    this.stores.resource.discontinuity ??= "crashed";
     if (clock.monotonic() - this.#startedAt > HEALTHY_MS) this.#crashes = 0;
-    this.#crashes++;
-    this.#restart = clock.setTimeout(() => {
-      this.#restart = undefined;
-      this.start();
-    }, backoffMs(RESTART, this.#crashes - 1, random));
+    this.#setTimer(backoffMs(RESTART, this.#crashes++, random));
     this.env.onCrash(this, error, this.#crashes);
   }
 }
 
-/** Returns whether a change should wake a hibernating actor. Labels and unrelated annotations do not. */
+const SECRET_OUTDATED = { type: "secret.outdated" } as const;
+
+/** Labels, unrelated annotations and the echo of the actor's own write need no resync. */
 function isRelevantChange(before: ExternalDatabase, after: ExternalDatabase): boolean {
-  return before.metadata.generation !== after.metadata.generation ||
-    before.metadata.deletionTimestamp !== after.metadata.deletionTimestamp ||
-    hasFinalizer(before) !== hasFinalizer(after) ||
-    Object.values(ANNOTATION).some((a) =>
-      before.metadata.annotations?.[a] !== after.metadata.annotations?.[a]
-    ) ||
-    !equal(before.status, after.status);
+  return isUserChange(before, after) || hasFinalizer(before) !== hasFinalizer(after) ||
+    !equal(before.status, after.status) ||
+    before.metadata.annotations?.[PINNED_CLASS] !== after.metadata.annotations?.[PINNED_CLASS];
 }

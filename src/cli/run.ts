@@ -83,7 +83,7 @@ async function dispatch(
         return await print(await showStatechart(of, { clock: SYSTEM.clock, fetch }));
       }
       const { drawStatechart } = await import("./commands/statechart.ts");
-      return await print(await drawStatechart(invocation.options));
+      return await print(drawStatechart(invocation.options));
     }
     case "start": {
       const { runStart } = await import("./commands/start.ts");

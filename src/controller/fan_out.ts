@@ -7,48 +7,46 @@ import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
 import type { ActorRunner } from "../actor/runner.ts";
 import { type ListResult, parseErrorFor } from "../account/poller.ts";
 import { copiesOf, isSuccessor } from "../statechart/model/ownership.ts";
+import type { Clock } from "../util/clock.ts";
+import { sleep } from "../util/wait.ts";
 
 /** Number of actors to notify before yielding to the event loop. */
 const BATCH_SIZE = 500;
 
-/** Sends each actor the list's result for its database. `pause` yields to the event loop. */
+/** Sends each actor the list's result for its database.  */
 export async function fanOut(
   list: ListResult,
   runners: readonly ActorRunner[],
   breaker: CircuitBreaker,
-  pause: () => Promise<void>,
+  clock: Clock,
 ): Promise<void> {
   // Update the circuit breaker before yielding. Otherwise an actor could recreate its database before the
   // breaker opens.
   count(list, runners, breaker);
-  const missing: ActorRunner[] = [];
   let n = 0;
   for (const runner of runners) {
-    if (++n % BATCH_SIZE === 0) await pause();
-    const { uid } = runner.object.metadata;
-    const id = runner.object.status?.providerId;
-    if (runner.finished) continue;
-    if (id === undefined) {
-      // Report only matches. A create must be based on a lookup by UID, because this list is filtered by
-      // other tags.
-      const found = (list.byUid.get(uid) ?? []).map((l) => l.database);
-      if (found.length > 0) runner.send({ type: "external.found", found, sentAt: list.sentAt });
-      continue;
-    }
-    const listed = list.byId.get(id);
-    if (listed === undefined) {
-      const message = parseErrorFor(list, id);
-      if (message === undefined) missing.push(runner);
-      else runner.send({ type: "external.unreadable", errorClass: "retryable", message });
-      continue;
-    }
-    const tagged = (list.byUid.get(uid) ?? []).map((l) => l.database);
-    runner.listed({ type: "external.listed", ...listed, copies: copiesOf(id, tagged) });
-    if (tagged.some((d) => isSuccessor(runner.object, d))) {
-      runner.send({ type: "external.found", found: tagged, sentAt: list.sentAt });
-    }
+    if (++n % BATCH_SIZE === 0) await sleep(clock, 0);
+    if (!runner.finished) deliver(list, runner, clock.monotonic());
   }
-  for (const runner of missing) runner.send({ type: "external.unlisted", sentAt: list.sentAt });
+}
+
+function deliver(list: ListResult, runner: ActorRunner, now: number): void {
+  const { object, stores: { cache } } = runner;
+  const id = object.status?.providerId;
+  const found = (list.byUid.get(object.metadata.uid) ?? []).map((l) => l.database);
+  const listed = id === undefined ? undefined : list.byId.get(id);
+  if (id !== undefined && listed === undefined) {
+    const message = parseErrorFor(list, id);
+    if (message === undefined) cache.markUnlisted(list.sentAt);
+    else cache.error = { errorClass: "retryable", message };
+    return runner.resync();
+  }
+  if (listed) runner.listed(listed.database, listed.sentAt, copiesOf(listed.database.id, found));
+  // Store only matches. A create must be based on a lookup by UID, because this list is filtered by other tags.
+  if (found.some((d) => id === undefined || isSuccessor(object, d))) {
+    cache.putLookup({ found, sentAt: list.sentAt }, now);
+    runner.resync();
+  }
 }
 
 /** Reports present and missing databases to the circuit breaker. */

@@ -17,17 +17,15 @@ import type { View } from "../statechart/view.ts";
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
-import type { AccountEnv, OperationEnv } from "../actor/operations/env.ts";
-import { operatorMachine, type OperatorWorld } from "../actor/operations/mod.ts";
 import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
-import { defaultingCluster } from "./classes/defaulting_cluster.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
 import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { type AccountResources, type AccountSettings, ProviderAccount } from "../account/account.ts";
 import { Supervisor } from "./supervisor.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
+import type { AccountEnv, OperationEnv } from "../actor/env.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
@@ -102,7 +100,7 @@ export class Operator {
       onChange: (account) => this.supervisor.onAccountChanged(account, true),
     });
     const common: Omit<OperationEnv, keyof AccountEnv> = {
-      cluster: defaultingCluster(cluster, (object) => this.view(object)),
+      cluster,
       secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), deps.fence),
       entropy: deps.entropy ?? systemEntropy,
       crd: new CrdStateCache(cluster, clock, this.#stop.signal),
@@ -117,19 +115,15 @@ export class Operator {
       classOf: (object) => this.classes.view(object)?.name ?? "",
     };
     const envs = new WeakMap<ProviderAccount, OperationEnv>();
-    const world: OperatorWorld = {
-      view: (object) => this.view(object),
-      random,
-      envOf: (object) => {
-        const account = this.accountOf(object);
-        const env = envs.get(account) ?? { ...common, ...this.#accountEnv(account) };
-        envs.set(account, env);
-        return env;
-      },
+    const operationEnv = (object: ExternalDatabase) => {
+      const account = this.accountOf(object);
+      const env = envs.get(account) ?? { ...common, ...this.#accountEnv(account) };
+      envs.set(account, env);
+      return env;
     };
     this.supervisor = new Supervisor({
-      machine: operatorMachine,
-      world,
+      view: (object) => this.view(object),
+      operationEnv,
       clock,
       random,
       cluster,
@@ -140,7 +134,7 @@ export class Operator {
         for (const account of this.accounts()) account.breaker.forget(uid);
       },
       onRemoved: (uid) => this.classes.forget(uid),
-      inspect: inspectors(inspectors(history?.inspect, tracer?.inspect), deps.inspect),
+      inspect: inspectors(history?.inspect, deps.inspect),
       tracer,
       history,
       ...(deps.onTransition === undefined ? {} : { onTransition: deps.onTransition }),
@@ -272,7 +266,7 @@ export class Operator {
       notePresent: (uid) => account.breaker.recordPresent(uid),
       noteDeleted: (id) => account.inventory.update(id, undefined, this.#deps.clock.monotonic()),
       recordedBy: (id) =>
-        [...this.supervisor.runners].map((runner) => runner.newest).filter((object) =>
+        [...this.supervisor.runners].map((runner) => runner.object).filter((object) =>
           hasRecorded(object, id, account.identity.info?.account)
         ),
     };

@@ -10,8 +10,8 @@ import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import type { Source, Watched, WatchEvent } from "../kube/port.ts";
 import { Reflector, type ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets, StoredSecret } from "../kube/secrets_port.ts";
-import type { DatabaseEvent } from "../statechart/events.ts";
 import { aborted } from "../util/wait.ts";
+import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 
 /**
  * Identifies the resource that owns a Secret. The namespace is included so that a copy of the Secret in
@@ -26,9 +26,6 @@ interface Summary extends Watched {
     readonly seen: ObservedSecret & { readonly kind: "ours" };
   };
 }
-
-/** An event about the connection Secret of a resource. */
-export type SecretEvent = DatabaseEvent & { readonly type: "binding.changed" };
 
 /** Options for a {@linkcode SecretInformer}. */
 export interface SecretInformerOptions
@@ -62,7 +59,7 @@ export class SecretInformer {
           const before = this.#owners.get(uid);
           if (before !== undefined && before !== owner) {
             this.#forget({ namespace, uid: before }, uid);
-            onChange({ namespace, uid: before }, { type: "binding.changed", gone: uid });
+            onChange({ namespace, uid: before }, { gone: uid });
           }
           if (owner === undefined) return;
           this.#owners.set(uid, owner);
@@ -70,7 +67,6 @@ export class SecretInformer {
           const known = this.#secrets.get(key) ?? new Map<string, ObservedSecret>();
           this.#secrets.set(key, known.set(uid, seen));
           onChange({ namespace, uid: owner }, {
-            type: "binding.changed",
             secret: seen,
             restored: lost !== undefined,
           });
@@ -78,7 +74,7 @@ export class SecretInformer {
         onGone: ({ metadata: { namespace, uid }, spec: { owner } }) => {
           if (owner === undefined) return;
           this.#forget({ namespace, uid: owner }, uid);
-          onChange({ namespace, uid: owner }, { type: "binding.changed", gone: uid });
+          onChange({ namespace, uid: owner }, { gone: uid });
         },
         onSynced: () => onListed(undefined),
         onListed,

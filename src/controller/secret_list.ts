@@ -7,22 +7,27 @@ import { isOlderVersion } from "../api/resource_version.ts";
 import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import { equal } from "../util/equal.ts";
 import type { ActorRunner } from "../actor/runner.ts";
+import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 
 /**
  * Notifies an actor if the list omits its Secret or shows an older version, which a watch can miss. The actor
  * then rereads the Secret, because the list may be stale.
  */
 export function notifySecretsListed(runner: ActorRunner, listed: readonly ObservedSecret[]): void {
-  const cached = runner.secret;
+  const cached = runner.stores.secret.observed;
+  const deliver = (event: SecretEvent) => {
+    runner.stores.putSecretEvent(event);
+    runner.resync();
+  };
   if (cached?.kind === "ours") {
     const match = listed.find((s) => s.kind === "ours" && s.uid === cached.uid);
-    if (match?.kind !== "ours") return runner.send({ type: "binding.changed", gone: cached.uid });
+    if (match?.kind !== "ours") return deliver({ gone: cached.uid });
     if (isBehind(match, cached)) {
-      return runner.send({ type: "binding.changed", secret: match, restored: true });
+      return deliver({ secret: match, restored: true });
     }
   }
   const { status } = runner.object;
-  if (status?.binding !== undefined && listed.length === 0) runner.send({ type: "world.changed" });
+  if (status?.binding !== undefined && listed.length === 0) runner.resync();
 }
 
 type OurSecret = ObservedSecret & { readonly kind: "ours" };

@@ -10,29 +10,35 @@ import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { absenceConfirmed, isDeleteRequested, isObserveOnly } from "../statechart/facts.ts";
 import { hasFinalizer } from "../statechart/model/resource.ts";
 import type { ProviderError } from "../providers/provider.ts";
 import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import { notifySecretsListed } from "./secret_list.ts";
 import { isExpected } from "../account/circuit_breaker.ts";
-import type { SecretEvent, SecretOwner } from "./secret_informer.ts";
 import { reportCrash } from "../actor/crash_report.ts";
 import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
 import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
-import { ActorRunner, type DatabaseSnapshot, type RunnerEnv, type Transition } from "../actor/runner.ts";
 import type { ListResult } from "../account/poller.ts";
 import type { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { ConsistencyWaiters } from "../actor/consistency_waiters.ts";
 import { TombstoneVerifier } from "./tombstone_verifier.ts";
 import type { ProviderAccount } from "../account/account.ts";
+import { ActorRunner, type RunnerEnv, type Transition } from "../actor/runner.ts";
+import type { Context } from "../statechart/context.ts";
+import { isNotFound } from "../statechart/guards/drift.ts";
+import { absenceConfirmed } from "../statechart/model/resource.ts";
+import { isObserveOnly } from "../statechart/model/spec.ts";
+import { isDeleteRequested, presentDatabase } from "../statechart/queries/observation.ts";
+import type { SecretEvent } from "../statechart/stores/secret_store.ts";
+import type { SecretOwner } from "./secret_informer.ts";
 
 /** Options for a {@linkcode Supervisor}. */
 export interface SupervisorOptions
-  extends Omit<RunnerEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal"> {
+  extends
+    Omit<RunnerEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal" | "onWaiting"> {
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -47,9 +53,9 @@ export interface SupervisorOptions
   readonly onRemoved: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
   /** Links transition logs to reconcile spans. @default no tracing */
-  readonly tracer?: Pick<ReconcileTracer, "within" | "crashed"> | undefined;
+  readonly tracer?: Pick<ReconcileTracer, "within" | "end"> | undefined;
   /** Records resource updates, actor crashes and deletions. */
-  readonly history?: Pick<History, "touch" | "crashed" | "retire"> | undefined;
+  readonly history?: Pick<History, "step" | "touch" | "stopped" | "retire"> | undefined;
   /** Idle time after which an actor hibernates, in milliseconds. @default 600_000 */
   readonly hibernateAfterMs?: number;
 }
@@ -95,8 +101,8 @@ export class Supervisor {
         }),
     );
     this.#env = {
-      machine: options.machine,
-      world: options.world,
+      view: options.view,
+      operationEnv: options.operationEnv,
       clock: options.clock,
       random: options.random,
       onTransition: (t) => {
@@ -105,15 +111,17 @@ export class Supervisor {
         else options.tracer.within(t.object.metadata.uid, report);
       },
       inspect: options.inspect,
+      history: options.history,
       onCrash: (runner, error, crashes) => {
         options.metrics.crash();
-        options.history?.crashed(runner.object.metadata.uid, error);
+        options.history?.stopped(runner.object.metadata.uid, "actor.crashed", error);
         reportCrash(options, runner.object, error, crashes, this.#stopped.signal);
-        options.tracer?.crashed(runner.object.metadata.uid);
+        options.tracer?.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
       onSettling: (runner, waits) => this.#waiters.follow(runner, waits, options.accountOf),
-      onFinal: (runner, snapshot) => this.#final(runner, snapshot),
+      onFinal: (runner, ctx) => this.#final(runner, ctx),
+      onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
     };
   }
 
@@ -152,7 +160,7 @@ export class Supervisor {
 
   /** Returns the actor's latest copy of a resource, which includes the results of its own writes. */
   latest(uid: string): ExternalDatabase | undefined {
-    return this.#runners.get(uid)?.newest;
+    return this.#runners.get(uid)?.object;
   }
 
   /** Returns whether this copy still has the finalizer although the resource's actor has finished. */
@@ -198,7 +206,7 @@ export class Supervisor {
 
   /** Delivers a complete list of an account's databases to its actors. */
   async onList(list: ListResult, account: ProviderAccount): Promise<void> {
-    await fanOut(list, [...this.#runnersOf(account)], account.breaker, () => sleep(this.#o.clock, 0));
+    await fanOut(list, [...this.#runnersOf(account)], account.breaker, this.#o.clock);
     this.onAccountChanged(account);
   }
 
@@ -209,9 +217,10 @@ export class Supervisor {
   onUnreadable(error: ProviderError, account: ProviderAccount, once = false): void {
     for (const runner of this.#runnersOf(account)) {
       if (runner.object.status?.providerId === undefined) continue;
-      const known = runner.snapshot?.context.knowledge.unreadable?.errorClass;
-      if (once && known === error.errorClass) continue;
-      runner.send({ type: "external.unreadable", errorClass: error.errorClass, message: error.message });
+      const { cache } = runner.stores;
+      if (once && cache.error?.errorClass === error.errorClass) continue;
+      cache.error = { errorClass: error.errorClass, message: error.message };
+      runner.resync();
     }
   }
 
@@ -221,17 +230,16 @@ export class Supervisor {
    */
   onAccountChanged(account: ProviderAccount, all = false): void {
     for (const runner of this.#runnersOf(account)) {
-      const decision = runner.snapshot?.context.decision;
-      if (all || (decision !== undefined && decision.synced.status !== "True")) {
-        runner.send({ type: "world.changed" });
-      }
+      if (all || runner.report?.synced.status !== "True") runner.resync();
     }
   }
 
   /** Forwards a connection Secret event to its owner's actor. */
   onSecretChanged({ namespace, uid }: SecretOwner, event: SecretEvent): void {
     const runner = this.#runners.get(uid);
-    if (runner?.object.metadata.namespace === namespace) runner.send(event);
+    if (runner?.object.metadata.namespace !== namespace) return;
+    runner.stores.putSecretEvent(event);
+    runner.resync();
   }
 
   /**
@@ -251,11 +259,15 @@ export class Supervisor {
 
   /** Hibernates idle actors periodically until the signal aborts. */
   async sweep(signal: AbortSignal): Promise<void> {
-    const { clock, hibernateAfterMs = 600_000 } = this.#o;
+    const { clock, history, hibernateAfterMs = 600_000 } = this.#o;
     while (!signal.aborted) {
       await sleep(clock, SWEEP_MS, signal).catch(() => {});
       if (!signal.aborted) {
-        for (const runner of this.#runners.values()) runner.hibernate(hibernateAfterMs);
+        for (const [uid, runner] of this.#runners) {
+          if (runner.hibernate(hibernateAfterMs)) {
+            history?.stopped(uid, "actor.hibernated", "the actor was idle");
+          }
+        }
       }
     }
   }
@@ -281,7 +293,7 @@ export class Supervisor {
 
   *#runnersOf(account: ProviderAccount): Iterable<ActorRunner> {
     for (const runner of this.#runners.values()) {
-      if (this.#o.accountOf(runner.newest) === account) yield runner;
+      if (this.#o.accountOf(runner.object) === account) yield runner;
     }
   }
 
@@ -317,9 +329,10 @@ export class Supervisor {
     const runner = this.#runners.get(uid);
     if (runner === undefined) return;
     if (runner.finished) return this.#forget(runner);
-    runner.send({ type: "object.gone" });
+    runner.stores.resource.remove("watch");
+    runner.resync("resource.specChanged");
     // A runner that is waiting to restart after a crash has no actor to handle the event.
-    if (runner.snapshot === undefined) this.#forget(runner);
+    if (runner.snapshot === undefined && !runner.finished) this.#forget(runner);
   }
 
   #forget(runner: ActorRunner): void {
@@ -332,19 +345,18 @@ export class Supervisor {
     this.#o.onRemoved(uid);
   }
 
-  #final(runner: ActorRunner, snapshot: DatabaseSnapshot): void {
-    const { knowledge: k, decision } = snapshot.context;
-    const { metadata, status } = k.object;
-    const providerId = decision.database?.id ?? status?.providerId;
+  #final(runner: ActorRunner, ctx: Context): void {
+    const { metadata, status } = ctx.object;
+    const providerId = presentDatabase(ctx)?.id ?? status?.providerId;
+    const removal = ctx.log.sent("removeFinalizer");
     // A resource that disappears before the operator removes its finalizer may leave an orphaned database.
-    const unconfirmed = k.releaseAsked && !k.released;
+    const unconfirmed = removal?.outcome === "unknown";
     // An observe-only resource has no finalizer and owns no database.
-    const forced = !unconfirmed && !isObserveOnly(k.object) && providerId !== undefined && !k.released &&
-      !isDeleteRequested(k, providerId) &&
-      k.observation?.kind !== "absent";
+    const forced = !removal && !isObserveOnly(ctx.object) && providerId !== undefined &&
+      !isDeleteRequested(ctx) && !isNotFound(ctx);
     // A lagging watch can redeliver a finalized resource. Do not report that as a possible orphan.
     const redelivered = this.#finalized.delete(metadata.uid);
-    if (k.released || unconfirmed || redelivered) this.#finalized.add(metadata.uid);
+    if (removal || redelivered) this.#finalized.add(metadata.uid);
     if (forced && !redelivered) {
       this.#o.log.log(
         "error",
@@ -371,7 +383,7 @@ export class Supervisor {
         },
       );
     }
-    if (k.gone) this.#forget(runner);
+    if (ctx.resource.removed) this.#forget(runner);
   }
 
   #transition(t: Transition): void {

@@ -1,49 +1,39 @@
 /**
- * The context and input types of the state machine.
+ * The machine's context: everything that classifiers, guards and conditions can read.
  *
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { Random } from "../util/random.ts";
-import type { Decision } from "./decision.ts";
-import type { Kept, Knowledge } from "./knowledge.ts";
+import type { Backoff } from "./stores/backoff.ts";
+import type { ExternalStateCache } from "./stores/external_state_cache.ts";
+import type { OperationLog } from "./stores/operation_log.ts";
+import type { ResourceStore } from "./stores/resource_store.ts";
+import type { SecretStore } from "./stores/secret_store.ts";
 import type { View } from "./view.ts";
+import type { Operation } from "./vocabulary.ts";
 
-/** The machine's external dependencies. */
-export interface World {
-  /** Returns the current time and the state of the resource's account and class. */
-  view(object: ExternalDatabase): View;
-  readonly random: Random;
+/** The facts about one resource. They belong to its runner, so they survive a restart of the actor. */
+export interface Stores {
+  readonly resource: ResourceStore;
+  readonly cache: ExternalStateCache;
+  readonly log: OperationLog;
+  readonly backoff: Backoff;
+  readonly secret: SecretStore;
 }
 
-/** The machine's context. */
-export interface DatabaseContext {
-  readonly knowledge: Knowledge;
-  readonly decision: Decision;
-  readonly world: World;
-  /** Number of operations started in the current second. Used to throttle a hot loop. */
-  readonly spin: { readonly count: number; readonly since: number };
-  /** Duration and monotonic end time of the current wait, in milliseconds. */
-  readonly rest?: { readonly ms: number; readonly until: number } | undefined;
-  /** Type of the event that led to the last decision. */
-  readonly decidedOn: string;
-  /** `knowledge.stimuli` at the last decision. */
-  readonly begunAt: number;
-}
-
-/** The machine's input. */
-export interface DatabaseInput {
+/** The stores at one moment. Times are monotonic milliseconds unless noted. */
+export interface Context extends Stores {
+  /** The newest copy of the resource, with the defaults of its class. */
   readonly object: ExternalDatabase;
-  readonly world: World;
-  /** In-memory state carried over from a hibernated or crashed actor. */
-  readonly kept?: Kept;
+  /** The state that the resource shares with others: the clock, the account and the class. */
+  readonly view: View;
+  readonly host: Host;
 }
 
-/** The input of an operation. */
-export interface OperationInput {
-  readonly knowledge: Knowledge;
-  readonly decision: Decision;
-  readonly world: World;
-  /** Returns the actor's current data, including changes received since the operation started. */
-  readonly latest: () => Knowledge;
+/** The machine's only access to the outside. */
+export interface Host {
+  /** Returns the current context. */
+  context(): Context;
+  /** Runs an operation, which writes its result or failure to the stores before the promise settles. */
+  run(operation: Operation, signal: AbortSignal): Promise<void>;
 }

@@ -1,42 +1,105 @@
 /**
- * The events that the supervisor and the poller send to an actor.
+ * The machine's events, and the classifiers that derive them from the stores.
+ *
+ * The machine is level-triggered. Watches, polls and operations update the stores, and a classifier then describes
+ * what the stores show. A classifier never sees the current state and never selects a target or an operation.
  *
  * @module
  */
-import type { ObservedSecret } from "./model/connection_secret.ts";
-import type { ExternalDatabase } from "../api/schema.ts";
-import type { ExternalState } from "./knowledge.ts";
+import type { Context } from "./context.ts";
+import { driftOf, isEmpty } from "./model/drift.ts";
+import { ownership, repointTarget } from "./model/ownership.ts";
+import { isTerminating } from "./model/resource.ts";
+import { isObserveOnly, observedId, specProblem } from "./model/spec.ts";
+import {
+  everAvailable,
+  hasIdentifierMoved,
+  isDeleteRequested,
+  isStale,
+  observationOf,
+  presentDatabase,
+} from "./queries/observation.ts";
+import { needsFinalizer, suspensionOf } from "./queries/suspension.ts";
 
-/** An event of the machine. `sentAt` is when the provider request was sent, in monotonic milliseconds. */
-export type DatabaseEvent =
-  /**
-   * The resource changed. After a cluster restore, the event also carries the resourceVersion that was lost.
-   */
-  | { readonly type: "object.changed"; readonly object: ExternalDatabase; readonly lostVersion?: string }
-  /** The resource was deleted, or replaced by one with the same name. */
-  | { readonly type: "object.gone" }
-  /** A poll returned the database. `copies` lists the other databases with the same UID tag. */
-  | {
-    readonly type: "external.listed";
-    readonly database: ExternalState;
-    readonly sentAt: number;
-    readonly copies: readonly string[];
+/** The meaning of each event. */
+export const EVENTS = {
+  "resync": "A store changed or a deadline passed. The classifiers run again.",
+  "resource.specChanged":
+    "A user edited or deleted the resource. Like resync, but it also cancels a read in progress.",
+  "read.due": "The next read of a polling state is due. Any other state treats it as resync.",
+  "resource.removed": "The resource no longer exists.",
+  "resource.deleting": "The resource has a deletion timestamp.",
+  "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
+  "resource.suspended": "The resource is paused or invalid, or its class or account is unavailable.",
+  "resource.repointed": "spec.providerId names a database other than the recorded one.",
+  "cache.empty": "The recorded database has not been read.",
+  "cache.stale": "The cached read expired, was invalidated or was contradicted by a poll.",
+  "database.unrecorded": "The status has no database ID.",
+  "database.provisioning": "The database is not usable yet.",
+  "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
+  "database.inSync": "The database is available and matches the spec.",
+  "database.drifted": "The database differs from the spec.",
+  "database.modifying": "The provider is changing the database.",
+  "database.failed": "A database that may hold data has failed.",
+  "database.unknownState":
+    "The provider reports a state that the operator does not recognize, such as stopped.",
+  "database.deleting": "The provider is deleting the database.",
+  "database.notFound": "A read by ID did not find the database.",
+  "database.notOwned": "The database lacks the resource's UID tag or this cluster's tag.",
+  "database.renamed": "The recorded identifier changed or moved to another database.",
+  "secret.outdated": "The connection Secret or its password must be written.",
+} as const;
+
+/** The name of an event. */
+export type EventType = keyof typeof EVENTS;
+
+/** Events carry no data. Guards read the stores. */
+export type DatabaseEvent = { [T in EventType]: { readonly type: T } }[EventType];
+
+/** Describes the resource. Returns `undefined` if it is active, in which case the database is classified. */
+export function classifyResource(ctx: Context): EventType | undefined {
+  const { object } = ctx;
+  if (ctx.resource.removed) return "resource.removed";
+  if (isTerminating(object)) return "resource.deleting";
+  if (needsFinalizer(ctx)) return "resource.needsFinalizer";
+  if (suspensionOf(ctx) !== undefined) return "resource.suspended";
+  if (isObserveOnly(object) || object.status?.providerId === undefined) return undefined;
+  return (object.status.repointingTo ?? repointTarget(object)) === undefined
+    ? undefined
+    : "resource.repointed";
+}
+
+/** Describes the resource's database. */
+export function classifyDatabase(ctx: Context): EventType {
+  const { object } = ctx;
+  const id = object.status?.providerId;
+  const observing = isObserveOnly(object);
+  if (id === undefined || (observing && id !== observedId(object))) return "database.unrecorded";
+  if (observationOf(ctx) === undefined) return "cache.empty";
+  if (hasIdentifierMoved(ctx)) return "database.renamed";
+
+  const database = presentDatabase(ctx);
+  // Polls omit a database that is only observed, so each poll is a reason to read it, even if it was missing.
+  if ((database !== undefined || observing) && isStale(ctx)) return "cache.stale";
+  // The operator deletes the database of a live resource only after provisioning failed.
+  const discarded = !observing && !isTerminating(object) && isDeleteRequested(ctx);
+  if (database === undefined) return discarded ? "database.provisioningFailed" : "database.notFound";
+  if (!observing && ownership(ctx, database) !== "ours") return "database.notOwned";
+  switch (database.state) {
+    case "Provisioning":
+      return "database.provisioning";
+    case "Deleting":
+      return discarded ? "database.provisioningFailed" : "database.deleting";
+    case "Failed":
+      return observing || everAvailable(ctx) ? "database.failed" : "database.provisioningFailed";
   }
-  /** A poll found tagged databases for a resource with no recorded ID. */
-  | { readonly type: "external.found"; readonly found: readonly ExternalState[]; readonly sentAt: number }
-  /** A complete poll did not return the database. */
-  | { readonly type: "external.unlisted"; readonly sentAt: number }
-  /** The poll failed. */
-  | { readonly type: "external.unreadable"; readonly errorClass: string; readonly message: string }
-  /**
-   * A connection Secret changed, was restored from a backup or was deleted. `gone` is the deleted Secret's
-   * UID.
-   */
-  | {
-    readonly type: "binding.changed";
-    readonly secret?: ObservedSecret;
-    readonly restored?: boolean;
-    readonly gone?: string;
-  }
-  /** A poll finished, or the account or its circuit breaker changed. */
-  | { readonly type: "world.changed" };
+  if (database.unknownState) return everAvailable(ctx) ? "database.unknownState" : "database.provisioning";
+  if (database.state === "Modifying" && !observing) return "database.modifying";
+  if (specProblem(object) !== undefined) return "database.drifted";
+
+  const { change, pending, irreparable } = driftOf(object.spec, database);
+  // A pending change can wait days for a maintenance window, so it does not hold back other changes.
+  if (pending && isEmpty(change)) return "database.modifying";
+  if (!isEmpty(change) || irreparable.length > 0) return "database.drifted";
+  return database.endpoint === undefined ? "database.provisioning" : "database.inSync";
+}

@@ -1,11 +1,10 @@
 /**
- * The shared state that `decide` reads. It is plain data so that `decide` stays a pure function.
+ * The state that resources share, as plain data.
  *
  * @module
  */
-
-import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
+import type { ObservedSecret } from "./model/connection_secret.ts";
 
 /** The current settings of a resource's class. */
 export interface ClassView {

@@ -9,40 +9,32 @@ export const TOP_STATES = ["Pending", "Creating", "Available", "Drifted", "Delet
 /** The name of a top-level state. */
 export type TopState = (typeof TOP_STATES)[number];
 
-/** The operations that the machine invokes as promise actors. */
+/** The operations that an actor runs, one at a time. The status writer runs `writeStatus`; the machine invokes the rest. */
 export const OPERATIONS = [
-  "finalize",
+  "addFinalizer",
   "lookup",
   "adopt",
   "repoint",
   "create",
-  "record",
+  "recordId",
   "observe",
   "confirm",
   "modify",
-  "bind",
+  "writeSecret",
   "setPassword",
   "discard",
-  "reincarnate",
-  "remove",
+  "clearId",
+  "recordIntent",
+  "delete",
   "retain",
-  "release",
-  "report",
+  "removeFinalizer",
+  "writeStatus",
 ] as const;
 /** The name of an operation. */
 export type Operation = (typeof OPERATIONS)[number];
 
-/** Operations that can change a database. They always run until they finish or time out. */
-export const MUTATING: ReadonlySet<Operation> = new Set<Operation>([
-  "adopt",
-  "repoint",
-  "create",
-  "modify",
-  "setPassword",
-  "discard",
-  "remove",
-  "retain",
-]);
+/** The operations that change nothing, and can therefore be canceled. */
+export const READS: ReadonlySet<Operation> = new Set(["lookup", "observe", "confirm"]);
 
 /** The types of the conditions that the operator owns. */
 export const CONDITION_TYPES = ["Ready", "Synced", "WithinQuota"] as const;

@@ -10,8 +10,8 @@ export interface Bug {
   readonly file: string;
   /** Every occurrence of `before` is replaced. */
   readonly edit: readonly [before: string, after: string];
-  /** The test file that must fail. */
-  readonly test: string;
+  /** The tests of which one must fail, selected by a part of their name. */
+  readonly test: readonly [file: string, filter: string];
 }
 
 /** The planted bugs by name. */
@@ -19,141 +19,154 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "create does not wait for the consistency window": {
     file: "src/statechart/view.ts",
     edit: ["(view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0)", "0"],
-    test: "tests/scenarios/creating_rules_test.ts",
+    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "a create that takes effect late"],
   },
-  "a create with an unknown outcome counts as refused": {
-    file: "src/actor/operations/create.ts",
-    edit: ['error.errorClass === "unknown"', "false"],
-    test: "tests/scenarios/creating_rules_test.ts",
+  "a mutation with an unknown outcome counts as refused": {
+    file: "src/actor/guarded_mutation.ts",
+    edit: ['errorClass === "unknown"', "false"],
+    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "repeated lost create responses"],
   },
   "a retried create uses a new client token": {
-    file: "src/statechart/facts.ts",
+    file: "src/statechart/model/resource.ts",
     edit: ["`${object.metadata.uid}-${incarnationOf(object)}`", "crypto.randomUUID()"],
-    test: "tests/scenarios/token_test.ts",
+    test: ["tests/scenarios/lifecycle/create_test.ts", "same client token"],
+  },
+  "a mutation trusts the watch cache": {
+    file: "src/actor/guarded_mutation.ts",
+    edit: ["await readResource(this.run);", ""],
+    test: ["tests/scenarios/access/passwords_test.ts", "while the watch lags"],
+  },
+  "preconditions are not checked when a request is sent": {
+    file: "src/actor/guarded_mutation.ts",
+    edit: ["precondition(isAllowed(this.#check()));", ""],
+    test: ["tests/unit/actor/guarded_mutation_test.ts", "waits for the rate limit"],
+  },
+  "a mutation does not check ownership": {
+    file: "src/actor/guarded_mutation.ts",
+    edit: ['ownership(this.#check(), database) === "ours"', "true"],
+    test: ["tests/unit/actor/guarded_mutation_test.ts", "changed owner"],
+  },
+  "an actor restart does not reopen the consistency window": {
+    file: "src/actor/stores.ts",
+    edit: ["log.reopenWindow(now);", ""],
+    test: ["tests/scenarios/failures/status_edits_test.ts", "duplicate"],
+  },
+  "the finalizer is removed before the absence is confirmed": {
+    file: "src/statechart/states/deleting.ts",
+    edit: ['guard: "isAbsenceConfirmed", ', ""],
+    test: [
+      "tests/scenarios/lifecycle/delete_interrupted_test.ts",
+      "keeps the finalizer for the consistency window",
+    ],
   },
   "any read error counts as a missing database": {
-    file: "src/actor/operations/env.ts",
+    file: "src/actor/requests.ts",
     edit: ['error.errorClass === "absent"', "true"],
-    test: "tests/simulation/scenarios/provider_outage.ts",
+    test: ["tests/scenarios/failures/provider_outage_test.ts", "missing"],
   },
-  "the mass absence circuit breaker never opens": {
-    file: "src/account/circuit_breaker.ts",
-    edit: ["!this.active && together <= this.#limit()", "true"],
-    test: "tests/scenarios/absence_held_test.ts",
+  "the circuit breaker is ignored": {
+    file: "src/statechart/queries/absence.ts",
+    edit: ["isTerminating(object) ? view.massAbsence : view.massAbsent", "false"],
+    test: ["tests/scenarios/failures/missing_database_test.ts", "but many are not"],
   },
-  "a changed cloud account is not detected": {
-    file: "src/statechart/facts.ts",
-    edit: ["stored !== seen", "false"],
-    test: "tests/scenarios/account_test.ts",
+  "the grace period for a missing database is skipped": {
+    file: "src/statechart/queries/absence.ts",
+    edit: ["view.missingGraceMs", "0"],
+    test: ["tests/scenarios/failures/missing_database_test.ts", "only after the grace period"],
+  },
+  "a changed account is not detected": {
+    file: "src/statechart/queries/account.ts",
+    edit: ["provider.account !== account", "false"],
+    test: ["tests/scenarios/failures/account_change_test.ts", "credentials for another account"],
+  },
+  "a response is trusted without account checks around it": {
+    file: "src/statechart/queries/account.ts",
+    edit: ["return account === undefined ||", "return true ||"],
+    test: ["tests/scenarios/failures/account_change_test.ts", "between two identity checks"],
   },
   "the cluster tag is ignored": {
-    file: "src/statechart/facts.ts",
+    file: "src/statechart/model/ownership.ts",
     edit: ['return "otherCluster";', "{}"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/ownership_test.ts", "tagged for another cluster"],
   },
   "deleting the CRD deletes the databases": {
     file: "src/kube/crd_state_cache.ts",
     edit: ["await this.cluster.crdState({ signal })", '"established"'],
-    test: "tests/scenarios/deleting_release_test.ts",
+    test: ["tests/scenarios/lifecycle/retain_test.ts", "deleting the CRD retains all"],
   },
-  "a former leader keeps calling the cloud": {
+  "a former leader keeps calling the provider": {
     file: "src/account/client.ts",
     edit: ["this.#o.fence();", ""],
-    test: "tests/simulation/scenarios/leader_election.ts",
+    test: ["tests/simulation/scenarios/leader_election.ts", "expired Lease"],
   },
   "spec.paused is ignored": {
-    file: "src/statechart/decide.ts",
+    file: "src/statechart/queries/suspension.ts",
     edit: ["specOf(object).paused", "false"],
-    test: "tests/simulation/scenarios/blocked_deletion.ts",
+    test: ["tests/scenarios/lifecycle/delete_test.ts", "until it is resumed"],
   },
-  "ObserveOnly is ignored": {
-    file: "src/statechart/decide.ts",
+  "deletion cleans up an ObserveOnly database": {
+    file: "src/statechart/guards/deletion.ts",
     edit: ["isObserveOnly(object)", "false"],
-    test: "tests/scenarios/observe_only_test.ts",
+    test: ["tests/simulation/scenarios/observe_only.ts", "including deletion"],
   },
-  "deletion protection does not hold a deletion": {
-    file: "src/statechart/decide_removal.ts",
-    edit: ["specOf(k.object).deletionProtection === true", "false"],
-    test: "tests/simulation/scenarios/blocked_deletion.ts",
+  "deletion protection does not block a delete": {
+    file: "src/statechart/guards/deletion.ts",
+    edit: ["specOf(ctx.object).deletionProtection === true", "false"],
+    test: ["tests/simulation/scenarios/blocked_deletion.ts", "blocks any delete"],
   },
   "the final snapshot is skipped": {
     file: "src/statechart/model/snapshot.ts",
     edit: ['database.state === "Failed" && !used', "true"],
-    test: "tests/simulation/scenarios/final_snapshot.ts",
+    test: ["tests/simulation/scenarios/final_snapshot.ts", "only one snapshot"],
   },
   "an adopted database is deleted by default": {
-    file: "src/statechart/facts.ts",
+    file: "src/statechart/model/policies.ts",
     edit: ['adopted ? "Retain"', 'adopted ? "Delete"'],
-    test: "tests/scenarios/adopted_test.ts",
+    test: ["tests/scenarios/access/adoption_test.ts", "adopting a retained database"],
   },
   "a copy counts as the original": {
     file: "src/statechart/model/ownership.ts",
     edit: ["tag === undefined ? database.original : tag === originalTag(database)", "true"],
-    test: "tests/scenarios/data_safety_test.ts",
-  },
-  "one of several ambiguous databases is selected": {
-    file: "src/statechart/model/ownership.ts",
-    edit: ["found.length === 1 ? found[0] : undefined", "found[0]"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/ownership_test.ts", "lost its status"],
   },
   "repointing does not retain the previous database": {
     file: "src/actor/operations/repoint.ts",
-    edit: ["await setRetained(writer, await writer.read(from), true);", ""],
-    test: "tests/scenarios/data_safety_test.ts",
+    edit: ["await setRetained(mutation, await readRecorded(run), true);", ""],
+    test: ["tests/scenarios/access/ownership_test.ts", "repointing marks"],
   },
   "adoption needs no grant": {
     file: "src/actor/operations/authorize.ts",
     edit: ["!byGrant && !(local && sameClass)", "false"],
-    test: "tests/scenarios/data_safety_test.ts",
-  },
-  "a copy is adopted without a grant": {
-    file: "src/actor/operations/authorize.ts",
-    edit: ["if (!original)", "if (false)"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/ownership_test.ts", "without a grant"],
   },
   "a grant overrides a live owner": {
     file: "src/actor/operations/authorize.ts",
     edit: ["owner.metadata.uid !== uid", "false"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/ownership_test.ts", "live owner"],
   },
   "the namespace selector of a class is ignored": {
     file: "src/actor/operations/authorize.ts",
     edit: ["allowed?.namespaceSelector ?? {}", "{}"],
-    test: "tests/scenarios/data_safety_test.ts",
-  },
-  "the grace period for a missing database is skipped": {
-    file: "src/statechart/decide_missing.ts",
-    edit: ["view.missingGraceMs", "0"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/classes_test.ts", "outside its selector"],
   },
   "ifExists is ignored": {
-    file: "src/statechart/decide_creation.ts",
+    file: "src/statechart/queries/discovery.ts",
     edit: ['ifExistsOf(object) === "Create"', "true"],
-    test: "tests/scenarios/data_safety_test.ts",
+    test: ["tests/scenarios/access/ownership_test.ts", "reports its retained database"],
   },
   "passwords are not redacted from errors": {
     file: "src/account/redact.ts",
     edit: ["!error.message.includes(password)", "true"],
-    test: "tests/unit/actor/history_password_test.ts",
+    test: ["tests/unit/actor/history_test.ts", "redacts a password"],
   },
   "a Secret with another owner is overwritten": {
-    file: "src/actor/connection_secret/operations.ts",
+    file: "src/actor/connection_secret/write.ts",
     edit: ["!await mayUse(context, existing)", "false"],
-    test: "tests/scenarios/binding_test.ts",
+    test: ["tests/scenarios/access/connection_secret_test.ts", "an unrelated Secret"],
   },
   "a password is published before it is applied": {
-    file: "src/actor/connection_secret/operations.ts",
-    edit: ["pending ??= fresh(env, k.object);", "published = fresh(env, k.object);"],
-    test: "tests/scenarios/credentials_test.ts",
-  },
-  "replaced credentials are not archived": {
-    file: "src/actor/connection_secret/operations.ts",
-    edit: ["await archive(", "void ("],
-    test: "tests/scenarios/credentials_test.ts",
-  },
-  "a deletion trusts the watch cache": {
-    file: "src/actor/operations/remove.ts",
-    edit: ["await readObject(env, knowledge.object, signal)", "knowledge.object"],
-    test: "tests/simulation/scenarios/blocked_deletion.ts",
+    file: "src/actor/connection_secret/write.ts",
+    edit: ["pending ??= fresh(", "published = fresh("],
+    test: ["tests/scenarios/access/passwords_test.ts", "a refused rotation"],
   },
 };

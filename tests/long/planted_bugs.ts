@@ -1,5 +1,5 @@
 /**
- * Plants each bug of `bugs.ts` in a temporary copy of the repository and checks that its test file catches it.
+ * Plants each bug of `bugs.ts` in a temporary copy of the repository and checks that its tests catch it.
  * Arguments select bugs by a part of their name.
  *
  * @module
@@ -10,12 +10,11 @@ import { checkOut } from "../docs/run.ts";
 import { type Bug, BUGS } from "./bugs.ts";
 
 const copy = await checkOut();
-const passing = new Set<string>();
 
-/** Runs a test file in the copy. A timeout or a module that does not load is `broken`, and catches nothing. */
-async function runTest(file: string): Promise<"passed" | "failed" | "broken"> {
+/** Runs tests in the copy. A timeout or a module that does not load is `broken`, and catches nothing. */
+async function runTest([file, filter]: Bug["test"]): Promise<"passed" | "failed" | "broken"> {
   const { success, stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), file],
+    args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), "--filter", filter, file],
     cwd: copy,
     env: { NO_COLOR: "1", LONG_TESTS: "0" },
     signal: AbortSignal.timeout(300_000),
@@ -29,12 +28,11 @@ async function check({ file, edit: [before, after], test }: Bug): Promise<string
   const path = `${copy}/${file}`;
   const source = await Deno.readTextFile(path).catch(() => "");
   if (!source.includes(before)) return `${file} no longer contains this code. Update bugs.ts`;
-  if (!passing.has(test) && await runTest(test) !== "passed") return `${test} fails without the bug`;
-  passing.add(test);
+  if (await runTest(test) !== "passed") return `${test[0]} fails without the bug`;
   await Deno.writeTextFile(path, source.split(before).join(after));
   const result = await runTest(test);
   await Deno.writeTextFile(path, source);
-  return result === "failed" ? undefined : `${test}: ${result}`;
+  return result === "failed" ? undefined : `${test[0]}: ${result}`;
 }
 
 try {

@@ -7,7 +7,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import { createOperator } from "../../src/controller/manager.ts";
-import { cr, deleting, inStep, UID } from "../unit/statechart/support.ts";
+import { availableStatus, buildResource, RESOURCE_UID, terminatingResource } from "../support/builders.ts";
 import { PolicyOracle } from "./harness/oracles/policies.ts";
 import { EMPTY_PLAN, keyOf, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { type RunOptions, runPlan } from "./harness/run.ts";
@@ -164,7 +164,7 @@ interface Fixture {
 /** Returns the oracles that a mutation violates. */
 function violated(
   mutation: Partial<Mutation>,
-  { objects = [], known, tags = { [TAG.uid]: UID }, recent = false }: Fixture,
+  { objects = [], known, tags = { [TAG.uid]: RESOURCE_UID }, recent = false }: Fixture,
 ) {
   const found: string[] = [];
   const record = { id: "db-1", tags, endpoint: "h:1" };
@@ -174,7 +174,7 @@ function violated(
       all: () => objects,
       byUid: (uid: string) => objects.find((o) => o.metadata.uid === uid),
       listen: (listener: (change: unknown) => void) => {
-        for (const object of recent ? objects : []) listener({ object, before: cr(), by: "user" });
+        for (const object of recent ? objects : []) listener({ object, before: buildResource(), by: "user" });
       },
     },
     clock: { monotonic: () => 1_000 },
@@ -191,10 +191,16 @@ function violated(
   return found;
 }
 
-const observer = cr({ spec: { managementPolicy: "ObserveOnly", providerId: "db-1" }, status: inStep() });
-const manager = (uid: string) => cr({ spec: { providerId: "db-1" }, meta: { uid } });
+const observer = buildResource({
+  spec: { managementPolicy: "ObserveOnly", providerId: "db-1" },
+  status: availableStatus(),
+});
+const manager = (uid: string) => buildResource({ spec: { providerId: "db-1" }, meta: { uid } });
 const dying = (spec: object, finalSnapshot?: string) =>
-  deleting({ spec, status: inStep(finalSnapshot === undefined ? {} : { finalSnapshot }) });
+  terminatingResource({
+    spec,
+    status: availableStatus(finalSnapshot === undefined ? {} : { finalSnapshot }),
+  });
 
 Deno.test("The observe-only oracle detects any change except adoption by another resource", () => {
   const by = (mutation: Partial<Mutation>, scene: Fixture) => [...new Set(violated(mutation, scene))];

@@ -491,3 +491,17 @@ for (const named of [true, false]) {
       }),
   );
 }
+
+Deno.test("A condition is corrected when a write based on a stale copy reveals that it is wrong", () =>
+  inWorld({}, async (world) => {
+    world.start({ pollIntervalMs: 10_000 });
+    world.cluster.create("default", "orders");
+    await world.available("orders");
+    await world.run(1_000);
+    world.cluster.silenceWatches();
+    const status = world.get("orders")!.status!;
+    const conditions = status.conditions!.map((c) => ({ ...c, status: "Unknown" as const }));
+    world.cluster.setStatus("default", "orders", { ...status, conditions });
+    world.cloud.edit(status.providerId!, { sizeGb: 50 });
+    await world.reaches("orders", "Synced", "True/Available", 15_000);
+  }));

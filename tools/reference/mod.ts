@@ -7,7 +7,7 @@ import { crdsPage } from "./crds.ts";
 import { flagsPage } from "./flags.ts";
 import { observabilityPage } from "./observability.ts";
 import { reasonsPage } from "./reasons.ts";
-import { statechartPage, statechartSvg } from "./statechart.ts";
+import { STATECHART_DIAGRAMS, statechartPage } from "./statechart.ts";
 
 /** A generated page. */
 export interface GeneratedPage {
@@ -19,7 +19,7 @@ export interface GeneratedPage {
 /** The pages that `deno task generate` writes. */
 export const PAGES: readonly GeneratedPage[] = [
   { path: "docs/statechart.md", make: statechartPage },
-  { path: "docs/statechart.svg", make: statechartSvg },
+  ...STATECHART_DIAGRAMS,
   { path: "docs/reasons.md", make: reasonsPage },
   { path: "docs/observability.md", make: observabilityPage },
   { path: "docs/reference/crds.md", make: crdsPage },

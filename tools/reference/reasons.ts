@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { REASON_MEANINGS } from "../../src/statechart/reasons.ts";
 import { type Reason, REASONS } from "../../src/statechart/vocabulary.ts";
 import { generatedFrom, page } from "./markdown.ts";
+import { REASON_MEANINGS } from "../../src/statechart/conditions/reasons.ts";
 
 /** Returns the reference of condition reasons. */
 export function reasonsPage(): string {
   return page(
-    generatedFrom("src/statechart/reasons.ts"),
+    generatedFrom("src/statechart/conditions/reasons.ts"),
     "# Condition reasons",
     "`kubectl describe edb NAME` shows the reason and message of each [condition](databases.md#status). " +
       "Use reasons in scripts, because messages can change. The examples use a resource named `orders`.",

@@ -16,9 +16,14 @@ function filter<T>(record: Record<string, T>, keep: (key: string, value: T) => b
   return Object.fromEntries(Object.entries(record).filter(([key, value]) => keep(key, value)));
 }
 
-const { version, nodeModulesDir } = JSON.parse(readFile("deno.json"));
+const { version, nodeModulesDir, compilerOptions } = JSON.parse(readFile("deno.json"));
 const { imports } = JSON.parse(readFile(USES_NPM_STD ? "npm.import_map.json" : "deno.json"));
-const config = { version, nodeModulesDir, imports: filter<string>(imports, (_, target) => isNeeded(target)) };
+const config = {
+  version,
+  nodeModulesDir,
+  compilerOptions,
+  imports: filter<string>(imports, (_, target) => isNeeded(target)),
+};
 
 const lock = JSON.parse(readFile("deno.lock"));
 lock.specifiers = filter(lock.specifiers, isNeeded);

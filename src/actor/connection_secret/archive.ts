@@ -4,17 +4,17 @@
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
-import { equal } from "../../util/equal.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
-import { needsSecret, secretName } from "../../statechart/binding.ts";
-import type { ReleaseCause } from "../../statechart/decision.ts";
+import type { Context } from "../../statechart/context.ts";
 import { quote } from "../../statechart/model/drift.ts";
-import type { Knowledge } from "../../statechart/knowledge.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { emit } from "../operations/events.ts";
-import type { OperationEnv } from "../operations/env.ts";
+import { secretName } from "../../statechart/model/spec.ts";
+import { needsSecret } from "../../statechart/queries/connection_secret.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { equal } from "../../util/equal.ts";
+import type { OperationEnv } from "../env.ts";
+import { emit, type ReleaseCause } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
+import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
 
 /** Archives the resource's connection Secret, if it has one. Repeated calls create one archive. */
 export async function archiveCredentials(
@@ -73,14 +73,14 @@ export async function ownSecrets(
 /** Deletes the resource's Secrets if its database was deleted or never created, and otherwise keeps them. */
 export async function releaseSecrets(
   env: OperationEnv,
-  k: Knowledge,
+  ctx: Context,
   cause: ReleaseCause | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const { object } = k;
+  const { object } = ctx;
   const { namespace, name, uid } = object.metadata;
   const view = env.view(uid);
-  const mayHaveSecret = object.status?.binding !== undefined || needsSecret(k, view) ||
+  const mayHaveSecret = object.status?.binding !== undefined || needsSecret(ctx) ||
     view.secrets?.length;
   if (env.secrets === undefined || !mayHaveSecret) return;
   const client = new SecretClient(env, namespace, signal);

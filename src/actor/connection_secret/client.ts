@@ -5,8 +5,8 @@
  */
 import { type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { NewSecret, Secrets, StoredSecret } from "../../kube/secrets_port.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { type OperationEnv, toOperationError } from "../operations/env.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { type OperationEnv, toOperationError } from "../env.ts";
 
 /** Reads and writes the Secrets of one namespace, bypassing the watch cache. */
 export class SecretClient {

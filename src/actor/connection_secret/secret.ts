@@ -13,9 +13,8 @@ import {
   SECRET_OWNER_LABEL,
 } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { equal } from "../../util/equal.ts";
-import type { JsonPatchOperation } from "../../kube/port.ts";
 import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
+import type { JsonPatchOperation } from "../../kube/port.ts";
 import type { NewSecret, OwnerReference, StoredSecret } from "../../kube/secrets_port.ts";
 import {
   type ConnectionDetails,
@@ -23,6 +22,7 @@ import {
   type ObservedSecret,
   serializeDetails,
 } from "../../statechart/model/connection_secret.ts";
+import { equal } from "../../util/equal.ts";
 
 /** A password and its metadata. */
 export interface Password {

@@ -1,37 +1,37 @@
 /**
- * Records the recent steps of every actor, from XState inspection events and operation calls.
+ * Records the recent steps of every actor: the event, the guards that passed, the transition and the result.
  *
- * Each resource keeps up to {@linkcode MAX_STEPS} steps, or fewer if the total would exceed
- * {@linkcode MAX_TOTAL}. Repeated steps are merged, and text is formatted only on request. History is keyed
- * by UID, so it survives actor restarts and hibernation. It contains no credentials.
+ * History is keyed by UID, so it survives actor restarts and hibernation. It contains no credentials.
  *
  * @module
  */
-import type { AnyActorRef, InspectionEvent } from "xstate";
-import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Clock } from "../../util/clock.ts";
-import { messageOf } from "../../util/text.ts";
-import type { DatabaseContext } from "../../statechart/context.ts";
-import { CallRecorder } from "./calls.ts";
-import { causeOf } from "./cause.ts";
-import { CallTally } from "./call_tally.ts";
-import {
-  type ActorLog,
-  INITIAL,
-  type InspectedSnapshot,
-  type MutableActorLog,
-  NOTHING,
-  type OpenStep,
-} from "./actor_log.ts";
-import { type ErrorHandler, rethrow } from "./failure.ts";
-import { sanitizeMessage } from "./intern.ts";
-import { slotOf } from "./minute.ts";
-import { type Edge, pathOf, Routes } from "./route.ts";
-import { appendStep, eventKind, evictOldest, MAX_STEPS, MAX_TOTAL, MIN_STEPS, type Step } from "./steps.ts";
+import type { InspectionEvent } from "xstate";
 import type { ProviderCall } from "../../account/client.ts";
+import type { Conditions } from "../../statechart/conditions/condition.ts";
+import type { Context } from "../../statechart/context.ts";
+import { EVENTS } from "../../statechart/events.ts";
+import { pathOf, topOf } from "../../statechart/path.ts";
+import type { DatabaseSnapshot } from "../../statechart/snapshot.ts";
+import { type Failure, OperationError } from "../../statechart/stores/backoff.ts";
+import type { Operation } from "../../statechart/vocabulary.ts";
+import type { Clock } from "../../util/clock.ts";
+import { CallRecorder } from "./calls.ts";
+import { Counts } from "./counts.ts";
+import { type ErrorHandler, rethrow } from "./failure.ts";
+import { ResourceHistory, type Route, Step } from "./resource_history.ts";
+import { databaseChanges, errorText, list, resourceChanges } from "./text.ts";
 
 /** Maximum number of deleted resources whose history is kept. */
 export const MAX_GONE = 100;
+/** Maximum number of steps per resource. */
+export const MAX_STEPS = 64;
+/** The limit per resource never falls below this, even if the total is exceeded. */
+const MIN_STEPS = 8;
+
+/** The events that explain a step. The others only trigger a classification. */
+const DOMAIN_EVENTS = new Set(Object.keys(EVENTS)).difference(
+  new Set(["resync", "resource.specChanged", "read.due"]),
+);
 
 /** Receives a notification when a resource changes or is deleted. */
 export interface HistoryListener {
@@ -39,70 +39,65 @@ export interface HistoryListener {
   gone(uid: string): void;
 }
 
+type Microstep = Extract<InspectionEvent, { type: "@xstate.microstep" }>;
+
 /** The history recorder that all actors share. */
 export class History {
   readonly calls: CallRecorder;
-  readonly #clock: Clock;
-  readonly #logs = new Map<string, MutableActorLog>();
-  readonly #gone = new Map<string, MutableActorLog>();
-  readonly #routes = new Routes();
-  readonly #tallies = new Map<string, CallTally>();
+  readonly #live = new Map<string, ResourceHistory>();
+  readonly #gone = new Map<string, ResourceHistory>();
+  readonly #transitions: Counts;
+  readonly #tallies = new Map<string, { calls: Counts; failures: Counts }>();
   readonly #listeners = new Set<HistoryListener>();
   readonly #maxTotalSteps: number;
-  readonly #failed: ErrorHandler;
+  readonly #onFailure: ErrorHandler;
+  /** The microsteps since the last step. A step is synchronous, so they all belong to one actor. */
+  #microsteps: Microstep[] = [];
   #limit = MAX_STEPS;
 
-  /**
-   * `maxTotalSteps` limits the steps of all resources combined. `onFailure` handles recording errors and
-   * rethrows by default.
-   */
-  constructor(
-    clock: Clock,
-    { maxTotalSteps = MAX_TOTAL, onFailure = rethrow }: {
-      readonly maxTotalSteps?: number;
-      readonly onFailure?: ErrorHandler;
-    } = {},
-  ) {
-    this.#clock = clock;
+  /** `maxTotalSteps` limits the steps of all resources combined. `onFailure` handles recording errors. */
+  constructor(private readonly clock: Clock, { maxTotalSteps = 320_000, onFailure = rethrow } = {}) {
     this.#maxTotalSteps = maxTotalSteps;
-    this.#failed = onFailure;
-    this.calls = new CallRecorder(clock, onFailure);
+    this.#onFailure = onFailure;
+    this.#transitions = new Counts(clock);
+    this.calls = new CallRecorder(clock, (record) => this.#guarded(record));
   }
 
   /** Returns the history of a live or recently deleted resource. */
-  of(uid: string): ActorLog | undefined {
-    return this.#logs.get(uid) ?? this.#gone.get(uid);
+  of(uid: string): ResourceHistory | undefined {
+    return this.#live.get(uid) ?? this.#gone.get(uid);
   }
 
   /** Returns the history of the most recently deleted resource with this name. */
-  lastGone(namespace: string, name: string): ActorLog | undefined {
-    let found: ActorLog | undefined;
-    for (const log of this.#gone.values()) if (log.name === name && log.namespace === namespace) found = log;
-    return found;
+  lastGone(namespace: string, name: string): ResourceHistory | undefined {
+    return [...this.#gone.values()]
+      .findLast(({ object: { metadata } }) => metadata.name === name && metadata.namespace === namespace);
   }
 
-  /** Every transition that any actor made since the start. */
-  edges(): Iterable<Edge> {
-    return this.#routes.edges();
+  /** Returns how often each transition between top-level states was taken. */
+  flow(): { from: string; to: string; total: number; lastMinute: number }[] {
+    const recent = this.#transitions.lastMinute();
+    return Object.entries(this.#transitions.total).map(([key, total]) => {
+      const [from = "", to = ""] = key.split(">");
+      return { from, to, total, lastMinute: recent[key] ?? 0 };
+    });
   }
 
-  /** The current time slot, for {@linkcode Edge.lastMinute}. */
-  get slot(): number {
-    return slotOf(this.#clock);
-  }
-
-  /** Returns the number of actors in each state. */
+  /** Returns the number of actors in each state, by path. */
   configurations(): Record<string, number> {
     const counts: Record<string, number> = {};
-    for (const { at } of this.#logs.values()) counts[at] = (counts[at] ?? 0) + 1;
+    for (const { current } of this.#live.values()) {
+      if (current) counts[current.route.to] = (counts[current.route.to] ?? 0) + 1;
+    }
     return counts;
   }
 
-  /** Returns the call counters of an account. */
-  tally(account: string): CallTally {
-    let tally = this.#tallies.get(account);
-    if (tally === undefined) this.#tallies.set(account, tally = new CallTally(this.#clock));
-    return tally;
+  /** Returns an account's calls by verb, and its failures by error class. */
+  tally(account: string): { calls: Counts; failures: Counts } {
+    if (!this.#tallies.has(account)) {
+      this.#tallies.set(account, { calls: new Counts(this.clock), failures: new Counts(this.clock) });
+    }
+    return this.#tallies.get(account)!;
   }
 
   /** Adds a listener and returns a function that removes it. */
@@ -113,230 +108,163 @@ export class History {
 
   /** Notifies listeners that a resource changed. */
   touch(uid: string): void {
-    this.#guarded(() => {
-      for (const listener of this.#listeners) listener.changed(uid);
-    });
-  }
-
-  /** Starts recording the calls of an operation. */
-  begin(uid: string, signal: AbortSignal): void {
-    const log = this.#logs.get(uid);
-    const calls = this.calls.begin(signal);
-    if (log !== undefined) log.running = calls;
-  }
-
-  /** Records a completed provider call. */
-  cloudCall(account: string, call: ProviderCall): void {
-    this.#guarded(() => {
-      this.tally(account).count(call.verb, call.outcome);
-      this.calls.cloud(call);
-    });
-  }
-
-  /** Records an actor crash, for which XState emits no inspection event. */
-  crashed(uid: string, error: unknown): void {
-    this.#guarded(() => this.#crashed(uid, error));
-  }
-
-  /** Marks a resource as deleted or no longer reconciled. */
-  retire(uid: string): void {
-    this.#guarded(() => {
-      const log = this.#logs.get(uid);
-      if (log !== undefined) this.#keepGone(log);
-      // The dashboard also lists resources that have no history, so always notify.
-      for (const listener of this.#listeners) listener.gone(uid);
-    });
+    for (const listener of this.#listeners) this.#guarded(() => listener.changed(uid));
   }
 
   /** The XState inspector to pass to each actor. */
   readonly inspect = (inspection: InspectionEvent): void => {
-    try {
-      this.#inspect(inspection);
-    } catch (error) {
-      this.#failed(error);
+    if (inspection.type === "@xstate.microstep" && DOMAIN_EVENTS.has(inspection.event.type)) {
+      this.#microsteps.push(inspection);
     }
   };
 
-  #guarded(note: () => void): void {
-    try {
-      note();
-    } catch (error) {
-      this.#failed(error);
-    }
+  /** Records that an actor has handled an event. `first` marks the first step of a new actor. */
+  step({ context, value }: DatabaseSnapshot, { ready, synced }: Conditions, first: boolean): void {
+    this.#guarded(() => {
+      const { object, resource: { restores }, cache: { observation } } = context;
+      const history = this.#live.get(object.metadata.uid) ?? this.#open(context);
+      const from = first ? "" : history.current?.route.to ?? "";
+      const to = pathOf(value);
+      const { event, guards, via } = this.#consumeMicrosteps(from, to);
+      const database = observation?.kind === "present" ? observation.database : history.database;
+      const cause = list([
+        restores > history.restores && "the cluster was restored",
+        ...resourceChanges(history.object, object),
+        ...databaseChanges(history.database, database),
+      ]);
+      history.object = object;
+      history.database = database;
+      history.restores = restores;
+      this.#advance(
+        history,
+        { event, guards, from, via, to, ready: ready.reason, synced: synced.reason },
+        cause,
+      );
+    });
   }
 
-  #crashed(uid: string, error: unknown): void {
-    const log = this.#logs.get(uid);
-    if (log === undefined) return this.touch(uid); // The actor crashed before its first step.
-    const { open, before: { object } } = log;
-    const last = log.steps.at(-1);
-    log.open = undefined;
-    log.running = undefined;
-    this.#push(log, {
-      n: ++log.count,
-      at: this.#clock.now(),
-      event: eventKind(open?.event.type ?? "crash"),
-      cause: { kind: "crash", message: sanitizeMessage(messageOf(error)) },
-      route: open?.route ?? this.#routes.from(log.at),
-      durationMs: Math.round(this.#clock.monotonic() - log.since),
-      generation: object?.metadata.generation ?? 0,
-      ready: last?.ready ?? "",
-      synced: last?.synced ?? "",
-      calls: undefined,
-      repeated: 0,
-      lastAt: 0,
+  /** Starts recording an operation of the current step. Returns the function that records its result. */
+  begin(operation: Operation, { object, backoff }: Context, signal: AbortSignal): (error?: Error) => void {
+    const history = this.#live.get(object.metadata.uid);
+    const step = history?.current;
+    const calls = this.calls.begin(signal);
+    return (error) =>
+      this.#guarded(() => {
+        if (!history || !step) return;
+        const failure = error instanceof OperationError && !signal.aborted
+          ? backoff.failures[operation]
+          : undefined;
+        const outcome = failure?.errorClass ?? (error ? "canceled" : "ok");
+        const detail = failure && `${errorText(error)} (${retryText(failure)})`;
+        // Unlike push, concat and slice allocate no spare capacity.
+        step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
+        if (step === history.current) history.append(this.#limit);
+        this.touch(object.metadata.uid);
+      });
+  }
+
+  /** Records a completed provider call. "Not found" does not count as a failure. */
+  cloudCall(account: string, call: ProviderCall): void {
+    this.#guarded(() => {
+      const { calls, failures } = this.tally(account);
+      calls.add(call.verb);
+      if (call.outcome !== "ok" && call.outcome !== "absent") failures.add(call.outcome);
+      this.calls.cloud(call);
     });
+  }
+
+  /** Records that an actor stopped before it finished. `reason` is a message or an error. */
+  stopped(uid: string, event: "actor.crashed" | "actor.hibernated", reason: unknown): void {
+    this.#microsteps = [];
+    this.#guarded(() => {
+      const history = this.#live.get(uid);
+      if (history?.current === undefined) return this.touch(uid);
+      const { route } = history.current;
+      this.#advance(history, { ...route, event, guards: [], from: route.to, via: [] }, errorText(reason));
+    });
+  }
+
+  /** Marks a resource as deleted or no longer reconciled. */
+  retire(uid: string): void {
+    const history = this.#live.get(uid);
+    if (history !== undefined) {
+      history.goneAt = this.clock.now();
+      this.#live.delete(uid);
+      this.#gone.set(uid, history);
+      if (this.#gone.size > MAX_GONE) this.#gone.delete(this.#gone.keys().next().value!);
+      this.#updateLimit();
+    }
+    for (const listener of this.#listeners) this.#guarded(() => listener.gone(uid));
+  }
+
+  /** Summarizes the microsteps of one step, and counts their top-level transitions. */
+  #consumeMicrosteps(from: string, to: string): Pick<Route, "event" | "guards" | "via"> {
+    const events: string[] = [];
+    const guards: string[] = [];
+    const via = from === "" ? ["Pending.recovering"] : [];
+    let previous = via[0] ?? from;
+    for (const { event, snapshot, _transitions: [transition] } of this.#microsteps.splice(0)) {
+      const guard = transition?.guard;
+      if (!events.includes(event.type)) events.push(event.type);
+      // Guards with parameters only select a phase of an operation.
+      if (typeof guard === "string" && !guards.includes(guard)) guards.push(guard);
+      const path = pathOf((snapshot as DatabaseSnapshot).value);
+      if (path === previous) continue;
+      if (topOf(path) !== topOf(previous)) this.#transitions.add(`${topOf(previous)}>${topOf(path)}`);
+      if (path !== to) via.push(path);
+      previous = path;
+    }
+    // Only a scheduled read starts without a classification.
+    return { event: events.join(", ") || "read.due", guards, via };
+  }
+
+  #advance(history: ResourceHistory, route: Route, cause: string): void {
+    const { uid, generation } = history.object.metadata;
+    const now = this.clock.monotonic();
+    // Only now does the previous step have all of its results.
+    if (history.current?.n) history.mergeRepeats();
+    history.current = new Step(
+      route,
+      cause,
+      this.clock.now(),
+      Math.round(now - history.enteredAt),
+      generation,
+    );
+    if (route.from !== route.to) history.enteredAt = now;
+    if (route.from !== route.to || cause !== "") history.append(this.#limit);
     this.touch(uid);
   }
 
-  #keepGone(log: MutableActorLog): void {
-    const { uid } = log;
-    this.#logs.delete(uid);
-    log.goneAt = this.#clock.now();
-    log.before = NOTHING;
-    this.#gone.set(uid, log);
-    if (this.#gone.size > MAX_GONE) {
-      for (const oldest of this.#gone.keys()) {
-        this.#gone.delete(oldest);
-        break;
-      }
-    }
-    this.#updateLimit();
-  }
-
-  #inspect(inspection: InspectionEvent): void {
-    const { type } = inspection;
-    if (type !== "@xstate.microstep" && type !== "@xstate.snapshot") return;
-    if ((inspection.actorRef as AnyActorRef).sessionId !== inspection.rootId) return; // Skip child actors.
-    const snapshot = inspection.snapshot as unknown as InspectedSnapshot;
-    const { value, status, context } = snapshot;
-    if (context?.knowledge === undefined) return; // The actor failed during initialization.
-    const { object } = context.knowledge;
+  #open({ object }: Context): ResourceHistory {
     const { uid } = object.metadata;
-    if (type === "@xstate.microstep") {
-      const log = this.#logs.get(uid) ?? this.#createLog(object);
-      return this.#microstep(log, inspection.event, value, inspection._transitions);
-    }
-    // XState notifies subscribers before inspectors, so the resource may already be retired.
-    const retired = status === "active" ? undefined : this.#gone.get(uid);
-    const log = this.#logs.get(uid) ?? retired ?? this.#createLog(object);
-    this.#finishStep(log, inspection.event, value, context as DatabaseContext);
-    if (retired !== undefined) retired.before = NOTHING;
-  }
-
-  #createLog({ metadata }: ExternalDatabase): MutableActorLog {
-    const { uid, namespace, name } = metadata;
-    const back = this.#gone.get(uid);
+    const history = this.#gone.get(uid) ?? new ResourceHistory(object, this.clock.monotonic());
+    history.goneAt = undefined;
     this.#gone.delete(uid);
-    const log: MutableActorLog = back ?? {
-      uid,
-      namespace,
-      name,
-      steps: [],
-      dropped: 0,
-      at: "",
-      goneAt: undefined,
-      count: 0,
-      since: this.#clock.monotonic(),
-      before: NOTHING,
-      running: undefined,
-      open: undefined,
-    };
-    log.goneAt = undefined;
-    this.#logs.set(uid, log);
+    this.#live.set(uid, history);
     this.#updateLimit();
-    return log;
+    return history;
   }
 
   #updateLimit(): void {
-    const fair = Math.floor(this.#maxTotalSteps / Math.max(1, this.#logs.size));
-    const limit = Math.max(MIN_STEPS, Math.min(MAX_STEPS, fair));
-    const less = limit < this.#limit;
+    const limit = Math.max(MIN_STEPS, Math.min(MAX_STEPS, Math.floor(this.#maxTotalSteps / this.#live.size)));
+    // This scan is rare, because the limit only falls in whole steps.
+    if (limit < this.#limit) this.#live.forEach((history) => history.trim(limit));
     this.#limit = limit;
-    // Trim idle resources too. This scan is rare because the limit only falls in whole steps.
-    if (less) { for (const log of this.#logs.values()) log.dropped += evictOldest(log.steps, limit); }
   }
 
-  #microstep(
-    log: MutableActorLog,
-    event: OpenStep["event"],
-    value: unknown,
-    transitions: readonly { readonly target?: unknown }[],
-  ): void {
-    // Discard an unfinished step left by an actor that crashed on startup.
-    const open = log.open = log.open?.event === event ? log.open : this.#openStep(log, event);
-    const path = pathOf(value);
-    const moves = transitions.some((t) => t.target !== undefined);
-    if (!moves && path === open.route.to) return;
-    open.left = true;
-    open.route = this.#routes.step(open.route, path, this.slot);
-  }
-
-  #openStep(log: MutableActorLog, event: OpenStep["event"]): OpenStep {
-    const starts = event.type === "xstate.init";
-    const from = starts ? "" : log.at;
-    const begun = this.#routes.from(from);
-    return {
-      event,
-      calls: starts ? undefined : log.running,
-      from,
-      // XState reports no microstep into the initial state, so add it here.
-      route: starts ? this.#routes.step(begun, INITIAL, this.slot) : begun,
-      left: starts,
-    };
-  }
-
-  /** Completes a step once the actor reaches a waiting state or starts an operation. */
-  #finishStep(
-    log: MutableActorLog,
-    event: OpenStep["event"],
-    value: unknown,
-    { knowledge, decision }: DatabaseContext,
-  ): void {
-    const open = log.open ?? this.#openStep(log, event);
-    log.open = undefined;
-    const { object, observation } = knowledge;
-    const now = this.#clock.monotonic();
-    const known = log.before.object;
-    const echo = open.event.type === "object.changed" &&
-      known?.metadata.resourceVersion === object.metadata.resourceVersion;
-    const cause = causeOf(open.event, open.from, log.before, knowledge);
-    log.before = {
-      object,
-      database: observation?.kind === "present" ? observation.database : log.before.database,
-    };
-    log.at = pathOf(value);
-    const moved = open.route.to !== open.from;
-    const calls = open.left ? open.calls : undefined;
-    // Keep the call list of an operation that started during this step.
-    if (open.left && log.running === open.calls) log.running = undefined;
-    const ready = decision.ready.reason;
-    const synced = decision.synced.reason;
-    const last = log.steps.at(-1);
-    // Skip steps that changed nothing, such as the watch event for the operator's own write.
-    const idle = !moved && calls === undefined && last?.ready === ready && last.synced === synced &&
-      (echo || cause.kind === "world" || cause.kind === "timer" || cause.kind === "other");
-    if (!idle) {
-      this.#push(log, {
-        n: ++log.count,
-        at: this.#clock.now(),
-        event: eventKind(open.event.type),
-        cause,
-        route: open.route,
-        durationMs: Math.round(now - log.since),
-        generation: object.metadata.generation,
-        ready,
-        synced,
-        calls: calls === undefined || calls.length === 0 ? undefined : calls.slice(), // Frees spare capacity.
-        repeated: 0,
-        lastAt: 0,
-      });
+  #guarded(record: () => void): void {
+    try {
+      record();
+    } catch (error) {
+      this.#onFailure(error);
     }
-    if (moved) log.since = now;
-    this.touch(log.uid);
   }
+}
 
-  #push(log: MutableActorLog, step: Step): void {
-    log.dropped += appendStep(log.steps, step, this.#limit);
-  }
+function retryText({ code, attempt, at, until }: Failure): string {
+  return list([
+    code && errorText(code),
+    `attempt ${attempt}`,
+    `retry in ${Math.ceil((until - at) / 1_000)} s`,
+  ]);
 }

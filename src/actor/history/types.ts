@@ -21,11 +21,13 @@ export interface HistoryEntry {
   /** The sequence number for this resource and process, starting at 1. */
   readonly n: number;
   readonly at: string;
-  /** The event name, such as `object.changed`, `modify done` or `timer`. */
+  /** The event, such as `database.drifted`. A deletion lists the resource's event and then the database's. */
   readonly event: string;
-  /** A description of what triggered the event. */
+  /** What changed in the resource or its database since the previous entry, or `""`. */
   readonly cause: string;
-  /** The state before the event, as a dotted path. */
+  /** The named guards that passed, in order. */
+  readonly guards: readonly string[];
+  /** The state before the event, as a dotted path. `""` marks the start of an actor. */
   readonly from: string;
   readonly to: string;
   /** The intermediate states. */
@@ -37,12 +39,22 @@ export interface HistoryEntry {
   readonly ready: string;
   /** The reason of the `Synced` condition after the event. */
   readonly synced: string;
-  /** The calls made in `from`. */
-  readonly calls: readonly CallRecord[];
+  /** The operations that finished in `to`. A merged entry has the latest results. */
+  readonly results: readonly OperationRecord[];
   /** The number of later, equivalent entries that were merged into this one. */
   readonly repeated?: number | undefined;
   /** The time of the last merged entry. */
   readonly lastAt?: string | undefined;
+}
+
+/** The result of an operation. */
+export interface OperationRecord {
+  readonly operation: string;
+  /** `ok`, `canceled`, or the error class. */
+  readonly outcome: string;
+  /** The error message and the retry delay. */
+  readonly detail?: string | undefined;
+  readonly calls: readonly CallRecord[];
 }
 
 /** A call to the provider or the Kubernetes API. */
@@ -54,6 +66,5 @@ export interface CallRecord {
   readonly outcome: string;
   /** The error message or a summary of the change, without credentials. */
   readonly detail?: string | undefined;
-  readonly at: string;
   readonly durationMs: number;
 }

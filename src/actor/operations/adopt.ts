@@ -3,61 +3,53 @@
  *
  * @module
  */
+import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { ProviderClient } from "../../account/client.ts";
-import { quote } from "../../statechart/model/drift.ts";
-import { isAdopted, specOf } from "../../statechart/facts.ts";
-import type { ExternalState, Observation } from "../../statechart/knowledge.ts";
-import type { OperationResult } from "../../statechart/operation_result.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { emit } from "./events.ts";
-import {
-  isManaged,
-  type OperationEnv,
-  type OperationFunction,
-  readObject,
-  stillAllowed,
-  SupersededError,
-  tagsOf,
-} from "./env.ts";
-import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../statechart/model/ownership.ts";
-import { TagWriter } from "./tag_writer.ts";
-import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.ts";
+import { ProviderError } from "../../providers/provider.ts";
+import type { Context } from "../../statechart/context.ts";
 import { isGranted } from "../../statechart/model/access.ts";
+import type { ExternalState, Observation } from "../../statechart/model/database.ts";
+import { quote } from "../../statechart/model/drift.ts";
+import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../statechart/model/ownership.ts";
+import { isAdopted } from "../../statechart/model/policies.ts";
+import { adoptionTarget } from "../../statechart/queries/discovery.ts";
+import { classLimit } from "../../statechart/queries/suspension.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { OperationEnv, OperationRun } from "../env.ts";
+import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
+import { readById, readRecorded } from "../requests.ts";
+import { emit } from "../status/events.ts";
+import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.ts";
+import { tagsOf } from "./create.ts";
 
 /** Authorizes the adoption, writes the tags and verifies them. */
-export const adopt: OperationFunction = async (env, { knowledge, decision, latest }, signal) => {
-  const readAt = env.clock.monotonic();
-  const object = await readObject(env, knowledge.object, signal);
-  if (object === undefined) return { gone: true };
-  const id = decision.target ?? specOf(object).providerId;
-  if (id === undefined) return { object };
-  const isWanted = (now: ExternalDatabase) =>
-    isManaged(now) && (now.status?.providerId ?? id) === id && asksToAdopt(now, id);
-  if (!isWanted(object)) return { object };
-  const writer = new TagWriter(env, { object, readAt }, latest, signal, isWanted);
-  return await writer.run(() =>
-    exclusively(env, id, object, async () => {
-      const adoption = await prepareAdoption(writer, id);
-      const recorded = object.status?.providerId === id;
-      if (recorded && !mayReclaim(object, adoption.database)) {
-        return { object, observation: await writer.read(id) };
-      }
-      const result = await writeOwnerTags(writer, adoption);
-      // Otherwise, recording the ID emits the Event.
-      if (recorded) {
-        emit(env, object, {
-          type: "Normal",
-          reason: "Adopted",
-          action: "Adopt",
-          note: `Adopted database ${quote(id)}.`,
-        });
-      }
-      return { object, ...result };
-    })
+export function adopt(run: OperationRun): Promise<void> {
+  const { env, stores, ctx: { object } } = run;
+  const id = adoptionTarget(run.ctx) ?? "";
+  const recorded = object.status?.providerId === id;
+  const isWanted = (ctx: Context) => asksToAdopt(ctx.object, id) && classLimit(ctx) === undefined;
+  return exclusively(
+    env,
+    id,
+    object,
+    () =>
+      guardedMutation(run, { priority: "create", isWanted }, async (mutation) => {
+        const adoption = await prepareAdoption(run, id);
+        if (recorded && !mayReclaim(object, adoption.database)) return void await readRecorded(run);
+        stores.putObservation(await writeOwnerTags(mutation, adoption));
+        // Otherwise, recording the ID emits the Event.
+        if (recorded) {
+          emit(env, object, {
+            type: "Normal",
+            reason: "Adopted",
+            action: "Adopt",
+            note: `Adopted database ${quote(id)}.`,
+          });
+        }
+      }),
   );
-};
+}
 
 /** An adoption in progress. */
 interface Lock {
@@ -105,7 +97,7 @@ export async function exclusively<T>(
     settled();
     return result;
   } catch (error) {
-    if (error instanceof OperationError && error.errorClass === "unknown") {
+    if (error instanceof ProviderError && error.errorClass === "unknown") {
       const { provider } = env.view(uid);
       mine.until = env.clock.monotonic() + (provider?.effectBoundMs ?? 0);
     } else settled();
@@ -128,10 +120,10 @@ export interface Adoption {
  *
  * @throws {OperationError} If the database is missing, not authorized, or in a state that accepts no tags.
  */
-export async function prepareAdoption(writer: TagWriter, id: string): Promise<Adoption> {
-  const { env, object, signal } = writer;
+export async function prepareAdoption(run: OperationRun, id: string): Promise<Adoption> {
+  const { env, ctx: { object }, signal } = run;
   const namespaceUid = await authorizeNamespace(env, object, signal);
-  const observation = await writer.read(id);
+  const observation = await readById(run, id);
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
   const { byGrant } = await authorizeAccess(env, object, namespaceUid, database, signal);
@@ -162,10 +154,10 @@ export async function prepareAdoption(writer: TagWriter, id: string): Promise<Ad
 
 /** Writes the resource's tags, then reads them back because another writer may have overwritten them. */
 export async function writeOwnerTags(
-  writer: TagWriter,
+  mutation: Mutation,
   { database, namespaceUid, byGrant }: Adoption,
-): Promise<OperationResult & { readonly observation: Observation & { readonly kind: "present" } }> {
-  const { env, object } = writer;
+): Promise<Observation & { kind: "present" }> {
+  const { env, ctx: { object } } = mutation.run;
   const { id } = database;
   const { namespace, uid } = object.metadata;
   // Restoring the tags of a database that this resource created does not make it adopted.
@@ -178,32 +170,19 @@ export async function writeOwnerTags(
     ...(adopted ? { [TAG.adopted]: uid } : {}),
     ...(provisioned ? { [TAG.provisioned]: "true" } : {}),
   };
-  const tagged = (): OperationResult => ({ tagged: { id, at: env.clock.monotonic() } });
+
   if (Object.entries(tags).some(([key, value]) => (database.tags[key] ?? null) !== value)) {
-    await writer.write(id, tags, (now) => {
-      stillAllowed(env, now);
-      if (byGrant && !isGranted(namespace, database, env.view(uid))) {
-        throw new SupersededError("The grant was revoked");
-      }
-    }).catch((error: unknown) => {
-      throw error instanceof OperationError && error.errorClass === "unknown"
-        ? error.withResult(tagged())
-        : error;
-    });
-  }
-  const result = tagged();
-  const observation = await writer.read(id).catch((error: unknown) => {
-    throw error instanceof OperationError ? error.withResult(result) : error;
-  });
-  if (observation.kind === "absent") throw notFound(id, result);
-  if (observation.database.tags[TAG.uid] !== uid) throw accessRefused(id, result);
-  return { ...result, observation };
+    await mutation.tag("adopt", id, tags, ({ view }) => !byGrant || isGranted(namespace, database, view));
+  } else mutation.log("adopt", id, "accepted");
+  const observation = await readById(mutation.run, id);
+  if (observation.kind === "absent") throw notFound(id);
+  if (observation.database.tags[TAG.uid] !== uid) throw accessRefused(id);
+  return observation;
 }
 
-function notFound(id: string, result: OperationResult = {}): OperationError {
+function notFound(id: string): OperationError {
   return new OperationError(
     "rejected",
     `The provider does not have database ${quote(id)}. Check spec.providerId`,
-    { result },
   );
 }

@@ -8,14 +8,12 @@ import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { KubeError } from "../../kube/port.ts";
 import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
+import { type ExternalState, isRetained } from "../../statechart/model/database.ts";
 import { quote } from "../../statechart/model/drift.ts";
-import { isRetained } from "../../statechart/facts.ts";
-import type { ExternalState } from "../../statechart/knowledge.ts";
-import type { OperationResult } from "../../statechart/operation_result.ts";
 import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { lookUp, type OperationEnv, toOperationError } from "./env.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { OperationEnv } from "../env.ts";
 
 /**
  * Reads the resource's namespace and checks that the class accepts it.
@@ -29,9 +27,7 @@ export async function authorizeNamespace(
   signal: AbortSignal,
 ): Promise<string> {
   const { namespace, uid } = object.metadata;
-  const found = await env.cluster.namespace(namespace, { signal }).catch((error: unknown) => {
-    throw toOperationError(error);
-  });
+  const found = await env.cluster.namespace(namespace, { signal });
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
   // Retryable because namespaces are not watched: a retry is what detects a new label.
@@ -94,14 +90,13 @@ export async function authorizeAccess(
 }
 
 /** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */
-export function accessRefused(id: string, result: OperationResult = {}): OperationError {
+export function accessRefused(id: string): OperationError {
   return new OperationError(
     "taken",
     `Access to database ${
       quote(id)
     } is not authorized. An administrator must grant it in the class's spec.adoption ` +
       "(or with --allow-adoption if there is no class), and no other resource may own it",
-    { result },
   );
 }
 
@@ -151,5 +146,6 @@ async function isSoleCandidate(
   signal: AbortSignal,
 ): Promise<boolean> {
   const uid = tags[TAG.uid];
-  return uid !== undefined && (await lookUp(env, uid, "create", signal)).found.every((d) => d.id === id);
+  return uid !== undefined &&
+    (await env.client.lookup({ [TAG.uid]: uid }, "create", signal)).value.every((d) => d.id === id);
 }

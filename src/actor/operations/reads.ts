@@ -1,102 +1,51 @@
 /**
- * The read-only operations.
+ * The operations that change nothing.
  *
  * @module
  */
-import { OperationError } from "../../statechart/operation_error.ts";
-import { isDeleteRequested, isObserveOnly, observedId } from "../../statechart/facts.ts";
-import { ensureAccountChecked, lookUp, type OperationEnv, type OperationFunction, readById } from "./env.ts";
-import type { Priority } from "../../account/rate_limiter.ts";
-import type { Knowledge } from "../../statechart/knowledge.ts";
-import { vanished } from "../../statechart/vanished.ts";
-import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
 import { TAG } from "../../api/constants.ts";
-import { copiesOf } from "../../statechart/model/ownership.ts";
-
-function priorityOf(k: Knowledge): Priority {
-  const { deletionTimestamp, generation } = k.object.metadata;
-  const edited = k.object.status?.observedGeneration !== generation;
-  return deletionTimestamp !== undefined || edited ? "urgent" : "followUp";
-}
+import { isNotFound } from "../../statechart/guards/drift.ts";
+import { belongsToOther, copiesOf } from "../../statechart/model/ownership.ts";
+import { isTerminating } from "../../statechart/model/resource.ts";
+import { isObserveOnly, observedId } from "../../statechart/model/spec.ts";
+import { expectedAccount } from "../../statechart/queries/account.ts";
+import type { OperationRun } from "../env.ts";
+import { checkAccount, lookUp, readById, readRecorded, storeRead } from "../requests.ts";
+import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
 
 /** Finds the databases tagged with the resource's UID. */
-export const lookup: OperationFunction = async (env, input, signal) => {
-  const knowledge = vanished(input.knowledge) ?? input.knowledge;
-  const { object } = knowledge;
-  if (object.metadata.deletionTimestamp !== undefined && knowledge.lookup !== undefined) {
-    await accountBefore(env, knowledge, signal);
-  }
-  const found = await lookUp(env, object.metadata.uid, priorityOf(knowledge), signal);
-  // A deletion trusts the lookup only after the account is verified again.
-  if (object.metadata.deletionTimestamp !== undefined && holderOf(knowledge) !== undefined) {
-    env.requestAccountCheck();
-  }
-  return { lookup: found };
-};
+export async function lookup(run: OperationRun): Promise<void> {
+  const { env, ctx } = run;
+  // A deletion trusts a lookup only between two account checks.
+  const verified = isTerminating(ctx.object) && expectedAccount(ctx) !== undefined;
+  if (verified && ctx.cache.lookup !== undefined) await checkAccount(run);
+  await lookUp(run);
+  if (verified) env.requestAccountCheck();
+}
 
-/** Reads the recorded database. */
-export const observe: OperationFunction = async (env, { knowledge }, signal) => {
-  const { object } = knowledge;
-  const id = idOf(knowledge);
-  const namespaceUid = isObserveOnly(object) ? await authorizeNamespace(env, object, signal) : undefined;
-  const observation = await readById(env, id, priorityOf(knowledge), signal);
+/** Reads the recorded database. An ObserveOnly resource is authorized again for every read. */
+export async function observe(run: OperationRun): Promise<void> {
+  const { env, ctx: { object }, signal } = run;
   env.metrics.cache(false);
-  if (observation.kind === "absent") absent(env, knowledge);
-  else {
-    env.notePresent(knowledge.object.metadata.uid);
-    if (namespaceUid !== undefined) {
-      const { database } = observation;
-      if (database.tags[TAG.uid] !== object.metadata.uid) {
-        await authorizeAccess(env, object, namespaceUid, database, signal);
-      }
-      return { observation: { ...observation, onlyObserved: true } };
-    }
+  if (!isObserveOnly(object)) return void await readRecorded(run);
+  const namespaceUid = await authorizeNamespace(env, object, signal);
+  const observation = await readById(run, observedId(object) ?? "");
+  if (observation.kind === "absent") return storeRead(run, observation);
+  if (observation.database.tags[TAG.uid] !== object.metadata.uid) {
+    await authorizeAccess(env, object, namespaceUid, observation.database, signal);
   }
-  return { observation };
-};
-
-/** Reads the recorded database. If it is not found, also looks it up by UID tag. */
-export const confirm: OperationFunction = async (env, input, signal) => {
-  const knowledge = vanished(input.knowledge) ?? input.knowledge;
-  const priority = priorityOf(knowledge);
-  if (knowledge.observation?.kind === "absent") await accountBefore(env, knowledge, signal);
-  const observation = await readById(env, idOf(knowledge), priority, signal);
-  if (observation.kind === "present") {
-    env.notePresent(knowledge.object.metadata.uid);
-    return { observation };
-  }
-  absent(env, input.knowledge);
-  await accountBefore(env, knowledge, signal);
-  const found = await lookUp(env, knowledge.object.metadata.uid, priority, signal);
-  if (knowledge.account !== undefined) env.requestAccountCheck(); // An empty lookup needs an account check too.
-  return { observation, lookup: found, copies: copiesOf(observation.id, found.found) };
-};
-
-/** Verifies the account before a read. "Not found" is trusted only between two account checks. */
-async function accountBefore(env: OperationEnv, k: Knowledge, signal: AbortSignal): Promise<void> {
-  if (holderOf(k) !== undefined) await ensureAccountChecked(env, signal);
+  storeRead(run, { ...observation, onlyObserved: true });
 }
 
-/** Returns the account that holds the database, or that received a create with an unknown outcome. */
-function holderOf(k: Knowledge): string | undefined {
-  return k.account ?? k.seenUnder ?? k.unknownUnder;
-}
-
-/** Reports a missing database to the circuit breaker, unless the operator deleted it. */
-export function absent(env: OperationEnv, k: Knowledge): void {
-  // The circuit breaker counts only managed databases.
-  if (isObserveOnly(k.object)) return;
-  env.requestAccountCheck();
-  const known = vanished(k) ?? k;
-  if (isDeleteRequested(known, idOf(known))) return;
-  // Skip a resource that was already removed, because nothing would clear its entry.
-  if (known === k) env.noteAbsent(k.object.metadata.uid);
-  env.requestPoll();
-}
-
-function idOf(k: Knowledge): string {
-  const { object } = k;
-  const id = isObserveOnly(object) ? observedId(object) : object.status?.providerId;
-  if (id === undefined) throw new OperationError("bug", "Cannot read a database without a providerId");
-  return id;
+/** Gathers the evidence for the absence check: a read by ID and, if that finds nothing, a lookup by tag. */
+export async function confirm(run: OperationRun): Promise<void> {
+  const { env, stores, ctx } = run;
+  const id = ctx.object.status?.providerId;
+  if (id === undefined) return await lookup(run);
+  if (isNotFound(ctx)) await checkAccount(run);
+  if (await readRecorded(run) !== undefined) return;
+  await checkAccount(run);
+  const { found } = await lookUp(run);
+  stores.cache.copies = copiesOf(id, found.filter((d) => !belongsToOther(ctx, d)));
+  if (expectedAccount(ctx) !== undefined) env.requestAccountCheck();
 }

@@ -1,83 +1,78 @@
 /**
  * Repoints a resource to the database that `spec.providerId` names, and retains the previous database.
  *
- * Every step is idempotent, so the operation resumes after a crash by running again. While `status.repointingTo` is set,
- * deleting the resource retains both databases.
+ * Every step is idempotent, so the operation resumes after a crash by running again. While `status.repointingTo` is
+ * set, deleting the resource retains both databases.
  *
  * @module
  */
 import { isSameEngine } from "../../api/engines.ts";
-import { patchStatus } from "../../kube/patches.ts";
 import { quote } from "../../statechart/model/drift.ts";
-import { repointingSettlesInMs } from "../../statechart/facts.ts";
 import { repointTarget } from "../../statechart/model/ownership.ts";
-import { recordedStatus } from "../../statechart/recorded.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { exclusively, prepareAdoption, writeOwnerTags } from "./adopt.ts";
-import { emit } from "./events.ts";
+import { quotedId } from "../../statechart/queries/observation.ts";
+import { classLimit } from "../../statechart/queries/suspension.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
 import { archiveCredentials } from "../connection_secret/archive.ts";
-import { isManaged, type OperationFunction, readObject } from "./env.ts";
+import type { OperationRun } from "../env.ts";
+import {
+  guardedMutation,
+  type Mutation,
+  type MutationOptions,
+  requireUnchanged,
+} from "../guarded_mutation.ts";
+import { readRecorded } from "../requests.ts";
+import { emit } from "../status/events.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+import { exclusively, prepareAdoption, writeOwnerTags } from "./adopt.ts";
+import { writeId } from "./database_id.ts";
 import { retainTarget, setRetained } from "./retain.ts";
-import { TagWriter } from "./tag_writer.ts";
-import { statusPatch, writeStatus } from "./writes.ts";
 
 /** Repoints the resource, or rolls back an unfinished attempt whose target the spec no longer names. */
-export const repoint: OperationFunction = async (env, { knowledge, latest }, signal) => {
-  const readAt = env.clock.monotonic();
-  const object = await readObject(env, knowledge.object, signal);
-  if (object === undefined) return { gone: true };
-  const { providerId: from, repointingTo } = object.status ?? {};
-  if (from === undefined || !isManaged(object)) return { object };
-  const to = repointTarget(object);
-  const writer = new TagWriter(
-    env,
-    { object, readAt },
-    latest,
-    signal,
-    (now) => isManaged(now) && now.status?.providerId === from && repointTarget(now) === to,
-  );
-  const setIntent = (repointingTo: string | undefined) =>
-    statusPatch(env, object, signal, patchStatus(object, { repointingTo }));
-
-  return await writer.run(async () => {
-    if (repointingTo !== undefined && repointingTo !== to) {
-      if (repointingSettlesInMs({ ...latest(), object }, env.view(object.metadata.uid)) > 0) {
-        return { object };
-      }
-      await retainTarget(writer, repointingTo);
-      await setRetained(writer, await writer.read(from), false);
-      return await setIntent(undefined);
-    }
-    if (to === undefined) return { object };
-    return await exclusively(env, to, object, async () => {
-      const adoption = await prepareAdoption(writer, to);
-      if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
-        throw new OperationError(
-          "rejected",
-          `Database ${quote(to)} does not run spec.engine. Check spec.providerId`,
-        );
-      }
-      if (repointingTo === undefined) return await setIntent(to);
-      await archiveCredentials(env, object, signal);
-      await setRetained(writer, await writer.read(from), true);
-      const { observation } = await writeOwnerTags(writer, adoption);
-
-      const view = env.view(object.metadata.uid);
-      const k = { ...latest(), object, observation };
-      const written = await writeStatus(
-        env,
-        object,
-        recordedStatus(k, observation.database, view).status,
-        signal,
-      );
-      if (written.object === undefined) return written;
-      emit(env, object, {
-        type: "Normal",
-        reason: "Repointed",
-        action: "Adopt",
-        note: `Repointed from database ${quote(from)} to ${quote(to)}. The previous database is not deleted.`,
-      });
-      return { ...written, observation, copies: [], modify: { outcome: "answered", at: observation.sentAt } };
-    });
+export function repoint(run: OperationRun): Promise<void> {
+  const { env, ctx: { object } } = run;
+  const intent = object.status?.repointingTo;
+  const target = repointTarget(object);
+  const options: MutationOptions = {
+    priority: "create",
+    isWanted: (ctx) =>
+      ctx.object.status?.repointingTo === intent && repointTarget(ctx.object) === target &&
+      classLimit(ctx) === undefined,
+  };
+  if (target !== undefined && (intent ?? target) === target) {
+    return exclusively(env, target, object, () => guardedMutation(run, options, (m) => advance(m, target)));
+  }
+  return guardedMutation(run, options, async (mutation) => {
+    if (intent !== undefined) await retainTarget(mutation, intent);
+    await setRetained(mutation, await readRecorded(run), false);
+    await new StatusWriter(run).patch(object, { repointingTo: undefined });
   });
-};
+}
+
+async function advance(mutation: Mutation, target: string): Promise<void> {
+  const { run } = mutation;
+  const { env, stores, ctx: { object }, signal } = run;
+  const adoption = await prepareAdoption(run, target);
+  if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
+    throw new OperationError(
+      "rejected",
+      `Database ${quote(target)} does not run spec.engine. Check spec.providerId`,
+    );
+  }
+  if (object.status?.repointingTo === undefined) {
+    return void await new StatusWriter(run).patch(object, { repointingTo: target });
+  }
+
+  await archiveCredentials(env, object, signal);
+  await setRetained(mutation, await readRecorded(run), true);
+  const observation = await writeOwnerTags(mutation, adoption);
+  const ctx = requireUnchanged(run);
+  if (!await writeId(run, ctx, observation, ctx.view.provider?.account)) return;
+  stores.cache.copies = [];
+  emit(env, object, {
+    type: "Normal",
+    reason: "Repointed",
+    action: "Adopt",
+    note: `Repointed from database ${quotedId(run.ctx)} to ${quote(target)}. ` +
+      "The previous database is not deleted.",
+  });
+}

@@ -4,68 +4,52 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { isRenamed, isRetained, policiesOf } from "../../statechart/facts.ts";
-import type { Observation } from "../../statechart/knowledge.ts";
-import { isOriginal, originalTag } from "../../statechart/model/ownership.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
-import { allowsCleanup, type OperationFunction, readObject } from "./env.ts";
-import { absent } from "./reads.ts";
-import { TagWriter } from "./tag_writer.ts";
+import { ProviderError } from "../../providers/provider.ts";
+import { keepsDatabase } from "../../statechart/guards/deletion.ts";
+import { type ExternalState, isRenamed, isRetained } from "../../statechart/model/database.ts";
+import { isOriginal, originalTag, ownership } from "../../statechart/model/ownership.ts";
+import { type OperationRun, precondition } from "../env.ts";
+import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
+import { readById, readRecorded } from "../requests.ts";
 
 /** Retains the recorded database, and the target of an unfinished repointing. */
-export const retain: OperationFunction = async (env, { knowledge, latest }, signal) => {
-  const readAt = env.clock.monotonic();
-  const object = await readObject(env, knowledge.object, signal);
-  if (object === undefined) return { gone: true };
-  const { providerId: id, repointingTo } = object.status ?? {};
-  const kept = policiesOf(object).deletion === "Retain" || knowledge.crdTerminating;
-  if (id === undefined || !kept || !allowsCleanup(object)) return { object };
-  const writer = new TagWriter(
-    env,
-    { object, readAt },
-    latest,
-    signal,
-    (now) => now.metadata.deletionTimestamp !== undefined && allowsCleanup(now),
-  );
-  return await writer.run(async () => {
-    if (repointingTo !== undefined) await retainTarget(writer, repointingTo);
-    const observation = await writer.read(id);
-    if (observation.kind === "absent") absent(env, { ...knowledge, object });
-    else env.notePresent(object.metadata.uid);
-    if (observation.kind === "present" && isRenamed(object, observation.database)) {
-      return { object, observation };
-    }
-    await setRetained(writer, observation, true);
-    return { object, observation, retained: true };
+export function retain(run: OperationRun): Promise<void> {
+  const { providerId, repointingTo } = run.ctx.object.status ?? {};
+  return guardedMutation(run, { priority: "urgent", isWanted: keepsDatabase }, async (mutation) => {
+    if (repointingTo !== undefined) await retainTarget(mutation, repointingTo);
+    const database = await readRecorded(run);
+    precondition(database === undefined || !isRenamed(run.ctx.object, database));
+    await setRetained(mutation, database, true);
+    mutation.log("retain", providerId, database === undefined ? "refused" : "accepted");
   });
-};
+}
 
 /** Retains the target of an unfinished repointing, unless it is a copy that was not adopted yet. */
-export async function retainTarget(writer: TagWriter, id: string): Promise<void> {
-  const target = await writer.read(id);
-  if (target.kind === "present" && isOriginal(target.database)) await setRetained(writer, target, true);
+export async function retainTarget(mutation: Mutation, id: string): Promise<void> {
+  const target = await readById(mutation.run, id);
+  if (target.kind === "present" && isOriginal(target.database)) {
+    await setRetained(mutation, target.database, true);
+  }
 }
 
 /** Sets or removes the retained tag. Does nothing if the database is gone, being deleted or not the resource's. */
 export async function setRetained(
-  writer: TagWriter,
-  observation: Observation,
+  mutation: Mutation,
+  database: ExternalState | undefined,
   retained: boolean,
 ): Promise<void> {
-  if (observation.kind === "absent") return;
-  const { database } = observation;
-  if (!writer.isTagged(database) || database.state === "Deleting" || isRetained(database) === retained) {
-    return;
-  }
+  const { ctx } = mutation.run;
+  if (database === undefined || ownership(ctx, database) !== "ours") return;
+  if (database.state === "Deleting" || isRetained(database) === retained) return;
   try {
-    await writer.write(database.id, {
-      [TAG.retained]: retained ? writer.object.metadata.uid : null,
+    await mutation.tag("tag", database.id, {
+      [TAG.retained]: retained ? ctx.object.metadata.uid : null,
       [TAG.original]: originalTag(database),
     });
   } catch (error) {
     // A failed database may refuse tags indefinitely. It is kept without the tag, and the Event names it.
-    const refused = error instanceof OperationError && error.errorClass === "busy" &&
-      database.state === "Failed";
-    if (!refused) throw error;
+    if (!(error instanceof ProviderError && error.errorClass === "busy" && database.state === "Failed")) {
+      throw error;
+    }
   }
 }

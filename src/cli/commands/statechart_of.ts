@@ -11,12 +11,8 @@ import { escapeUnsafe } from "../../util/text.ts";
 import { withDeadline } from "../../util/wait.ts";
 import { readTokenFile } from "../../providers/http/token.ts";
 import { innermostReason } from "../../providers/transport.ts";
-import type {
-  CallRecord,
-  DatabaseDetail,
-  HistoryAnswer,
-  HistoryEntry,
-} from "../../dashboard/server/api/types.ts";
+import type { DatabaseDetail, HistoryAnswer } from "../../dashboard/server/api/types.ts";
+import { historyLines } from "../../dashboard/ui/database/steps.ts";
 import { type ChartState, toChart } from "../../dashboard/chart/chart.ts";
 import { databaseMachine } from "../../statechart/machine.ts";
 
@@ -176,42 +172,6 @@ function treeLines(states: readonly ChartState[], active: ReadonlySet<string>, d
     // Inactive states stay collapsed to keep the output short.
     ...(active.has(state.path) ? treeLines(state.states, active, depth + 1) : []),
   ]);
-}
-
-function historyLines({ entries, dropped }: HistoryAnswer): string[] {
-  const before = dropped === 0 ? "" : ` (${dropped} older steps discarded)`;
-  return [
-    `History: ${entries.length} ${entries.length === 1 ? "step" : "steps"}${before}`,
-    ...entries.flatMap(entryLines),
-  ];
-}
-
-function entryLines(entry: HistoryEntry): string[] {
-  const { at, event, cause, from, to, via, durationMs, generation, repeated = 0 } = entry;
-  const transition = from === to && via.length === 0
-    ? `in ${to}`
-    : [from || "(new)", ...withoutTransientStates(via), to].join(" → ");
-  const repeats = repeated === 0 ? "" : `, repeated ${repeated} more times until ${entry.lastAt ?? ""}`;
-  return [
-    `  ${at}  ${event}  ${transition}  (after ${duration(durationMs)}, generation ${generation}${repeats})`,
-    `      ${cause}`,
-    ...entry.calls.map(callLine),
-  ];
-}
-
-/** Omits the transient `deciding` states, which add no information. */
-function withoutTransientStates(via: readonly string[]): string[] {
-  return via.filter((path) => !path.endsWith(".deciding"));
-}
-
-function callLine({ to, verb, outcome, detail, durationMs }: CallRecord): string {
-  return `      ${to} ${verb}: ${outcome}, ${duration(durationMs)}${
-    detail === undefined ? "" : `; ${detail}`
-  }`;
-}
-
-function duration(ms: number): string {
-  return ms < 1_000 ? `${ms} ms` : ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
 }
 
 function lines(texts: readonly string[]): string {

@@ -10,6 +10,8 @@ import { httpUrl, resourceName } from "./values.ts";
 /** Parsed options of the `statechart` command. */
 export interface StatechartOptions {
   readonly format: "mermaid" | "svg" | "json";
+  /** The path of the state to open. By default, the top-level states are shown. */
+  readonly state?: string | undefined;
   /** If set, prints this resource's state and history instead of the whole chart. */
   readonly of?: StatechartOfOptions | undefined;
 }
@@ -22,6 +24,11 @@ export const STATECHART_FLAGS: readonly Flag[] = [
     choices: ["mermaid", "svg", "json"],
     default: "mermaid",
     description: "output format",
+  },
+  {
+    name: "state",
+    value: "path",
+    description: "open one state, such as Deleting, Drifted.missing or connectionSecret",
   },
   {
     name: "of",
@@ -70,6 +77,7 @@ export function toStatechartOptions(values: FlagValues): StatechartOptions {
   }
   return {
     format: values["format"] as StatechartOptions["format"],
+    state: values["state"] as string | undefined,
     ...(of === undefined ? {} : { of: { ...of, url, tokenFile, caFile } }),
   };
 }

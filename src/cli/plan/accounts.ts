@@ -19,12 +19,12 @@ import { RateLimiter } from "../../account/rate_limiter.ts";
 import { secretTexts } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { type DatabaseProvider, ProviderError, type ProviderInfo } from "../../providers/provider.ts";
-import { classNameOf } from "../../statechart/class_view.ts";
 import type { ClassView } from "../../statechart/view.ts";
 import { NO_PROVIDER } from "../../providers/none.ts";
 import { ForecastProvider } from "./forecast_provider.ts";
 import type { PlannedAction } from "./types.ts";
 import { Inventory } from "../../account/inventory.ts";
+import { classNameOf } from "../../statechart/model/class.ts";
 
 /** A provider account that is open for reading. */
 export interface Account {

@@ -1,5 +1,5 @@
 /**
- * Predicts what the operator would do by running its real logic against a cluster and providers that record
+ * Predicts what the operator would do by running its real actor against a cluster and providers that record
  * writes instead of sending them.
  *
  * The forecast assumes that no consistency window is open and that every write succeeds. It stops where the
@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { abortable } from "@std/async";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -14,27 +15,22 @@ import { noMetrics } from "../../telemetry/metrics.ts";
 import { systemEntropy } from "../../util/passwords.ts";
 import type { Random } from "../../util/random.ts";
 import { isExpected } from "../../account/circuit_breaker.ts";
-import { defaultingCluster } from "../../controller/classes/defaulting_cluster.ts";
 import { CrdStateCache } from "../../kube/crd_state_cache.ts";
-import type { OperationEnv } from "../../actor/operations/env.ts";
-import { OPERATION_FUNCTIONS } from "../../actor/operations/mod.ts";
 import { passwordSupport } from "../../providers/info.ts";
 import { ProviderError } from "../../providers/provider.ts";
-import { withClass } from "../../statechart/class_view.ts";
 import type { ClassView } from "../../statechart/view.ts";
-import { decide } from "../../statechart/decide.ts";
-import { type Decision, isOperation } from "../../statechart/decision.ts";
-import { isObserveOnly, policiesOf } from "../../statechart/facts.ts";
-import { initialKnowledge, type Knowledge } from "../../statechart/knowledge.ts";
-import type { OperationResult } from "../../statechart/operation_result.ts";
-import { fail, learn, succeed } from "../../statechart/learn.ts";
-import { OperationError } from "../../statechart/operation_error.ts";
 import type { View } from "../../statechart/view.ts";
-import type { Operation } from "../../statechart/vocabulary.ts";
 import type { Account, Accounts } from "./accounts.ts";
 import type { ForecastCluster } from "./forecast_cluster.ts";
 import type { PlannedAction, PlannedResource } from "./types.ts";
 import { hasRecorded } from "../../statechart/model/ownership.ts";
+import type { OperationEnv, StateReport } from "../../actor/env.ts";
+import { releaseCause } from "../../actor/operations/finalizer.ts";
+import { ActorRunner } from "../../actor/runner.ts";
+import type { ReleaseCause } from "../../actor/status/events.ts";
+import type { Observation } from "../../statechart/model/database.ts";
+import { policiesOf } from "../../statechart/model/policies.ts";
+import { isObserveOnly } from "../../statechart/model/spec.ts";
 
 /** Options of {@linkcode Forecast}. */
 export interface ForecastOptions {
@@ -58,10 +54,8 @@ export interface PlanInput {
   readonly live: boolean;
 }
 
-/** Guards against an endless loop. A complete lifecycle takes fewer steps. */
-const MAX_STEPS = 60;
-/** A retry delay so long that a failed operation is never retried during a plan. */
-const NEVER_MS = Number.MAX_SAFE_INTEGER;
+/** Ends a plan whose operations fail so slowly that a retry is always due. A complete lifecycle needs fewer. */
+const MAX_OPERATIONS = 60;
 /** How long the account's identity is assumed to have been verified before the plan started. */
 const ACCOUNT_VERIFIED_MS = 60_000;
 
@@ -73,6 +67,9 @@ const IN_PROGRESS: ReadonlySet<string> = new Set([
   "Deleting",
   "SecretPending",
 ]);
+
+/** The read that stands in for the operator's first poll. */
+type FirstRead = Observation | ProviderError | undefined;
 
 interface ResolvedClass {
   readonly account: Account;
@@ -99,7 +96,7 @@ export class Forecast {
   async plan(inputs: readonly PlanInput[]): Promise<PlannedResource[]> {
     this.#objects = inputs.map(({ object }) => object);
     const classes = new Map<PlanInput, ResolvedClass>();
-    const observations = new Map<PlanInput, OperationResult>();
+    const observations = new Map<PlanInput, FirstRead>();
     for (const each of inputs) {
       this.#options.cluster.put(each.object);
       const resolved = await this.#options.accounts.resolve(each.object);
@@ -113,92 +110,67 @@ export class Forecast {
     const planned: PlannedResource[] = [];
     for (const each of inputs) {
       planned.push(
-        await this.#planResource(each, classes.get(each) as ResolvedClass, observations.get(each) ?? {}),
+        await this.#planResource(each, classes.get(each) as ResolvedClass, observations.get(each)),
       );
     }
     return planned;
   }
 
   /** Reads the database that the resource's status refers to. */
-  async #observe(object: ExternalDatabase, { account }: ResolvedClass): Promise<OperationResult> {
+  async #observe(object: ExternalDatabase, { account }: ResolvedClass): Promise<FirstRead> {
     const { metadata, status } = object;
     const id = status?.providerId;
-    if (id === undefined || account.info === undefined) return {};
+    if (id === undefined || account.info === undefined) return undefined;
     const { clock, signal } = this.#options;
     const sentAt = clock.monotonic();
     try {
       const { value, sentAt } = await account.client.get(id, "urgent", signal);
-      return { observation: { kind: "present", database: value, sentAt } };
+      return { kind: "present", database: value, sentAt };
     } catch (error) {
       if (!(error instanceof ProviderError)) throw error;
-      if (error.errorClass !== "absent") {
-        return { unreadable: { errorClass: error.errorClass, message: error.message } };
-      }
+      if (error.errorClass !== "absent") return error;
       const otherAccount = status?.account !== undefined && account.info.account !== undefined &&
         status.account !== account.info.account;
       if (!otherAccount && !isObserveOnly(object)) account.breaker.recordMissing(metadata.uid);
-      return { observation: { kind: "absent", id, sentAt } };
+      return { kind: "absent", id, sentAt };
     }
   }
 
-  async #planResource(
-    input: PlanInput,
-    resolved: ResolvedClass,
-    observation: OperationResult,
-  ): Promise<PlannedResource> {
-    const { clock } = this.#options;
-    const object = withClass(input.object, this.#view(input.object, resolved));
-    const env = this.#env(resolved, () => knowledge.object);
-    let knowledge: Knowledge = learn(
-      initialKnowledge(object, clock.monotonic()),
-      observation,
-      clock.monotonic(),
-    );
+  /** Runs the resource's actor until it waits or finishes. */
+  async #planResource(input: PlanInput, resolved: ResolvedClass, read: FirstRead): Promise<PlannedResource> {
+    const { clock, random, accounts, signal } = this.#options;
+    const { promise, resolve, reject } = Promise.withResolvers<StateReport>();
+    const env = this.#env(resolved, input.object);
+    let operations = 0;
+    const runner: ActorRunner = new ActorRunner({
+      clock,
+      random,
+      view: (object) => this.#view(object, resolved),
+      operationEnv: () => {
+        if (++operations > MAX_OPERATIONS) resolve(runner.report!);
+        this.#explain = explainer(input, runner);
+        return env;
+      },
+      onWaiting: () => resolve(runner.report!),
+      onCrash: (_, error) => reject(error),
+      onFinal: () => {},
+      onTransition: () => {},
+      onCacheHit: () => {},
+      onSettling: () => {},
+    }, input.object);
+    if (read instanceof ProviderError) runner.stores.cache.error = read;
+    else if (read) runner.stores.putObservation(read);
     this.#actions = [];
-    let decision = decide(knowledge, this.#view(knowledge.object, resolved));
-    for (let n = 0; isOperation(decision.step) && n < MAX_STEPS; n++) {
-      const { step } = decision;
-      this.#explain = explainer(input, knowledge, decision);
-      knowledge = await this.#step(env, knowledge, decision, step);
-      decision = decide(knowledge, this.#view(knowledge.object, resolved));
-    }
-    return toPlannedResource(
-      input,
-      this.#actions,
-      decision,
-      this.#options.accounts.classNameOf(input.object),
-    );
+    runner.start();
+    const report = await abortable(promise, signal).finally(() => runner.stop());
+    return toPlannedResource(input, this.#actions, report, accounts.classNameOf(input.object));
   }
 
-  async #step(
-    env: OperationEnv,
-    knowledge: Knowledge,
-    decision: Decision,
-    step: Operation,
-  ): Promise<Knowledge> {
-    const { clock, random, signal } = this.#options;
-    const world = { view: (object: ExternalDatabase) => env.view(object.metadata.uid), random };
-    try {
-      const result = await OPERATION_FUNCTIONS[step](
-        env,
-        { knowledge, decision, world, latest: () => knowledge },
-        signal,
-      );
-      return succeed(learn(knowledge, result, clock.monotonic()), step);
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof OperationError)) throw error;
-      const { errorClass, code, message } = error;
-      const failure = { effect: step, state: decision.state, errorClass, code, message, delayMs: NEVER_MS };
-      return fail(learn(knowledge, error.result, clock.monotonic()), failure, clock.monotonic());
-    }
-  }
-
-  #env(resolved: ResolvedClass, object: () => ExternalDatabase): OperationEnv {
+  #env(resolved: ResolvedClass, object: ExternalDatabase): OperationEnv {
     const { clock, log, cluster, clusterId } = this.#options;
     const { account } = resolved;
     return {
-      cluster: defaultingCluster(cluster.cluster, (read) => this.#view(read, resolved)),
+      cluster: cluster.cluster,
       secrets: cluster.secrets,
       crd: new CrdStateCache(cluster.cluster, clock),
       entropy: systemEntropy,
@@ -210,7 +182,7 @@ export class Forecast {
       requestRelist: () => {},
       classOf: () => resolved.class?.name ?? "",
       client: account.client,
-      view: () => this.#view(object(), resolved),
+      view: () => this.#view(object, resolved),
       requestPoll: () => {},
       requestAccountCheck: () => {},
       awaitAccountCheck: () => Promise.resolve(),
@@ -269,10 +241,10 @@ export class Forecast {
 /** Returns a function that explains an action to the user. */
 function explainer(
   { live, object: input }: PlanInput,
-  knowledge: Knowledge,
-  decision: Decision,
+  runner: ActorRunner,
 ): (action: PlannedAction) => string {
-  const { object } = knowledge;
+  const ctx = runner.context();
+  const { object } = ctx;
   const { metadata, status } = object;
   const edited = status?.observedGeneration !== metadata.generation;
   return (action) => {
@@ -294,8 +266,8 @@ function explainer(
         if (metadata.deletionTimestamp === undefined) return "provisioning failed";
         return `the resource is being deleted, and deletionPolicy is ${policiesOf(object).deletion}`;
       case "retain":
-        if (decision.step === "repoint") return "spec.providerId refers to another database";
-        return knowledge.crdTerminating
+        if (runner.operation === "repoint") return "spec.providerId refers to another database";
+        return ctx.resource.crdTerminating
           ? "the CustomResourceDefinition is being deleted"
           : "the resource is being deleted, and deletionPolicy is Retain";
       case "secret":
@@ -305,12 +277,12 @@ function explainer(
       case "password":
         return "the connection Secret has a new password";
       case "release":
-        return RELEASE_REASONS[decision.cause ?? "deleted"];
+        return RELEASE_REASONS[releaseCause(ctx)];
     }
   };
 }
 
-const RELEASE_REASONS: Readonly<Record<NonNullable<Decision["cause"]>, string>> = {
+const RELEASE_REASONS: Readonly<Record<ReleaseCause, string>> = {
   deleted: "the database no longer exists",
   neverCreated: "no database was ever created",
   retain: "the database is retained",
@@ -322,7 +294,7 @@ const RELEASE_REASONS: Readonly<Record<NonNullable<Decision["cause"]>, string>> 
 function toPlannedResource(
   { object: { metadata }, from, live }: PlanInput,
   actions: readonly PlannedAction[],
-  { synced }: Decision,
+  { synced }: StateReport,
   className: string,
 ): PlannedResource {
   const unblocked = synced.status === "True" || IN_PROGRESS.has(synced.reason);

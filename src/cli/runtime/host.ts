@@ -32,7 +32,6 @@ import { type OperatorServer, serveOperator } from "../../dashboard/server/http.
 import { startLoopMonitor } from "../../telemetry/event_loop.ts";
 import { createMetrics } from "../../telemetry/prometheus.ts";
 import { readOperator } from "./metrics.ts";
-import { databaseChart } from "../../dashboard/server/api/database_chart.ts";
 import { fleetView } from "../../dashboard/server/operator/view.ts";
 import type { HttpOptions } from "../flags/http.ts";
 import { listenOn } from "./listen.ts";
@@ -156,7 +155,6 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         ready: () => checkReadiness(probeState, leader.phase),
         metrics,
         view: fleetView({ operator, history, clock, phase: () => leader.phase }),
-        chart: databaseChart,
         dashboardDir: DASHBOARD_FOLDER,
         gate: secure.gate,
         keyPair: secure.pair,

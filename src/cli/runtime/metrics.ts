@@ -9,7 +9,7 @@ import type { Operator } from "../../controller/manager.ts";
 import type { ProviderAccount } from "../../account/account.ts";
 import type { Phase } from "../../controller/leader_runner.ts";
 import type { AccountSample, ActorSample, OperatorSample } from "../../telemetry/samples.ts";
-import { needsUserAction, primaryCondition } from "../../statechart/attention.ts";
+import { needsUserAction, primaryCondition } from "../../statechart/conditions/attention.ts";
 import { currentCondition, replacementOf, stateOf } from "../../dashboard/server/operator/rows.ts";
 
 /** Returns the current values for the operator's gauges. */

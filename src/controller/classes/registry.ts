@@ -23,7 +23,6 @@ import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector
 import type { ClassRequest } from "../../providers/from_class.ts";
 import { NO_PROVIDER } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
-import { classNameOf } from "../../statechart/class_view.ts";
 import type { ClassView } from "../../statechart/view.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
@@ -31,6 +30,7 @@ import { classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts"
 import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
+import { classNameOf } from "../../statechart/model/class.ts";
 
 /** The dependencies that class support needs. */
 export interface ClassesDeps {

@@ -8,8 +8,8 @@ import type { Condition } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
 import { testUid } from "../../kube/patches.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
-import { normalize } from "../../statechart/conditions.ts";
-import { isSameMessage, withoutVarying } from "../../statechart/provider_messages.ts";
+import { isSameMessage, withoutVarying } from "../../statechart/conditions/provider_messages.ts";
+import { normalize } from "../../statechart/conditions/condition.ts";
 
 /** The state from which a class's status is computed. */
 export interface ClassState {

@@ -1,201 +1,210 @@
 /**
- * Where everything of a drawing goes: the scene as a nested graph, laid out in layers by elkjs.
+ * Lays out an opened state as a tree with three columns: event, guard and target.
+ *
+ * Each transition has its own row, so guards read from top to bottom in evaluation order.
  *
  * @module
  */
-import ELK from "elkjs";
-import type { ELK as ElkEngine, ElkEdgeSection, ElkExtendedEdge, ElkNode, LayoutOptions } from "elkjs";
-import { labelText } from "./label.ts";
-import type { BoxLine, Scene, SceneArrow, SceneNode } from "./scene.ts";
-import { textWidth } from "./text.ts";
+import { EVENTS, type EventType } from "../../statechart/events.ts";
+import { topOf } from "../../statechart/path.ts";
+import { type Branch, type ChartState, diagramStates } from "./chart.ts";
+import { type Arrow, type Box, type Diagram, LINE, WIDTH, wrap } from "./diagram.ts";
+import { activityLabel, entryOf, eventLabel, guardLabel } from "./labels.ts";
+import { layOutOverview } from "./overview.ts";
 
-/** Fonts of a drawing. */
-export const FONT = {
-  title: { size: 14, bold: true },
-  key: { size: 12, bold: true },
-  body: { size: 11 },
-  actor: { size: 10.5, mono: true },
-  label: { size: 10.5 },
-} as const;
+const TRUNK_X = 58;
+const EVENT_WIDTH = 216;
+const GUARD_WIDTH = 206;
+const BOX_WIDTH = 348;
+const GAP = 8;
+/** The distance from the top of a box to its incoming arrow. */
+const PORT = 13;
+const LOWER_PORT = 36;
 
-/** Measures of a drawing in pixels. */
-export const MEASURE = { pad: 18, line: 15, row: 21, labelLine: 14, dot: 10 } as const;
-
-/** Where something is. */
-export interface Place {
-  readonly x: number;
-  readonly y: number;
-  readonly width: number;
-  readonly height: number;
+/** Returns every diagram, starting with the overview. */
+export function allDiagrams(): Diagram[] {
+  return diagramStates().map(layOut);
 }
 
-/** A placed box. */
-export interface Box extends Place {
-  readonly node: SceneNode;
+/** Returns the diagram of the root or of an opened state. */
+export function layOut(state: ChartState): Diagram {
+  return state.path === "" ? layOutOverview(state) : new TreeLayout(state).diagram();
 }
 
-/** A placed arrow. */
-export interface Arrow extends SceneArrow {
-  readonly points: readonly { readonly x: number; readonly y: number }[];
-  readonly label?: Place;
-}
+class TreeLayout {
+  readonly #boxes: Box[] = [];
+  readonly #arrows: Arrow[] = [];
+  readonly #placed = new Map<string, Box>();
+  readonly #entry: ChartState;
+  /** The entry's handlers. Events with the same transitions share a row. */
+  readonly #rows: { events: string[]; branches: readonly Branch[] }[];
+  /** Branches drawn as references, because a database event shows their target in its usual context. */
+  readonly #deferred: Branch[];
+  readonly #targetX: number;
+  #y = 12;
 
-/** A whole drawing without its style. */
-export interface Drawing {
-  readonly width: number;
-  readonly height: number;
-  /** Outer boxes before the inner ones. */
-  readonly boxes: readonly Box[];
-  readonly arrows: readonly Arrow[];
-}
-
-/** How one level is laid out; every compound state needs its own copy. */
-const FLOW = {
-  "elk.direction": "DOWN",
-  "elk.spacing.nodeNode": "22",
-  "elk.spacing.edgeNode": "16",
-  "elk.spacing.edgeEdge": "12",
-  "elk.spacing.edgeLabel": "4",
-  "elk.layered.spacing.nodeNodeBetweenLayers": "22",
-  "elk.layered.spacing.edgeNodeBetweenLayers": "14",
-  "elk.layered.spacing.edgeEdgeBetweenLayers": "12",
-  "elk.layered.cycleBreaking.strategy": "DEPTH_FIRST",
-  "elk.layered.nodePlacement.strategy": "BRANDES_KOEPF",
-  "elk.layered.nodePlacement.bk.fixedAlignment": "BALANCED",
-  "elk.layered.nodePlacement.favorStraightEdges": "true",
-  "elk.layered.thoroughness": "40",
-} as const;
-
-const OPTIONS = {
-  "elk.algorithm": "layered",
-  "elk.hierarchyHandling": "INCLUDE_CHILDREN",
-  "elk.json.edgeCoords": "ROOT",
-  "elk.json.shapeCoords": "ROOT",
-  "elk.edgeRouting": "ORTHOGONAL",
-  "elk.randomSeed": "1",
-  "elk.padding": "[top=8,left=8,bottom=8,right=8]",
-} as const;
-
-/** The package's types describe its module, not the class that its default export is. */
-const Elk = ELK as unknown as new () => ElkEngine;
-
-/** Places everything of `scene`. Rejects when elkjs can do it neither in the handsome way nor in its plainest. */
-export async function layOut(scene: Scene): Promise<Drawing> {
-  let placed: ElkNode;
-  try {
-    placed = await place(scene, FLOW);
-  } catch {
-    // elkjs 0.12 throws a TypeError of its own for some graphs under some of these options; its defaults hold.
-    placed = await place(scene, { "elk.direction": "DOWN" });
+  constructor(readonly parent: ChartState) {
+    this.#entry = entryOf(parent);
+    this.#rows = [...Map.groupBy(this.#entry.handlers, ({ branches }) => JSON.stringify(branches)).values()]
+      .map((group) => ({ events: group.flatMap(({ event }) => event || []), branches: group[0]!.branches }));
+    const branchesOn = (prefix: string) =>
+      parent.handlers.filter(({ event }) => event.startsWith(prefix)).flatMap(({ branches }) => branches);
+    this.#deferred = branchesOn("resource.").filter((a) =>
+      branchesOn("database.").some((b) => a.target === b.target)
+    );
+    this.#targetX = TRUNK_X + GUARD_WIDTH + (this.#rows[0]!.events.length > 0 ? EVENT_WIDTH : 0);
   }
-  const boxes: Box[] = [];
-  collectBoxes(scene.nodes, placed.children ?? [], boxes);
-  return {
-    width: Math.ceil(placed.width ?? 0),
-    height: Math.ceil(placed.height ?? 0),
-    boxes,
-    arrows: scene.arrows.map((arrow, index) => placeArrow(arrow, placed.edges?.[index])),
-  };
-}
 
-async function place(scene: Scene, flow: LayoutOptions): Promise<ElkNode> {
-  return await new Elk().layout({
-    id: "machine",
-    layoutOptions: { ...OPTIONS, ...flow },
-    children: scene.nodes.map((node) => toElkNode(node, flow)),
-    edges: scene.arrows.map(toElkEdge),
-  });
-}
+  diagram(): Diagram {
+    const { path, description, states } = this.parent;
+    const entry = this.#addState(this.#entry, TRUNK_X - 18);
+    this.#arrows.push({
+      from: [],
+      to: entry.path,
+      points: [[16, entry.y + PORT], [entry.x, entry.y + PORT]],
+    });
+    const start = [TRUNK_X, entry.y + entry.height] as const;
+    for (const { events, branches } of this.#rows) {
+      this.#y += GAP;
+      if (events.length > 0) this.#addEvents(events, branches, start);
+      else this.#addBranches(entry.path, branches, [start]);
+    }
+    for (const state of states) if (!this.#placed.has(state.path)) this.#addState(state);
+    this.#addResults();
+    const resync = path.includes(".")
+      ? ` Each resync goes through ${topOf(path)} again, and can leave this state.`
+      : "";
+    return {
+      path,
+      description: description + resync,
+      height: this.#y + GAP,
+      boxes: this.#boxes,
+      arrows: this.#arrows,
+    };
+  }
 
-function toElkNode(node: SceneNode, flow: LayoutOptions): ElkNode {
-  switch (node.kind) {
-    case "initial":
-      return { id: node.id, width: MEASURE.dot, height: MEASURE.dot };
-    case "any": {
-      const widths = [node.title, ...node.causes.map(labelText)].map((line) => textWidth(line, FONT.label));
-      const height = 10 + (1 + node.causes.length) * MEASURE.labelLine;
-      return { id: node.id, width: Math.ceil(Math.max(...widths)) + 28, height };
+  #addEvents(events: string[], branches: readonly Branch[], start: Arrow["points"][number]): void {
+    const top = this.#y + PORT;
+    this.#y += (events.length - 1) * LINE;
+    const y = this.#y + PORT;
+    const fork = [TRUNK_X + EVENT_WIDTH, y] as const;
+    const notes = wrap(this.#explain(events), EVENT_WIDTH + (branches.length > 1 ? 0 : GUARD_WIDTH));
+    const label = { x: TRUNK_X + 10, y: top - 5, lines: events.map(eventLabel), notes };
+    this.#arrows.push({ from: [this.#entry.path], points: [start, [TRUNK_X, y], fork], label });
+    this.#addBranches(this.#entry.path, branches, [fork]);
+    this.#y = Math.max(this.#y, y + notes.length * LINE + GAP);
+  }
+
+  /** Lists the events that a wildcard matches, or gives the meaning of a single event. */
+  #explain(events: string[]): string {
+    if (!events.includes("database.*")) return events.length > 1 ? "" : EVENTS[events[0] as EventType] ?? "";
+    return Object.keys(EVENTS)
+      .filter((type) =>
+        type.startsWith("database.") && !this.#entry.handlers.some(({ event }) => event === type)
+      )
+      .map((type) => type.replace("database.", ""))
+      .join(", ");
+  }
+
+  #addBranches(from: string, branches: readonly Branch[], stem: Arrow["points"]): void {
+    const [x] = stem.at(-1)!;
+    for (const [index, branch] of branches.entries()) {
+      const y = this.#y + PORT;
+      this.#arrows.push({
+        from: [from],
+        to: branch.target ?? "",
+        points: [...stem, [x, y], [this.#targetX, y]],
+        label: { x: x + 8, y: y - 5, lines: [guardLabel(branch, index)] },
+      });
+      this.#addTarget(branch);
     }
-    case "bundle": {
-      const rows = node.lines.filter((line) => line.role === "row").length;
-      const others = node.lines.length - rows;
-      const height = 8 + rows * MEASURE.row + (others > 0 ? 6 + others * MEASURE.line : 0);
-      return { id: node.id, width: boxWidth(node), height };
+  }
+
+  #addTarget(branch: Branch): void {
+    const state = this.parent.states.find(({ path }) => path === branch.target);
+    if (state === undefined || this.#placed.has(state.path) || this.#deferred.includes(branch)) {
+      this.#addBox({ ...this.#reference(branch), path: branch.target ?? "", lines: [] }, 2 * PORT);
+      return;
     }
-    case "compound": {
-      const top = 34 + node.lines.length * MEASURE.line + MEASURE.pad;
-      const { pad } = MEASURE;
-      return {
-        id: node.id,
-        layoutOptions: {
-          ...flow,
-          "elk.padding": `[top=${top},left=${pad},bottom=${pad},right=${pad}]`,
-          "elk.nodeSize.constraints": "[MINIMUM_SIZE]",
-          "elk.nodeSize.minimum": `(${boxWidth(node)}, ${top})`,
-        },
-        children: node.children.map((child) => toElkNode(child, flow)),
-      };
+    const box = this.#addState(state);
+    if (state.kind !== "choice") return this.#addSuccessor(state);
+    const y = this.#y + 2;
+    this.#y += 2 * GAP;
+    const stem = [[box.x + 18, box.y + box.height], [box.x + 18, y], [box.x - GUARD_WIDTH + 10, y]] as const;
+    this.#addBranches(state.path, state.handlers[0]!.branches, stem);
+  }
+
+  /** Draws the state that follows an operation directly below it, unless a branch leads there too. */
+  #addSuccessor(state: ChartState): void {
+    const { states } = this.parent;
+    const next = states.find(({ path }) => path === resultsOf(state)[0]?.to);
+    const branches = [this.#entry, ...states].filter(({ kind }) => kind === "choice").flatMap((
+      { handlers },
+    ) => handlers).flatMap(({ branches }) => branches);
+    if (next && !branches.some(({ target }) => target === next.path)) this.#addState(next);
+  }
+
+  #reference({ target, actions }: Branch): Pick<Box, "kind" | "title" | "note" | "opens"> {
+    if (target === undefined) {
+      const note = actions.length > 0 ? "raises a database or cache event" : "";
+      return { kind: "reference", title: actions.join(", ") || "ignored", note };
     }
-    default:
-      return { id: node.id, width: boxWidth(node), height: 30 + node.lines.length * MEASURE.line };
+    if (!target.includes(".")) {
+      return { kind: "exit", title: target, note: `leaves ${this.parent.key}`, opens: target };
+    }
+    const title = target.replace(`${this.parent.path}.`, "");
+    const place = title.includes(".") ? topOf(title) : this.#placed.has(target) ? "above" : "below";
+    return { kind: "reference", title, note: `see ${place}` };
+  }
+
+  #addState(state: ChartState, x?: number): Box {
+    const { path, kind, key, opens, description } = state;
+    const lines = wrap(description, BOX_WIDTH - 24);
+    const note = opens ? `see ${opens} ›` : activityLabel(state);
+    const height = 29 + Math.max(lines.length, resultsOf(state).length) * LINE;
+    const box = this.#addBox({ path, kind, title: key, note, lines, opens }, height, x);
+    this.#placed.set(path, box);
+    return box;
+  }
+
+  #addBox(content: Omit<Box, "x" | "y" | "width" | "height">, height: number, x = this.#targetX): Box {
+    const box = { ...content, x, y: this.#y, width: BOX_WIDTH, height };
+    this.#boxes.push(box);
+    this.#y += height + GAP;
+    return box;
+  }
+
+  /** Draws the transitions that follow an operation on the right, with one lane per target. */
+  #addResults(): void {
+    const results = this.parent.states.flatMap(resultsOf);
+    const lanes = this.parent.states.map(({ path }) => path).filter((path) =>
+      results.some(({ to }) => to === path)
+    );
+    const x = this.#targetX + BOX_WIDTH;
+    const labelWidth = Math.max(...results.map(({ text }) => text.length)) * 6 + 18;
+    const yOf = (path: string) => this.#placed.get(path)!.y;
+    // In a chain that runs upward, the ports are swapped so that its arrows do not cross.
+    const rises = (path: string) =>
+      results.every(({ from, to }) => (from !== path && to !== path) || yOf(to) < yOf(from));
+    for (const { from, to, text, index } of results) {
+      const start = yOf(from) + (rises(from) ? PORT : LOWER_PORT) + index * LINE;
+      const end = yOf(to) + (rises(to) ? LOWER_PORT : PORT);
+      const lane = x + labelWidth + lanes.indexOf(to) * Math.min(24, (WIDTH - x - labelWidth) / lanes.length);
+      const label = { x: x + 7, y: start - 4, lines: [text] };
+      this.#arrows.push({
+        from: [from],
+        to,
+        points: [[x, start], [lane, start], [lane, end], [x, end]],
+        label,
+      });
+    }
   }
 }
 
-function boxWidth(node: SceneNode): number {
-  const title = textWidth(node.title, node.depth === 1 ? FONT.title : FONT.key) + 28 +
-    (node.invokesTitle ? 12 : 0);
-  return Math.ceil(Math.max(72, title, ...node.lines.map((line) => lineWidth(line, node))));
-}
-
-function lineWidth(line: BoxLine, node: SceneNode): number {
-  const note = line.note === undefined ? 0 : textWidth(line.note, FONT.label) + 14;
-  switch (line.role) {
-    case "row":
-      return textWidth(line.text, FONT.key) + note + 28 + (node.invokesTitle ? 12 : 0);
-    case "actor":
-      return textWidth(line.text, FONT.actor) + 40;
-    default:
-      return textWidth(line.text, FONT.body) + (node.kind === "compound" ? 44 : 28);
-  }
-}
-
-function toElkEdge(arrow: SceneArrow, index: number): ElkExtendedEdge {
-  const edge: ElkExtendedEdge = { id: `edge-${index}`, sources: [arrow.source], targets: [arrow.target] };
-  if (arrow.lines.length === 0 || arrow.source.startsWith("\u0001any ")) return edge; // a pill says it itself
-  const widths = arrow.lines.map((line) => textWidth(labelText(line), FONT.label));
-  edge.labels = [{
-    text: "label",
-    width: Math.ceil(Math.max(...widths)) + 10,
-    height: arrow.lines.length * MEASURE.labelLine + 4,
-    layoutOptions: { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" },
-  }];
-  return edge;
-}
-
-function placeArrow(arrow: SceneArrow, edge: ElkExtendedEdge | undefined): Arrow {
-  const points = (edge?.sections ?? []).flatMap((section: ElkEdgeSection) => [
-    section.startPoint,
-    ...section.bendPoints ?? [],
-    section.endPoint,
-  ]).map(({ x, y }) => ({ x: round(x), y: round(y) }));
-  const label = edge?.labels?.[0];
-  return { ...arrow, points, ...(label && { label: placeOf(label) }) };
-}
-
-function collectBoxes(nodes: readonly SceneNode[], placed: readonly ElkNode[], boxes: Box[]): void {
-  nodes.forEach((node, index) => {
-    const at = placed[index];
-    if (!at) return;
-    boxes.push({ node, ...placeOf(at) });
-    collectBoxes(node.children, at.children ?? [], boxes);
-  });
-}
-
-function placeOf(shape: { x?: number; y?: number; width?: number; height?: number }): Place {
-  const { x = 0, y = 0, width = 0, height = 0 } = shape;
-  return { x: round(x), y: round(y), width: round(width), height: round(height) };
-}
-
-function round(value: number): number {
-  return Math.round(value * 10) / 10;
+function resultsOf({ path, operation, handlers }: ChartState) {
+  return (operation ? handlers : [])
+    .flatMap(({ event, branches }) =>
+      branches.map(({ guard, target }) => ({ to: target!, text: guard ? `${event} [${guard}]` : event }))
+    )
+    .map((result, index) => ({ ...result, from: path, index }));
 }

@@ -1,76 +1,35 @@
 /**
- * Colours and type of the drawn chart, light and dark.
- *
- * Plain selectors and literal colours only: renderers without CSS variables draw the light one.
+ * The style sheet of the diagrams, for both SVG files and the dashboard.
  *
  * @module
  */
 
-/** Hues of the top-level states in their order; more states begin again. */
-export const FAMILIES: readonly { readonly light: string; readonly dark: string }[] = [
-  { light: "#5b63d3", dark: "#9aa2ff" },
-  { light: "#1f78d1", dark: "#6db3ff" },
-  { light: "#14804a", dark: "#5fd19a" },
-  { light: "#b36b00", dark: "#f0b450" },
-  { light: "#c23934", dark: "#ff8b85" },
-  { light: "#5f6b7a", dark: "#a9b5c4" },
-];
-
-/** Colours of arrows by what makes the transition happen. */
-export const KINDS = {
-  event: { light: "#28303c", dark: "#dbe2ec", dash: "" },
-  done: { light: "#14804a", dark: "#5fd19a", dash: "" },
-  error: { light: "#c23934", dark: "#ff8b85", dash: "" },
-  after: { light: "#7a4fc0", dark: "#c3a1ff", dash: "5 3" },
-  always: { light: "#7a8594", dark: "#93a0b2", dash: "" },
-  snapshot: { light: "#1f78d1", dark: "#6db3ff", dash: "2 3" },
-  initial: { light: "#28303c", dark: "#dbe2ec", dash: "" },
-} as const;
-
-const FACE = "Helvetica, Arial, 'Liberation Sans', sans-serif";
-const MONO = "ui-monospace, Menlo, Consolas, 'Liberation Mono', monospace";
-
-/** The style sheet of a drawing. */
-export function styleSheet(): string {
-  return [
-    `text { font-family: ${FACE}; }`,
-    ".title { font-size: 20px; font-weight: 700; } .subtitle { font-size: 12px; }",
-    ".top { font-size: 14px; font-weight: 700; } .key { font-size: 12px; font-weight: 700; }",
-    `.body { font-size: 11px; } .actor { font-family: ${MONO}; font-size: 10.5px; }`,
-    ".note { font-size: 10.5px; font-style: italic; } .rule { fill: none; stroke-width: 1; }",
-    ".label { font-size: 10.5px; } .any-text { font-size: 10.5px; font-style: italic; }",
-    ".arrow { fill: none; stroke-width: 1.4; stroke-linejoin: round; }",
-    ".frame { stroke-width: 1.5; } .box { stroke-width: 1.2; } .any { stroke-width: 1.2; stroke-dasharray: 3 3; }",
-    ".band { stroke: none; } .halo text { paint-order: stroke; stroke-width: 5px; stroke-linejoin: round; }",
-    ...Object.entries(KINDS).filter(([, kind]) => kind.dash).map(([name, kind]) =>
-      `.arrow.${name} { stroke-dasharray: ${kind.dash}; }`
-    ),
-    colours("light"),
-    `@media (prefers-color-scheme: dark) {\n${colours("dark")}\n}`,
-  ].join("\n");
-}
-
-function colours(scheme: "light" | "dark"): string {
-  const light = scheme === "light";
-  const paper = light ? "#ffffff" : "#12171e";
-  const card = light ? "#ffffff" : "#1b222c";
-  const ink = light ? "#1c2430" : "#e6ebf2";
-  const soft = light ? "#5a6675" : "#9ba7b6";
-  return [
-    `.paper { fill: ${paper}; } .pill { fill: ${paper}; fill-opacity: 0.92; }`,
-    `.title, .top, .key { fill: ${ink}; } .subtitle, .body, .note, .guard, .any-text { fill: ${soft}; } .any { fill: ${paper}; stroke: ${soft}; }`,
-    `.halo text { stroke: ${paper}; stroke-opacity: 0.85; } .box { fill: ${card}; } .rule { stroke: ${soft}; stroke-opacity: 0.35; }`,
-    ...FAMILIES.flatMap((family, index) => [
-      `.f${index} .frame { fill: ${family[scheme]}; fill-opacity: ${light ? 0.055 : 0.09}; stroke: ${
-        family[scheme]
-      }; stroke-opacity: 0.75; }`,
-      `.f${index} .band { fill: ${family[scheme]}; } .f${index} .box { stroke: ${family[scheme]}; }`,
-      `.f${index} .actor, .f${index} .mark { fill: ${family[scheme]}; }`,
-    ]),
-    ...Object.entries(KINDS).map(([name, kind]) =>
-      `.arrow.${name} { stroke: ${kind[scheme]}; } .head.${name}, .label.${name}, .dot.${name} { fill: ${
-        kind[scheme]
-      }; }`
-    ),
-  ].join("\n");
+/** Returns the CSS. `color` chooses between, or combines, the values for the light and dark themes. */
+export function diagramCss(color: (light: string, dark: string) => string): string {
+  const paper = color("#ffffff", "#161c25");
+  const muted = color("#566272", "#9aa7b8");
+  return `
+.diagram { font: 12px Helvetica, Arial, sans-serif; color: ${muted}; fill: ${color("#18202b", "#e8edf4")} }
+.diagram .Pending { color: ${color("#5058cc", "#9aa2ff")} }
+.diagram .Creating, .diagram .connectionSecret { color: ${color("#1668bd", "#6db3ff")} }
+.diagram .Available { color: ${color("#117042", "#5fd19a")} }
+.diagram .Drifted { color: ${color("#8f5600", "#f0b450")} }
+.diagram .Deleting { color: ${color("#b8322d", "#ff8b85")} }
+.diagram .heading { font-size: 22px; font-weight: 700 }
+.diagram .title { font-size: 13.5px; font-weight: 700; fill: currentColor }
+.diagram .note { font-size: 11px; fill: ${muted} }
+.diagram .shape { fill: currentColor; fill-opacity: 0.05; stroke: currentColor; stroke-opacity: 0.55 }
+.diagram .mutating .shape { fill-opacity: 0.13; stroke-width: 2.2; stroke-opacity: 1 }
+.diagram .mutating .note { fill: currentColor; font-weight: 700 }
+.diagram .choice .shape { fill-opacity: 0; stroke: ${muted} }
+.diagram .reference .shape, .diagram .group .shape { fill-opacity: 0; stroke-dasharray: 4 3 }
+.diagram .reference .title { font-weight: 400 }
+.diagram .exit .shape { fill-opacity: 0.16; stroke: none }
+.diagram .paper, .diagram .counter text { fill: ${paper} }
+.diagram .line { fill: none; stroke: currentColor; stroke-width: 1.3 }
+.diagram .opened .line { stroke-width: 1; shape-rendering: crispEdges }
+.diagram .solid, .diagram .overview .label { fill: currentColor }
+.diagram .overview .title { font-size: 19px }
+.diagram .overview .compound .shape { fill-opacity: 0.08; stroke-width: 1.5 }
+`;
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { primaryCondition } from "../../statechart/attention.ts";
+import { primaryCondition } from "../../statechart/conditions/attention.ts";
 
 /** A summary of one resource. Timestamps use RFC 3339. */
 export interface FleetRow {
@@ -16,7 +16,7 @@ export interface FleetRow {
   readonly sizeGb: number;
   /** Top-level state of the statechart. */
   readonly state: string;
-  /** Full state value, such as `Available.idle`. */
+  /** Full state value, such as `Available.inSync`. */
   readonly detail?: string | undefined;
   /** `spec.className`. */
   readonly className?: string | undefined;

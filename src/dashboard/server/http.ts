@@ -12,7 +12,6 @@ import type { Clock } from "../../util/clock.ts";
 import type { AccessGate } from "./access.ts";
 import { apiRoutes } from "./api/routes.ts";
 import { FleetStream } from "./api/stream.ts";
-import type { ChartResponse } from "./api/types.ts";
 import type { FleetView } from "./api/view.ts";
 import { Assets } from "./assets.ts";
 import type { KeyPair } from "./certificate.ts";
@@ -57,8 +56,6 @@ export interface ServeOperatorOptions {
   readonly ready: () => ReadyReport;
   readonly metrics: { render(): Promise<string>; readonly contentType: string };
   readonly view: FleetView;
-  /** Computes the response of `/api/chart`. If unset, that path returns 404. */
-  readonly chart?: (() => Promise<ChartResponse>) | undefined;
   /** The folder that contains the built dashboard. */
   readonly dashboardDir?: string | undefined;
   /** Authenticates and authorizes requests. If unset, remote peers can read only probes and metrics. */
@@ -157,7 +154,7 @@ function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
     );
   });
   app.use(limitLoad(clock));
-  app.route("/", apiRoutes(options.view, stream, options.chart));
+  app.route("/", apiRoutes(options.view, stream));
   if (dashboardDir !== undefined) {
     const assets = new Assets(dashboardDir);
     app.get("*", async (c, next) => await assets.serve(c.req.raw, new URL(c.req.url)) ?? await next());

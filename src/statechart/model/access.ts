@@ -5,8 +5,8 @@
  */
 import type { LabelSelector } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
-import type { ExternalState } from "../knowledge.ts";
 import type { View } from "../view.ts";
+import type { ExternalState } from "./database.ts";
 
 /** Returns whether an administrator granted `database` to the namespace. */
 export function isGranted(namespace: string, { id, tags }: ExternalState, view: View): boolean {

@@ -4,9 +4,9 @@
  * @module
  */
 import { isSameEngine } from "../../api/engines.ts";
-import { escapeUnsafe, truncateText } from "../../util/text.ts";
 import type { ExternalDatabaseSpec } from "../../api/schema.ts";
-import type { ExternalState } from "../knowledge.ts";
+import { escapeUnsafe, truncateText } from "../../util/text.ts";
+import type { ExternalState } from "./database.ts";
 import { matchVersion } from "./versions.ts";
 
 /** A change that can be sent to a provider. */

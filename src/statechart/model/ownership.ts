@@ -8,10 +8,30 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { ifExistsOf, incarnationOf, isBeingRemoved, isRetained, ownership, specOf } from "../facts.ts";
-import type { ExternalState, Knowledge } from "../knowledge.ts";
-import { hasFinalizer } from "./resource.ts";
-import type { View } from "../view.ts";
+import type { Context } from "../context.ts";
+import { type ExternalState, isRenamed, isRetained } from "./database.ts";
+import { ifExistsOf } from "./policies.ts";
+import { hasFinalizer, incarnationOf } from "./resource.ts";
+import { specOf } from "./spec.ts";
+
+/**
+ * Compares a database's tags and identifier with the resource. Only `ours` permits a mutation, and only of the recorded
+ * database: copies carry the same tags.
+ */
+export function ownership(
+  { object, view }: Pick<Context, "object" | "view">,
+  database: ExternalState,
+): "ours" | "renamed" | "otherCluster" | "foreign" {
+  if (database.tags[TAG.uid] !== object.metadata.uid) return "foreign";
+  if ((database.tags[TAG.cluster] ?? view.clusterId) !== view.clusterId) return "otherCluster";
+  return isRenamed(object, database) ? "renamed" : "ours";
+}
+
+/** Returns whether the database is tagged with another resource's UID. */
+export function belongsToOther(ctx: Context, database: ExternalState): boolean {
+  const owner = database.tags[TAG.uid];
+  return owner !== undefined && owner !== ctx.object.metadata.uid;
+}
 
 /** Maximum number of entries in `status.copies`. */
 const MAX_REPORTED_COPIES = 10;
@@ -25,12 +45,6 @@ export function originalTag(database: ExternalState): string {
 export function isOriginal(database: ExternalState): boolean | undefined {
   const tag = database.tags[TAG.original];
   return tag === undefined ? database.original : tag === originalTag(database);
-}
-
-/** Returns the databases from the last lookup that carry the resource's UID and cluster tags. */
-export function taggedDatabases(k: Knowledge, view: View): readonly ExternalState[] {
-  return (k.lookup?.found ?? [])
-    .filter((d) => ownership(k, d, view) === "ours" && !isBeingRemoved(k, d.id, view));
 }
 
 /** Returns the tagged databases that could belong to a resource with no recorded ID. */

@@ -4,8 +4,8 @@
  *
  * @module
  */
-import type { ConditionValue } from "../decision.ts";
-import type { ExternalState } from "../knowledge.ts";
+import type { ConditionValue } from "../conditions/condition.ts";
+import type { ExternalState } from "./database.ts";
 
 /** Returns the `WithinQuota` condition, or `undefined` if the provider does not measure storage use. */
 export function quotaCondition({ usedGb, sizeGb }: ExternalState): ConditionValue | undefined {

@@ -1,17 +1,16 @@
 /**
- * Backoff for recreating a database that keeps disappearing. The count is stored in the status to survive
- * restarts.
+ * Backoff for recreating a database that keeps disappearing. The count is stored in the status to survive restarts.
  *
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
-import type { Knowledge } from "../knowledge.ts";
+import type { Context } from "../context.ts";
 import { reconcileDue } from "./resource.ts";
-import type { View } from "../view.ts";
 
 /** Applies from the second consecutive recreation. */
 const WAIT: BackoffPolicy = { baseMs: 60_000, capMs: 900_000 };
+
 /** Time without a recreation after which the count resets, in milliseconds. */
 const RESET_AFTER_MS = 4 * 3_600_000;
 
@@ -25,12 +24,14 @@ export function recentRecreateCount(status: ExternalDatabaseStatus | undefined, 
  * Returns the delay before recreating a database. It is zero the first time, and after a spec edit or
  * reconcile request.
  */
-export function recreationWaitMs(k: Knowledge, view: View): number {
-  const { status, metadata } = k.object;
-  const losses = recentRecreateCount(status, view.wallNow);
-  if (losses === 0 || reconcileDue(k.object) || status?.observedGeneration !== metadata.generation) return 0;
+export function recreationWaitMs(ctx: Context): number {
+  const { status, metadata } = ctx.object;
+  const losses = recentRecreateCount(status, ctx.view.wallNow);
+  if (losses === 0 || reconcileDue(ctx.object) || status?.observedGeneration !== metadata.generation) {
+    return 0;
+  }
   const wait = exponentialMs(WAIT, losses - 1);
-  const left = Date.parse(status?.lastRecreateTime ?? "") + wait - view.wallNow;
+  const left = Date.parse(status?.lastRecreateTime ?? "") + wait - ctx.view.wallNow;
   // Ignore a timestamp far in the future, which was written by an incorrect clock.
   return left > 2 * wait ? 0 : Math.max(left, 0);
 }

@@ -20,6 +20,7 @@ export function isNew(object: ExternalDatabase): boolean {
 
 /** Reasons reported when the class blocks provisioning. */
 const CLASS_REASONS: ReadonlySet<string | undefined> = new Set(["ClassMissing", "NotAllowed"]);
+
 /** Reasons that can be reported before provisioning starts. */
 const BLOCKING_REASONS: ReadonlySet<string | undefined> = new Set([
   ...CLASS_REASONS,
@@ -43,7 +44,9 @@ function hasNoProgress({ metadata, status }: ExternalDatabase): boolean {
 }
 
 function syncedReason({ status }: ExternalDatabase): string | undefined {
-  return status?.conditions?.find((c) => c.type === "Synced")?.reason;
+  // The stores call this before an actor exists that could report a malformed status.
+  if (!Array.isArray(status?.conditions)) return undefined;
+  return status.conditions.find((c) => c?.type === "Synced")?.reason;
 }
 
 /**
@@ -54,13 +57,40 @@ export function reconcileDue(object: ExternalDatabase): boolean {
   return asked !== undefined && asked !== object.status?.lastHandledReconcile;
 }
 
-/** Returns whether an update resets backoff: a spec edit, a deletion or a change to one of `annotations`. */
-export function resetsBackoff(
-  before: ExternalDatabase,
-  after: ExternalDatabase,
-  annotations: readonly string[],
+/** Returns whether the confirm-absence annotation has a value that has not been handled yet. */
+export function absenceConfirmed(object: ExternalDatabase): boolean {
+  const value = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
+  return value !== undefined && value !== object.status?.lastHandledConfirmation;
+}
+
+/** Maximum value of a counter in the status. */
+export const MAX_INT32 = 2 ** 31 - 1;
+
+/** Returns the incarnation, which starts at 1 and increases each time the database is recreated. */
+export function incarnationOf(object: ExternalDatabase): number {
+  return object.status?.incarnation ?? 1;
+}
+
+/** Returns the idempotency token for the next create request. */
+export function clientToken(object: ExternalDatabase): string {
+  return `${object.metadata.uid}-${incarnationOf(object)}`;
+}
+
+/** Returns whether the resource is marked for deletion. */
+export function isTerminating(object: ExternalDatabase): boolean {
+  return object.metadata.deletionTimestamp !== undefined;
+}
+
+/** Returns whether the status has not acknowledged the latest spec. */
+export function isEdited({ metadata, status }: ExternalDatabase): boolean {
+  return status?.observedGeneration !== metadata.generation;
+}
+
+/** Returns whether a user edited the spec, deleted the resource or changed one of the operator's annotations. */
+export function isUserChange(
+  { metadata: before }: ExternalDatabase,
+  { metadata: after }: ExternalDatabase,
 ): boolean {
-  return before.metadata.generation !== after.metadata.generation ||
-    before.metadata.deletionTimestamp !== after.metadata.deletionTimestamp ||
-    annotations.some((a) => before.metadata.annotations?.[a] !== after.metadata.annotations?.[a]);
+  return before.generation !== after.generation || before.deletionTimestamp !== after.deletionTimestamp ||
+    Object.values(ANNOTATION).some((key) => before.annotations?.[key] !== after.annotations?.[key]);
 }

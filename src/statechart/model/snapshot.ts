@@ -4,8 +4,9 @@
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { incarnationOf, isAdopted, policiesOf } from "../facts.ts";
-import type { ExternalState, Knowledge } from "../knowledge.ts";
+import type { ExternalState } from "./database.ts";
+import { isAdopted, policiesOf } from "./policies.ts";
+import { incarnationOf } from "./resource.ts";
 
 /** Maximum length of a snapshot name that every provider accepts. */
 const MAX_CHARS = 63;
@@ -45,25 +46,4 @@ export function snapshotOf(object: ExternalDatabase, database: ExternalState): s
   const used = database.mayHoldData || isAdopted(object) || database.endpoint !== undefined ||
     (database.id === status?.providerId && status.endpoint !== undefined);
   return database.state === "Failed" && !used ? undefined : finalSnapshotName(object, database.id);
-}
-
-/** Returns whether the snapshot name was written to the status, even if an older CRD pruned the field. */
-export function isSnapshotRecorded(k: Knowledge, object: ExternalDatabase, name: string): boolean {
-  return isRecorded(k, object, "finalSnapshot", name);
-}
-
-/** Returns whether the intent to delete the database `id` was written to the status. */
-export function isDeleteIntentRecorded(k: Knowledge, object: ExternalDatabase, id: string): boolean {
-  return isRecorded(k, object, "deletingProviderId", id);
-}
-
-function isRecorded(
-  { reported }: Knowledge,
-  { metadata, status }: ExternalDatabase,
-  field: "finalSnapshot" | "deletingProviderId",
-  value: string,
-): boolean {
-  return status?.[field] === value ||
-    (reported !== undefined && reported.resourceVersion === metadata.resourceVersion &&
-      reported.text.includes(`${field}: ${JSON.stringify(value)}`));
 }

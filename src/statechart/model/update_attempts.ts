@@ -4,13 +4,13 @@
  * @module
  */
 import type { UpdateAttempt } from "../../api/schema.ts";
+import type { Context } from "../context.ts";
 import type { Change } from "./drift.ts";
-import type { Knowledge } from "../knowledge.ts";
 import { reconcileDue } from "./resource.ts";
-import type { View } from "../view.ts";
 
 /** Maximum number of attempts to set a field to the same value. */
 export const MAX_UPDATE_ATTEMPTS = 3;
+
 /** Delay before retrying an update that reached the attempt limit, in milliseconds. */
 export const UPDATE_RETRY_MS = 4 * 3_600_000;
 
@@ -18,21 +18,20 @@ const FIELDS: readonly UpdateAttempt["field"][] = ["version", "sizeGb", "deletio
 
 /** Returns the fields that can be updated now, and the delay until another field can be retried. */
 export function permitted(
-  k: Knowledge,
-  view: View,
+  ctx: Context,
   change: Change,
 ): { readonly change: Change; readonly againMs: number | undefined } {
   // Cap the retries per user request. If status writes fail, the request is never acknowledged and would
   // apply forever.
-  const retryRequested = (k.repairsSince ?? 0) < MAX_UPDATE_ATTEMPTS &&
-    (reconcileDue(k.object) || k.object.status?.observedGeneration !== k.object.metadata.generation);
+  const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
+    (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
   const sent: Record<string, Change[UpdateAttempt["field"]]> = {};
   let againMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
-    const known = k.repair.find((r) => r.field === field && r.desired === String(value));
+    const known = ctx.log.updateAttempts.find((r) => r.field === field && r.desired === String(value));
     const left = known === undefined || known.attempts < MAX_UPDATE_ATTEMPTS || retryRequested
       ? 0
-      : Date.parse(known.lastAttemptTime) + UPDATE_RETRY_MS - view.wallNow;
+      : Date.parse(known.lastAttemptTime) + UPDATE_RETRY_MS - ctx.view.wallNow;
     // A remaining time longer than the full delay means that the clock was set back, so do not wait.
     if (left > 0 && left <= UPDATE_RETRY_MS) againMs = Math.min(againMs ?? left, left);
     else sent[field] = value;

@@ -53,19 +53,14 @@ const VIEWS: readonly {
     name: "chart",
     path: "/chart",
     ready: async (page) => {
-      await page.waitForSelector("svg.all .card");
-      await page.click(".tab.f3");
-      await page.waitForSelector(".inside svg");
-      for (const summary of await page.$$("details summary")) await summary.click();
-      await page.evaluate(() => scrollTo(0, 0));
+      await page.waitForSelector("svg.all .total");
     },
   },
   {
     name: "database",
     path: "/databases/shop/orders",
     ready: async (page) => {
-      await page.waitForSelector("svg.one .card.lit");
-      await page.click(".chart-panel details summary");
+      await page.waitForSelector("svg.one .active");
       for (let i = 0; i < 4; i++) await page.keyboard.press("ArrowLeft");
       await page.waitForSelector(".step.selected");
       await page.evaluate(() => scrollTo(0, 0));
@@ -77,24 +72,25 @@ const VIEWS: readonly {
     ready: (page) => page.waitForSelector(".entry.selected"),
   },
   {
-    name: "zoomed",
+    name: "opened",
     path: "/chart",
     ready: async (page) => {
-      await page.waitForSelector("svg.all .card");
-      for (let i = 0; i < 3; i++) await page.click(".zooms button:nth-child(3)");
+      await page.waitForSelector("svg.all .total");
+      await page.click('.diagram-tabs a[href$="Drifted"]');
+      await page.waitForSelector(".opened");
     },
   },
   {
     name: "stuck",
     path: "/databases/shop/stuck",
     ready: async (page) => {
-      await page.waitForSelector("svg.one .card.lit");
+      await page.waitForSelector("svg.one .active");
       await page.waitForSelector(".conditions details[open]");
     },
   },
   {
     name: "filtered",
-    path: "/?detail=Drifted.modify&q=o",
+    path: "/?detail=Drifted.spec.updating&q=o",
     once: true,
     ready: (page) => waitForText(page, "of", ".match-count"),
   },
@@ -169,7 +165,7 @@ browserTest(
   "no view has serious accessibility violations, overflow or broken words in tables",
   async (browser) => {
     const now = Date.now();
-    const row = sampleRow({ uid: "orders", state: "Drifted", detail: "Drifted.modify" });
+    const row = sampleRow({ uid: "orders", state: "Drifted", detail: "Drifted.spec.updating" });
 
     const detail = sampleDetail(row, now);
     const stuck = {

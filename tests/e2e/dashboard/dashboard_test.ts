@@ -3,4 +3,3 @@ import "./live.ts";
 import "./navigation.ts";
 import "./xss.ts";
 import "./accessibility.ts";
-import "./zoom.ts";

@@ -8,8 +8,8 @@ import { type RunningOperator, startOperator, TIMEOUT_MS } from "./operator.ts";
 import { browserTest } from "./suite.ts";
 
 /** Returns the highlighted top-level state. */
-const activeState = (page: Page) => textOf(page, "svg.one .card.lit .title");
-const activeChild = (page: Page) => textOf(page, "svg.one .chip.lit text");
+const activeState = (page: Page) => textOf(page, "svg.one .active .title");
+const activeChild = (page: Page) => textOf(page, "svg.one .child");
 
 async function providerIdOf(operator: RunningOperator, name: string): Promise<string> {
   const { row } = await operator.detail(name);
@@ -46,14 +46,14 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   });
 
   await step(
-    "the chart shows counts per state and links to the filtered list",
+    "the chart shows counts per state, opens a state and links to the filtered list",
     async () => {
       await page.goto(`${operator.url}/chart`);
-      await page.waitForSelector("svg.all .card");
-      const cards = await page.$$eval("svg.all .card", (all) =>
+      await page.waitForSelector("svg.all .total");
+      const cards = await page.$$eval("svg.all [data-state]", (all) =>
         all.map((
           card,
-        ) => [card.querySelector(".title")?.textContent, card.querySelector(".count")?.textContent]));
+        ) => [card.querySelector(".title")?.textContent, card.querySelector(".total")?.textContent]));
       assertEquals(cards, [["Pending", "0"], ["Creating", "0"], ["Available", "3"], ["Drifted", "0"], [
         "Deleting",
         "0",
@@ -61,13 +61,13 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
         "Finalized",
         "0",
       ]]);
-      await page.hover("svg.all .card.f3 .plate");
-      await waitForText(page, "Drifted", ".near-words");
-      await page.$eval("svg.all .card.f2 a", (link) => link.focus());
-      await waitForText(page, "Available", ".near-words");
+      await page.click('[data-state="Available"] .title');
+      await waitForText(page, "3", '[data-state="Available.inSync"] .counter');
+      await page.waitForSelector(".diagram-tabs [aria-current]:focus");
+      await page.$eval('[data-state="Available.inSync"] a', (link) => link.focus());
       await page.keyboard.press("Enter");
       await waitForText(page, "3 of 3");
-      assertEquals(new URL(page.url()).search, "?state=Available");
+      assertEquals(new URL(page.url()).search, "?state=Available&detail=Available.inSync");
     },
   );
 
@@ -86,8 +86,8 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   });
 
   await step("shows a database's state, fields, conditions and history", async () => {
-    await page.waitForSelector("svg.one .card.lit");
-    assertEquals([await activeState(page), await activeChild(page)], ["Available", "idle"]);
+    await page.waitForSelector("svg.one .active");
+    assertEquals([await activeState(page), await activeChild(page)], ["Available", "inSync"]);
     for (const text of ["sizeGb", "in sync", "Ready", "Synced", "create", "finalizer"]) {
       await waitForText(page, text);
     }
@@ -148,7 +148,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       await page.evaluate(() => {
         const seen: string[] = (globalThis as unknown as { seen: string[] }).seen = [];
         const record = () => {
-          const now = document.querySelector("svg.one .card.lit .title")?.textContent;
+          const now = document.querySelector("svg.one .active .title")?.textContent;
           if (now && now !== seen.at(-1)) seen.push(now);
         };
         record();
@@ -179,7 +179,9 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       const out = since.find((entry) =>
         entry.from.startsWith("Available.") && entry.to.startsWith("Drifted.")
       );
-      const modify = since.flatMap((entry) => entry.calls).find((call) => call.verb === "modify");
+      const modify = since.flatMap((entry) => entry.results).flatMap(({ calls }) => calls).find((call) =>
+        call.verb === "modify"
+      );
       assert(out && modify, JSON.stringify(since));
       assertEquals([modify.to, modify.outcome], ["cloud", "ok"]);
       assertStringIncludes(out.cause, "14.1");
@@ -189,7 +191,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
         assertStringIncludes(historyText, text);
       }
       await page.click(`[data-step="${out.n}"] .step-button`);
-      await page.waitForFunction(() => document.querySelectorAll("svg.one .way.lit").length > 0);
+      await page.waitForFunction(() => document.querySelectorAll("svg.one .taken").length > 0);
       assertEquals(await activeState(page), "Drifted");
       await page.keyboard.press("Escape");
     },

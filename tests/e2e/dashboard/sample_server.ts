@@ -1,13 +1,9 @@
 /** Runs the real HTTP server and dashboard on sample data. @module */
-import { databaseChart } from "../../../src/dashboard/server/api/database_chart.ts";
 import type { DatabaseDetail, FleetRow } from "../../../src/dashboard/server/api/types.ts";
 import type { FleetView } from "../../../src/dashboard/server/api/view.ts";
-import { once } from "../../../src/util/once.ts";
 import { viewOf } from "../../support/fleet_view.ts";
 import { serveView } from "../../support/operator_server.ts";
 import { sampleOrphans, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
-
-const chart = once(databaseChart);
 
 /** Serves `rows`, plus one resource for each of `details`. */
 export async function serveSamples(
@@ -18,7 +14,6 @@ export async function serveSamples(
   const byUid = new Map([...rows, ...details.map(({ row }) => row)].map((row) => [row.uid, row]));
   const listeners = new Set<Parameters<FleetView["listen"]>[0]>();
   const server = await serveView({
-    chart,
     dashboardDir: new URL("../../../dist/page", import.meta.url).pathname,
     view: {
       ...viewOf(() => [...byUid.values()], () => sampleOrphans),

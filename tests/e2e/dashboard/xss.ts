@@ -168,11 +168,12 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
         ...entry,
         event: image(`event${entry.n}`),
         cause: script(`cause${entry.n}`),
-        calls: entry.calls.map((call) => ({
-          ...call,
-          verb: image("verb"),
-          outcome: "ok",
-          detail: script("detail"),
+        guards: [image("guard")],
+        results: entry.results.map(({ calls }) => ({
+          operation: image("operation"),
+          outcome: image("outcome"),
+          detail: script("result"),
+          calls: calls.map((call) => ({ ...call, verb: image("verb"), detail: script("detail") })),
         })),
       })),
     },

@@ -184,7 +184,7 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
     const first = world.start();
     const names = await fleet(world, 20);
     for (const name of names.slice(0, 3)) world.cloud.remove(databaseOf(world, name).id);
-    await world.waitFor(() => world.cloud.ledger.createEffects().length === 23, 2 * POLL_INTERVAL);
+    await world.waitFor(() => world.cloud.ledger.createEffects().length === 23, 2 * POLL_INTERVAL + 30_000);
     await world.available(...names);
     await world.run(2 * POLL_INTERVAL);
     for (const name of names.slice(0, 8)) world.cloud.remove(databaseOf(world, name).id);

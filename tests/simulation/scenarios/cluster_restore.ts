@@ -380,7 +380,7 @@ each(
         () => {
           const { supervisor } = operatorOf(sim);
           return [...supervisor.runners].every((k) =>
-            k.newest.metadata.deletionTimestamp === undefined && !k.newest.spec.paused
+            k.object.metadata.deletionTimestamp === undefined && !k.object.spec.paused
           );
         },
         12 * MINUTE,

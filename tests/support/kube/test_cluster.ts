@@ -36,6 +36,7 @@ export function createTestCluster(clock: Clock) {
     writes,
     /** Applies to all requests except those for Secrets. */
     fault: noFault,
+    silenceWatches: () => api.silenceWatches(),
     get latencyMs() {
       return api.latencyMs;
     },

@@ -2,7 +2,6 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import type { Clock } from "../../../src/util/clock.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
-import { type OperationEnv, readById } from "../../../src/actor/operations/env.ts";
 import { fencedCluster } from "../../../src/controller/fenced_cluster.ts";
 import { NotSentError, ProviderClient } from "../../../src/account/client.ts";
 import { RateLimiter } from "../../../src/account/rate_limiter.ts";
@@ -17,6 +16,8 @@ import { database } from "./support.ts";
 import { inWorld } from "../../support/world.ts";
 import { createClassProvider } from "../../../src/providers/from_class.ts";
 import { seededRandom } from "../../../src/util/random.ts";
+import type { OperationRun } from "../../../src/actor/env.ts";
+import { readById } from "../../../src/actor/requests.ts";
 
 const signal = new AbortController().signal;
 const request = { name: "a", engine: "postgres", version: "14.2", sizeGb: 20, tags: {}, clientToken: "t" };
@@ -183,8 +184,8 @@ Deno.test("a not-found result has the time at which the read was sent, not queue
   const { client } = createClient(clock, () => {}, () => calls++ === 0 ? silent() : absent(), 1);
   client.get("db-1", "poll", signal).catch(() => {});
   const from = clock.monotonic();
-  const env = { clock, client } as unknown as OperationEnv;
-  const read = readById(env, "db-2", "poll", signal);
+  const run = { env: { clock, client }, signal } as unknown as OperationRun;
+  const read = readById(run, "db-2", "poll");
   await settle();
   await clock.advance(30_001); // the first read times out and frees the slot
   const observation = await read;

@@ -4,14 +4,14 @@ import { type Cluster, KubeError } from "../../../src/kube/port.ts";
 import type { ListResult } from "../../../src/account/poller.ts";
 import { OrphanDetector } from "../../../src/account/orphan_detector.ts";
 import type { Database } from "../../../src/providers/provider.ts";
-import { cr, db, UID } from "../statechart/support.ts";
+import { buildDatabase, buildResource, RESOURCE_UID } from "../../support/builders.ts";
 
-const database = db() as Database;
+const database = buildDatabase() as Database;
 const listed = [{ database, sentAt: 0 }];
 const result: ListResult = {
   sentAt: 0,
   byId: new Map([[database.id, { database, sentAt: 0 }]]),
-  byUid: new Map([[UID, listed]]),
+  byUid: new Map([[RESOURCE_UID, listed]]),
   unreadable: new Map(),
 };
 
@@ -26,7 +26,7 @@ async function after(
     reads++;
     return world.storedUid === undefined
       ? Promise.reject(new KubeError("notFound", "gone"))
-      : Promise.resolve(cr({ meta: { uid: world.storedUid } }));
+      : Promise.resolve(buildResource({ meta: { uid: world.storedUid } }));
   };
   const detector = new OrphanDetector({
     cluster: { get } as unknown as Cluster,
@@ -45,7 +45,7 @@ Deno.test("a database is orphaned if it has no resource in two polls and a read 
   assertEquals(await after(9, { storedUid: "another" }), { orphans: 1, reads: 1 });
   assertEquals(await after(9, { synced: false }), { orphans: 0, reads: 0 });
   assertEquals(await after(9, { known: true }), { orphans: 0, reads: 0 });
-  assertEquals((await after(9, { storedUid: UID })).orphans, 0);
+  assertEquals((await after(9, { storedUid: RESOURCE_UID })).orphans, 0);
 });
 
 Deno.test("a database without a UID or namespace tag is not an orphan", async () => {

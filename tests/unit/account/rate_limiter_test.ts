@@ -266,3 +266,35 @@ Deno.test("pausedMs counts elapsed time, and overlapping pauses only once", asyn
   await clock.advance(60_000);
   assertEquals(limiter.pausedMs, 16_000);
 });
+
+Deno.test("withSlot keeps its slot across calls and releases it after a failure", async () => {
+  const { clock, limiter, started, add } = busy(10);
+  const { signal } = new AbortController();
+  const failed = assertRejects(() =>
+    limiter.withSlot("create", signal, async () => {
+      await add("create", signal);
+      await add("create", signal);
+      throw new RangeError();
+    }), RangeError);
+  await clock.advance(1);
+  add("urgent");
+  await clock.advance(24);
+  await failed;
+  add("poll", signal);
+  await clock.advance(20);
+  assertEquals(started.map((s) => `${s.priority} ${s.at}`), [
+    "create 0",
+    "create 10",
+    "urgent 20",
+    "poll 30",
+  ]);
+});
+
+Deno.test("calls inside withSlot obey the rate limit, and the slot costs no extra token", async () => {
+  const { clock, limiter, started, add } = busy(0, { ratePerSecond: 1 });
+  limiter.withSlot("create", never, async () => {
+    for (let i = 0; i < 3; i++) await add("create");
+  });
+  await clock.advance(5_000);
+  assertEquals(started.map((s) => s.at), [0, 1_000, 2_000]);
+});

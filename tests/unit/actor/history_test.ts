@@ -7,13 +7,9 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { createActor, createMachine, type InspectionEvent } from "xstate";
 import { messageOf } from "../../../src/util/text.ts";
-import { CallRecorder } from "../../../src/actor/history/calls.ts";
 import { logFirstError } from "../../../src/actor/history/failure.ts";
-import { History, MAX_GONE } from "../../../src/actor/history/history.ts";
-import { MAX_STEPS } from "../../../src/actor/history/steps.ts";
-import { historyOf } from "../../../src/actor/history/format.ts";
+import { History, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
 import type { HistoryEntry } from "../../../src/dashboard/server/api/types.ts";
 import { databaseOf, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -29,32 +25,44 @@ function withHistory(
   const of = (name: string) => {
     const log = history.of(world.get(name)?.metadata.uid ?? "");
     assert(log !== undefined, `${name} has no history`);
-    return historyOf(log).entries;
+    return log.toJSON().entries;
   };
   return { history, process, of };
 }
 
-/** Formats a step's event, transition and calls on one line. */
-function line({ event, from, to, calls }: HistoryEntry): string {
-  return [event, `${from}>${to}`, ...calls.map((c) => `${c.to}.${c.verb}=${c.outcome}`)].join(" ");
+function callsOf(entries: readonly HistoryEntry[]) {
+  return entries.flatMap(({ results }) => results).flatMap(({ calls }) => calls);
+}
+
+/** Formats a step's event, guards, target and results on one line. */
+function line({ event, guards, to, results }: HistoryEntry): string {
+  const operations = results.map((r) => `${r.operation}(${r.calls.map((c) => c.verb)})=${r.outcome}`);
+  return [event, `[${guards}]`, to, ...operations].join(" ");
 }
 
 Deno.test("history records each provisioning step with its calls", () =>
   inWorld({}, async (world) => {
-    const { of } = withHistory(world);
+    const { of, history } = withHistory(world, { hibernateAfterMs: Infinity });
     await world.run(500); // Let the first account check finish.
     await provision(world);
+    await world.run(1_000);
     const entries = of("orders");
-    const recorded = entries.map(line);
-    assertEquals(recorded[0], "start >Pending.finalize");
-    assertEquals(recorded[1], "finalize done Pending.finalize>Creating.create kubernetes.patch=ok");
-    assertEquals(recorded[2], "create done Creating.create>Creating.record cloud.create=ok");
-    assert(
-      recorded.includes("report done Available.report>Available.idle kubernetes.patchStatus=ok"),
-      recorded.join("\n"),
-    );
+    assertEquals(entries.map(line), [
+      "resource.needsFinalizer [] Pending.addingFinalizer addFinalizer(patch)=ok",
+      "database.unrecorded [mayCreate] Creating.requesting create(create)=ok",
+      "database.unrecorded [foundOwned] Creating.recordingId recordId(patchStatus)=ok",
+      "database.provisioning [] Creating.provisioning",
+      "read.due [] Creating.provisioning observe(get)=ok",
+      "database.inSync [] Available.inSync writeStatus(patchStatus)=ok",
+    ]);
+    assertEquals(history.configurations(), { "Available.inSync": 1 });
+    const flow = () => history.flow().map((each) => Object.values(each).join(" "));
+    assertEquals(flow(), ["Pending Creating 1 1", "Creating Available 1 1"]);
+    await world.run(3 * POLL_INTERVAL);
+    assertEquals(flow(), ["Pending Creating 1 0", "Creating Available 1 0"]);
+    assertEquals(of("orders"), entries, "polls that change nothing must not be recorded");
     assertEquals(entries.at(-1)?.ready, "Available");
-    const create = entries[2]?.calls[0];
+    const create = callsOf(entries)[1];
     assertEquals(create?.detail, 'engine "postgres", version "14.2", sizeGb 20');
     assert(entries.every((e, i) => i === 0 || e.n > entries[i - 1]!.n), "step numbers must increase");
   }));
@@ -67,19 +75,21 @@ Deno.test("history records the changed fields for a spec edit, a drift and its r
     await world.run(MINUTE);
     await world.available("orders");
     const edit = of("orders").find((e) => /spec\.sizeGb 20 → 30/.test(e.cause));
-    assertEquals([edit?.event, edit?.from, edit?.to], ["object.changed", "Available.idle", "Drifted.modify"]);
-    assertMatch(edit?.cause ?? "", /resourceVersion \d+: /);
+    assertEquals([edit?.event, edit?.from, edit?.to], [
+      "database.drifted",
+      "Available.inSync",
+      "Drifted.spec.updating",
+    ]);
 
     world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 25 });
     const before = of("orders").at(-1)?.n ?? 0;
     await world.run(POLL_INTERVAL * 1.2);
     await world.available("orders");
     const since = of("orders").filter((e) => e.n > before);
-    const drift = since.find((e) => e.event === "external.listed" && e.to.startsWith("Drifted"));
-    assertMatch(drift?.cause ?? "", /"Available", sizeGb 30 → 25$/);
-    const repair = since.find((e) => e.event === "modify done");
+    const drift = since.find((e) => e.event === "database.drifted" && e.to.startsWith("Drifted"));
+    assertMatch(drift?.cause ?? "", /^database\.sizeGb 30 → 25$/);
     assertEquals(
-      repair?.calls.filter((c) => c.verb === "modify").map((c) => `${c.outcome} ${c.detail}`),
+      callsOf(since).filter((c) => c.verb === "modify").map((c) => `${c.outcome} ${c.detail}`),
       ["ok sizeGb 30"],
     );
     const back = since.find((e) => e.to.startsWith("Available"));
@@ -92,10 +102,10 @@ Deno.test("history records a failure with its retry delay, and merges repeated a
     world.cluster.create("default", "orders", { version: "99" });
     await world.run(2 * 60 * MINUTE);
     const entries = of("orders");
-    const failed = entries.find((e) => e.event === "create failed");
+    const failed = entries.flatMap((e) => e.results).find((r) => r.outcome === "rejected");
     assertMatch(
-      failed?.cause ?? "",
-      /^create: rejected \(\w+\): .*99.* \d+, .* \d+ (s|min)$/,
+      failed?.detail ?? "",
+      /99.* \(\w+, attempt \d+, retry in \d+ s\)$/,
     );
     assertEquals(failed?.calls.find((c) => c.verb === "create")?.outcome, "rejected");
     assert(entries.some((e) => (e.repeated ?? 0) > 3), JSON.stringify(entries.map((e) => e.repeated)));
@@ -114,12 +124,12 @@ Deno.test("history records a crash and continues after the restart", () =>
     await world.until("50 GiB", () => databaseOf(world, "orders").sizeGb === 50, 70_000);
     const entries = of("orders");
     assertMatch(
-      entries.find((e) => /crashed/.test(e.cause))?.cause ?? "",
-      /: .*(not a function|conditions)/,
+      entries.find((e) => e.event === "actor.crashed")?.cause ?? "",
+      /not a function|conditions/,
     );
     assertEquals(entries[0]?.n, 1);
-    assert(entries.filter((e) => e.event === "start").length >= 2);
-    assert(entries.some((e) => e.calls.some((c) => c.verb === "modify" && c.outcome === "ok")));
+    assert(entries.filter((e) => e.from === "").length >= 2);
+    assert(callsOf(entries).some((c) => c.verb === "modify" && c.outcome === "ok"));
   }));
 
 Deno.test("history survives hibernation and records the change that woke the actor", () =>
@@ -128,13 +138,13 @@ Deno.test("history survives hibernation and records the change that woke the act
     await provision(world);
     await world.run(5 * MINUTE);
     assertEquals([...process.operator.supervisor.runners][0]?.hibernating, true);
-    assertEquals(of("orders").at(-1)?.event, "sleep");
+    assertEquals(of("orders").at(-1)?.event, "actor.hibernated");
     world.cluster.edit("default", "orders", { sizeGb: 40 });
     await world.run(MINUTE);
     const after = of("orders");
-    const woken = after[after.findIndex((e) => e.event === "sleep") + 1];
-    assertEquals([after[0]?.event, woken?.event, woken?.to], ["start", "start", "Drifted.modify"]);
-    assertMatch(woken?.cause ?? "", /resourceVersion \d+: spec\.sizeGb 20 → 40$/);
+    const woken = after[after.findIndex((e) => e.event === "actor.hibernated") + 1];
+    assertEquals([after[0]?.n, woken?.from, woken?.to], [1, "", "Drifted.spec.updating"]);
+    assertMatch(woken?.cause ?? "", /^spec\.sizeGb 20 → 40$/);
   }));
 
 Deno.test("history limits the steps per resource and counts evictions", () =>
@@ -147,7 +157,7 @@ Deno.test("history limits the steps per resource and counts evictions", () =>
     }
     const log = history.of(world.get("orders")?.metadata.uid ?? "");
     assertEquals(log?.steps.length, MAX_STEPS);
-    assert((log?.dropped ?? 0) > 0);
+    assert((log?.toJSON().dropped ?? 0) > 0);
     assertEquals(of("orders").length, MAX_STEPS);
   }));
 
@@ -160,7 +170,7 @@ Deno.test("history truncates very long annotation values", () =>
       await world.run(MINUTE);
     }
     const kept = JSON.stringify(history.of(world.get("orders")!.metadata.uid)?.steps);
-    assertMatch(kept, /"a{50,}…".*"b{50,}…".*"c{50,}…"/);
+    assertMatch(kept, /"a{50,}….*"b{50,}….*"c{50,}…/);
     assert(kept.length < 30_000, `${kept.length} characters`);
   }));
 
@@ -177,62 +187,24 @@ Deno.test("history keeps only the most recently deleted resources", () =>
     assertEquals(history.of(recorded[0]!), undefined, "the oldest history must be evicted");
     const last = history.lastGone("default", names.get(recorded.at(-1)!)!);
     assert(last !== undefined);
-    const entries = historyOf(last).entries;
+    const entries = last.toJSON().entries;
     assertEquals(entries.at(-1)?.to, "Finalized");
-    assert(entries.some((e) => e.calls.some((c) => c.verb === "delete" && c.outcome === "ok")));
-    assert(last.steps.some(({ cause }) => "deletion" in cause && cause.deletion));
+    assert(callsOf(entries).some((c) => c.verb === "delete" && c.outcome === "ok"));
+    assert(entries.some((e) => e.event.startsWith("resource.deleting") && e.cause !== ""));
+    assertEquals(history.configurations(), {});
   }));
 
-/** Starts a minimal actor that reports to `history`. */
-function idleActor(history: History, i: number) {
-  const metadata = {
-    uid: `u-${i}`,
-    namespace: "default",
-    name: `db-${i}`,
-    generation: 1,
-    resourceVersion: "1",
-  };
-  const condition = { status: "Unknown", reason: "Pending", message: "" };
-  const machine = createMachine({
-    context: {
-      knowledge: { object: { metadata }, failures: {} },
-      decision: { state: "Pending", step: "idle", ready: condition, synced: condition },
-    },
-    initial: "Available",
-    states: { Available: { on: { "object.gone": "Finalized" } }, Finalized: { type: "final" } },
-  });
-  const actor = createActor(machine, { inspect: history.inspect });
-  actor.subscribe({ complete: () => history.retire(metadata.uid) });
-  return actor.start();
-}
-
-Deno.test("the total step limit also trims the history of idle resources", () => {
-  const history = new History(new ManualClock(), { maxTotalSteps: 640 });
-  const uids = Array.from({ length: 60 }, (_, i) => `u-${i}`);
-  const kept = () =>
-    uids.map((uid) => history.of(uid)).reduce((sum, log) => sum + (log?.steps.length ?? 0), 0);
-  for (let i = 0; i < uids.length; i++) {
-    idleActor(history, i);
-    for (let n = 0; n < 70; n++) history.crashed(`u-${i}`, new Error(`crash ${n}`));
-    assert(kept() <= 640, `${kept()} steps of ${i + 1} resources`);
-  }
-  const { steps, dropped } = history.of("u-0")!;
-  assertEquals([steps.length, steps.length + dropped], [10, 71]);
-});
-
-Deno.test("an actor's final inspection event does not revive its retired history", () => {
-  const history = new History(new ManualClock());
-  for (let i = 0; i < MAX_GONE + 20; i++) {
-    const actor = idleActor(history, i);
-    assertEquals(history.configurations(), { Available: 1 });
-    actor.send({ type: "object.gone" });
-    assertEquals(history.configurations(), {}, "the actor must no longer be counted");
-    const log = history.lastGone("default", `db-${i}`);
-    assertEquals(log?.steps.at(-1)?.route.to, "Finalized");
-    assert(log?.goneAt !== undefined);
-  }
-  assertEquals(history.of("u-0"), undefined, "the oldest history must be evicted");
-});
+Deno.test("the total step limit also trims the history of idle resources", () =>
+  inWorld({}, async (world) => {
+    const { history, of } = withHistory(world, {}, { maxTotalSteps: 40 });
+    await provision(world);
+    const { uid } = world.get("orders")!.metadata;
+    for (let n = 0; n < 70; n++) history.stopped(uid, "actor.crashed", new Error(`crash ${n}`));
+    assertEquals(of("orders").length, 40);
+    for (const name of ["a", "b", "c"]) world.cluster.create("default", name, {});
+    await world.run(1_000);
+    assertEquals(of("orders").length, 10);
+  }));
 
 Deno.test("listeners are notified about a resource whose actor crashes on startup", () =>
   inWorld({}, async (world) => {
@@ -245,8 +217,8 @@ Deno.test("listeners are notified about a resource whose actor crashes on startu
     history.listen({ changed: (of) => void changed.add(of), gone: (of) => void gone.add(of) });
     world.start({ history });
     await world.until("crashed", () => world.lines.some((l) => l.fields.code === "ActorCrashed"));
-    assertEquals(history.of(uid), undefined);
-    assert(changed.has(uid));
+    history.stopped("without-steps", "actor.crashed", new Error("crash"));
+    assertEquals([...changed], [uid, "without-steps"]);
     world.cluster.vanish("default", "orders");
     await world.until("the listener is notified", () => gone.has(uid), MINUTE);
   }));
@@ -286,9 +258,7 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
       log: { log: (level, _message, fields) => void lines.push(`${level} ${fields?.code}`) },
       metrics: { historyFailed: () => failures++ },
     });
-    const seen: InspectionEvent[] = [];
-    const inspect = (inspection: InspectionEvent) => void seen.push(inspection);
-    const { history, process, of } = withHistory(world, { inspect }, { onFailure });
+    const { history, process, of } = withHistory(world, {}, { onFailure });
     history.listen({
       changed: () => {
         throw new TypeError("listener failed");
@@ -297,21 +267,14 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
     });
     await provision(world);
     assert(failures > 3, `${failures} failures`);
-    const event = new Proxy({}, {
-      get: () => {
-        throw new TypeError("unreadable event");
-      },
-    });
-    for (const type of ["@xstate.microstep", "@xstate.snapshot"] as const) {
-      const before = failures;
-      history.inspect({ ...seen.findLast((inspection) => inspection.type === type)!, event } as never);
-      assert(failures > before, type);
-    }
+    const before = failures;
+    history.step({} as never, {} as never, false);
+    assertEquals(failures, before + 1);
     world.cluster.edit("default", "orders", { sizeGb: 30 });
     await world.run(MINUTE);
     await world.available("orders");
     assertEquals(databaseOf(world, "orders").sizeGb, 30);
-    assertEquals([of("orders").some((e) => e.event === "crash"), process.operator.supervisor.size], [
+    assertEquals([of("orders").some((e) => e.event === "actor.crashed"), process.operator.supervisor.size], [
       false,
       1,
     ]);
@@ -320,13 +283,13 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
 
 Deno.test("a Kubernetes request succeeds even if recording it fails", async () => {
   let failures = 0;
-  const recorder = new CallRecorder(new ManualClock(), () => failures++);
+  const recorder = new History(new ManualClock(), { onFailure: () => failures++ }).calls;
   const { signal } = new AbortController();
   const calls = recorder.begin(signal) as unknown[];
   calls.push = () => {
     throw new RangeError("list is full");
   };
-  assertEquals(await recorder.kubernetes(signal, "patch", undefined, () => Promise.resolve("done")), "done");
+  assertEquals(await recorder.kubernetes("patch", [], signal, Promise.resolve("done")), "done");
   assertEquals(failures, 1);
 });
 

@@ -86,6 +86,7 @@ Deno.test("Help and statechart output go to stdout with exit code 0", async () =
       ["cloud --help", /--latency/],
       ["--version", /^\d+\.\d+/],
       ["statechart --format mermaid", /^stateDiagram-v2\n/],
+      ["statechart --state Deleting", /--> resolving/],
       ["statechart --format svg", /^<svg .*<\/svg>\n$/s],
     ] as const
   ) {

@@ -23,14 +23,15 @@ Deno.test("statechart --of prints the state, history and calls, even after delet
       const show = (name: string) =>
         showStatechart({ namespace: "default", name, url }, { clock: systemClock, fetch });
       const text = await show("orders");
-      assertMatch(text, /^default\/orders {2}Available\.idle\n {2}Ready is True \(Available\) for /);
-      assertMatch(text, /\n {2}· Pending\n {2}· Creating\n {2}▶ Available\n[^▶]*\n {4}▶ idle\n/);
+      assertMatch(text, /^default\/orders {2}Available\.inSync\n {2}Ready is True \(Available\) for /);
+      assertMatch(text, /\n {2}· Pending\n {2}· Creating\n {2}▶ Available\n[^▶]* {4}▶ inSync\n/);
       assertMatch(text, / {2}Creating\.\S+ → Creating\./);
-      assertStringIncludes(text, "cloud create: ok, 20 ms");
+      assertStringIncludes(text, "cloud create: ok after 20 ms");
+      assertStringIncludes(text, "database.unrecorded [mayCreate]");
       world.cluster.delete("default", "orders");
       await world.until("gone", () => world.get("orders") === undefined);
       await world.run(1_000);
-      assertMatch(await show("orders"), /^default\/orders was deleted at .*\n\nHistory: /);
+      assertMatch(await show("orders"), /^default\/orders was deleted at .*\n\nHistory /);
       await assertRejects(() => show("none"), Error, "default/none");
     });
   }));
@@ -53,7 +54,7 @@ Deno.test("statechart --of reports connection errors and escapes control charact
   }
   const history = {
     dropped: 0,
-    entries: [{ n: 1, event: "x\u001b[2J", cause: "a\nb\u202e", from: "", to: "A", via: [], calls: [] }],
+    entries: [{ n: 1, event: "x\u001b[2J", cause: "a\nb\u202e", from: "", to: "A", guards: [], results: [] }],
   };
   let n = 0;
   const text = await showWith(() =>

@@ -97,9 +97,9 @@ Deno.test("Each reconcile is a trace that contains its operations and calls, and
     assertEquals(attribute(call, "externaldatabase.provider"), "simulated");
     assertEquals(attribute(call, "externaldatabase.lane"), "create");
     assertEquals(attribute(call, "externaldatabase.outcome"), "ok");
-    const patch = await waitForSpan("finalize", "kubernetes patch");
+    const patch = await waitForSpan("addFinalizer", "kubernetes patch");
     assertMatch(attribute(patch, "externaldatabase.action") ?? "", /inventory/);
-    await waitForSpan("finalize", "kubernetes patch", "PATCH");
+    await waitForSpan("addFinalizer", "kubernetes patch", "PATCH");
     await eventually(
       "the reconcile that reaches Available is exported",
       () => reconciles().some((reconcile) => attribute(reconcile, "externaldatabase.to") === "Available"),

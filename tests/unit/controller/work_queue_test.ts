@@ -2,10 +2,10 @@ import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { type WorkItem, WorkQueue } from "../../../src/controller/work_queue.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { cr } from "../statechart/support.ts";
+import { buildResource } from "../../support/builders.ts";
 
 function object(uid: string, resourceVersion: string): ExternalDatabase {
-  return cr({ meta: { uid, name: uid, resourceVersion } });
+  return buildResource({ meta: { uid, name: uid, resourceVersion } });
 }
 
 function setUp(deliver: (d: WorkItem) => void = () => {}) {

@@ -1,97 +1,138 @@
 /**
- * The machine itself, with stub effects and a clock that stands still: what a deletion does to it (rule 14).
+ * Properties of the state graph, which hold for every possible run.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { OperationError } from "../../../src/statechart/operation_error.ts";
-import { settle } from "../../support/manual_clock.ts";
-import { cr } from "./support.ts";
+import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { EVENTS } from "../../../src/statechart/events.ts";
+import { mayCreate } from "../../../src/statechart/guards/creation.ts";
+import { databaseMachine } from "../../../src/statechart/machine.ts";
+import { isWithin, topOf } from "../../../src/statechart/path.ts";
+import { READS } from "../../../src/statechart/vocabulary.ts";
+import { buildContext, buildResource } from "../../support/builders.ts";
+import { nameOf, STATES } from "./graph.ts";
 
-import { lead, LEADS, onBench } from "./bench.ts";
+const unique = (items: string[]) => [...new Set(items)].sort();
 
-for (const effect of ["adopt", "create", "modify"] as const) {
-  Deno.test(`rule 14: ${effect} is neither aborted nor left when a deletion comes; its answer is taken in first`, () =>
-    onBench(LEADS[effect], async (bench) => {
-      bench.reports();
-      const run = await lead(bench, effect);
-      const at = bench.at;
-      bench.deleted();
-      await bench.clock.advance(60_000);
-      assertEquals([bench.at, run.signal.aborted], [at, false]);
-      assert(run.input.latest().object.metadata.deletionTimestamp !== undefined, "the effect can see it");
-      assertEquals(bench.runs.filter((r) => r.effect !== "report").at(-1), run, "nothing else was started");
-      run.resolve({ ...bench.present(), create: { outcome: "answered", at: bench.clock.monotonic() } });
-      await settle();
-      assert(bench.at.startsWith("Deleting."), bench.at);
-    }));
+/** All transitions, including those to initial states. */
+const EDGES = STATES.flatMap((state) => {
+  const transitions: AnyTransitionDefinition[] = [...state.transitions.values(), state.always ?? []].flat();
+  const from = nameOf(state);
+  return [
+    ...transitions.map(({ target, guard, eventType }) => ({
+      from,
+      to: nameOf(target?.[0] ?? state),
+      cause: typeof guard === "object"
+        ? guard.type
+        : String(guard ?? eventType.replace(/^xstate\.(\w+).*/, "$1")),
+    })),
+    ...state.initial.target.map((to) => ({ from, to: nameOf(to), cause: "initial" })),
+  ];
+});
+
+/** Returns each way into a state, as its source and its guard or event. */
+function waysInto(state: string): string[] {
+  return unique(
+    EDGES.filter(({ from, to }) => isWithin(to, state) && !isWithin(from, state)).map(({ from, cause }) =>
+      `${from}: ${cause}`
+    ),
+  );
 }
 
-Deno.test("rule 14: a create that fails of unknown outcome after the deletion came is looked for, not forgotten", () =>
-  onBench(LEADS.create, async (bench) => {
-    bench.reports();
-    const run = bench.last;
-    bench.deleted();
-    run.reject(
-      new OperationError("unknown", "the connection broke", {
-        result: { create: { outcome: "unknown", at: bench.clock.monotonic() } },
-      }),
+/** Returns the transitions that can handle an event, in the order in which XState tries them. */
+function handlers(state: AnyStateNode | undefined, event: string): AnyTransitionDefinition[] {
+  if (state === undefined) return [];
+  const { transitions } = state;
+  const own = transitions.get(event) ??
+    [event.replace(/\..*/, ".*"), "*"].flatMap((key) => transitions.get(key) ?? []);
+  return [...own, ...handlers(state.parent, event)];
+}
+
+const statesRunning = (operation: string) =>
+  STATES.filter((s) => s.meta?.operation === operation).map(nameOf);
+
+Deno.test("only lifecycle transitions connect the top-level states", () => {
+  const targets = (top: string) =>
+    unique(EDGES.filter(({ from, to }) => topOf(from) === top && topOf(to) !== top).map(({ to }) => to));
+  assertEquals(
+    Object.fromEntries(["*", ...Object.keys(databaseMachine.states)].map((top) => [top, targets(top)])),
+    {
+      "*": ["Deleting", "Finalized", "Pending"],
+      Pending: ["Available", "Creating", "Deleting", "Drifted"],
+      Creating: ["Available", "Deleting", "Drifted", "Pending"],
+      Available: ["Deleting", "Drifted"],
+      Drifted: ["Available", "Creating", "Deleting", "Pending"],
+      Deleting: ["Finalized"],
+      Finalized: [],
+    },
+  );
+  assertEquals(waysInto("Pending").filter((way) => way.startsWith("*")), ["*: initial"]);
+});
+
+Deno.test("every leaf state handles or explicitly ignores every event, whatever the guards return", () => {
+  // wasAvailable is the complement of the guards before it whenever the status has an ID, which these events imply.
+  const isFallback = (event: string, { guard }: AnyTransitionDefinition) =>
+    guard === undefined || (guard === "wasAvailable" && /^(cache|database)\.(?!unrecorded)/.test(event));
+  for (const state of STATES.filter((s) => s.type === "atomic")) {
+    const unhandled = Object.keys(EVENTS).filter((event) =>
+      !handlers(state, event).some((t) => isFallback(event, t))
     );
-    await settle();
-    assertEquals(bench.at, "Deleting.lookup");
-  }));
+    assertEquals(unhandled, [], nameOf(state));
+  }
+});
 
-Deno.test("rule 14: a read is left at once for a deletion, its signal aborts, and its late answer is dropped", () =>
-  onBench(LEADS.observe, async (bench) => {
-    const read = await lead(bench, "observe");
-    bench.deleted();
-    await settle();
-    assert(read.signal.aborted);
-    assertEquals(bench.at, "Deleting.confirm");
-    const knowledge = bench.actor.getSnapshot().context.knowledge;
-    read.resolve({ observation: { kind: "absent", id: "db-1", sentAt: bench.clock.monotonic() } });
-    await settle();
-    assertEquals(bench.actor.getSnapshot().context.knowledge, knowledge);
-  }));
+Deno.test("no event interrupts a mutation", () => {
+  const mutating = STATES.filter((s) => s.invoke.length > 0 && !READS.has(s.parent?.meta?.operation));
+  assertEquals(mutating.map(nameOf), STATES.filter((s) => s.tags.includes("mutating")).map(nameOf));
+  for (const state of mutating) {
+    for (const event of Object.keys(EVENTS)) {
+      const { guard, target, actions } = handlers(state, event)[0]!;
+      assertEquals([guard, target, actions], [undefined, undefined, []], `${event} in ${nameOf(state)}`);
+    }
+  }
+});
 
-Deno.test("L3: a read that waits in the lane of before is left for an edit, once", () =>
-  onBench(LEADS.observe, async (bench) => {
-    const read = await lead(bench, "observe");
-    bench.edited(50);
-    await settle();
-    assertEquals([bench.at, read.signal.aborted, bench.runs.length], ["Creating.observe", true, 2]);
-    const again = bench.last;
-    bench.edited(60);
-    await settle();
-    assertEquals([again.signal.aborted, bench.runs.length], [false, 2]);
-  }));
+Deno.test("a mutation starts only on entry to its state, so a retry passes the same guards", () => {
+  for (const name of STATES.filter((s) => s.meta?.operation && !READS.has(s.meta.operation)).map(nameOf)) {
+    assertEquals(waysInto(`${name}.running`), [`${name}.starting: `]);
+    assertEquals(waysInto(`${name}.starting`), [`${name}: initial`]);
+  }
+});
 
-Deno.test("rule 14: a read is not left for anything less than a deletion or an edit", () =>
-  onBench(LEADS.observe, async (bench) => {
-    const read = await lead(bench, "observe");
-    bench.actor.send({ type: "external.unlisted", sentAt: bench.clock.monotonic() });
-    bench.actor.send({ type: "world.changed" });
-    await settle();
-    assertEquals([bench.at, read.signal.aborted, bench.runs.length], ["Creating.observe", false, 1]);
-  }));
+/** Returns the ways to start an operation. A transition to its `waiting` child starts nothing, as shown above. */
+function waysToRun(operation: string): string[] {
+  return unique(EDGES.filter(({ to }) => statesRunning(operation).includes(to)).map(({ cause }) => cause));
+}
 
-Deno.test("rule 14: a deletion that is known already does not interrupt its own reads", () =>
-  onBench(cr({ meta: { deletionTimestamp: "2026-01-01T00:00:00Z" } }), async (bench) => {
-    const read = await lead(bench, "lookup");
-    bench.changed((o) => ({ metadata: { ...o.metadata, labels: { a: "b" } } }));
-    await settle();
-    assertEquals([bench.at, read.signal.aborted], ["Deleting.lookup", false]);
-  }));
+Deno.test("a create runs only through mayCreate, which requires the finalizer", () => {
+  assertEquals(waysToRun("create"), ["mayCreate"]);
+  assert(mayCreate(buildContext()));
+  assert(!mayCreate(buildContext(buildResource({ meta: { finalizers: ["example.com/other"] } }))));
+});
 
-Deno.test("rule 14: a deletion ends a back-off of any length at once", () =>
-  onBench(LEADS.create, async (bench) => {
-    bench.reports();
-    bench.last.reject(
-      new OperationError("rejected", "no", { result: { create: { outcome: "refused", at: 1 } } }),
-    );
-    await settle();
-    assertEquals(bench.at, "Creating.backingOff");
-    bench.deleted();
-    await settle();
-    assertEquals(bench.at, "Deleting.lookup");
-  }));
+Deno.test("a delete runs only through mayDelete, in Deleting", () => {
+  assertEquals([statesRunning("delete"), waysToRun("delete")], [["Deleting.requesting"], ["mayDelete"]]);
+});
+
+Deno.test("the finalizer is removed only after confirmed absence or retention, or with nothing to clean up", () => {
+  assertEquals(statesRunning("removeFinalizer"), ["Deleting.removingFinalizer"]);
+  assertEquals(waysToRun("removeFinalizer"), [
+    "isAbsenceConfirmed",
+    "isDatabaseRetained",
+    "nothingToCleanUp",
+  ]);
+});
+
+Deno.test("every state has a way in, and every choice has a default branch", () => {
+  assertEquals(STATES.slice(1).map(nameOf).filter((name) => waysInto(name).length === 0), []);
+  assertEquals(STATES.filter((s) => s.always?.at(-1)?.guard !== undefined).map(nameOf), []);
+});
+
+Deno.test("every guard is used by a transition or by another guard", () => {
+  const unused = Object.keys(databaseMachine.implementations.guards).filter((name) =>
+    !EDGES.some(({ cause }) => cause === name)
+  );
+  // These are exported with the guards because operations also call them.
+  assertEquals(unused.sort(), ["isAbandoned", "keepsDatabase", "wasNeverCreated"]);
+});

@@ -4,16 +4,15 @@
  * @module
  */
 import { Hono } from "hono";
-import { once } from "../../../util/once.ts";
 import { safeJson } from "../../../util/text.ts";
 import { textBody } from "../body.ts";
 import { parseFleetQuery, selectFleet } from "../fleet.ts";
 import { type FleetStream, MAX_CLIENTS } from "./stream.ts";
-import type { ChartResponse, DatabaseList } from "./types.ts";
+import type { DatabaseList } from "./types.ts";
 import type { FleetView } from "./view.ts";
 
-/** Creates the `/api` routes. The first successful result of `chart` is cached. */
-export function apiRoutes(view: FleetView, stream: FleetStream, chart?: () => Promise<ChartResponse>): Hono {
+/** Creates the `/api` routes. */
+export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
   const app = new Hono();
 
   app.get("/api/fleet", (c) => jsonText(c.req.raw, stream.snapshot()));
@@ -52,10 +51,6 @@ export function apiRoutes(view: FleetView, stream: FleetStream, chart?: () => Pr
     });
   });
 
-  if (chart !== undefined) {
-    const chartJson = once(async () => `${JSON.stringify(await chart())}\n`);
-    app.get("/api/chart", async (c) => jsonText(c.req.raw, await chartJson()));
-  }
   return app;
 }
 

@@ -42,9 +42,9 @@ export interface FleetSummary {
   readonly attention: Readonly<Record<string, number>>;
   readonly orphans: number;
   readonly accounts: readonly AccountSummary[];
-  /** Actor counts by full state path, such as `Available.idle`. */
+  /** Actor counts by full state path, such as `Available.inSync`. */
   readonly configurations: Readonly<Record<string, number>>;
-  /** Transition counts since the operator started and in the last minute. */
+  /** Top-level transition counts since the operator started and in the last minute. */
   readonly flow: readonly TransitionFlow[];
 }
 
@@ -102,7 +102,7 @@ export interface ConditionView {
 /** Response of `/api/databases/{namespace}/{name}`. */
 export interface DatabaseDetail {
   readonly row: FleetRow;
-  /** Active states of the statechart as dotted paths, outermost first: `["Available", "Available.idle"]`. */
+  /** Active states of the statechart as dotted paths, outermost first: `["Available", "Available.inSync"]`. */
   readonly configuration: readonly string[];
   readonly suspended: boolean;
   readonly fields: readonly FieldComparison[];
@@ -131,111 +131,12 @@ export interface DatabaseDetail {
   readonly history: HistoryAnswer;
 }
 
-export type { CallRecord, HistoryAnswer, HistoryEntry } from "../../../actor/history/types.ts";
-
-/** Response of `/api/chart`: the statechart and its layout. */
-export interface ChartResponse {
-  /** Name of the machine. */
-  readonly id: string;
-  /** The top-level states, in the machine's order. */
-  readonly states: readonly ChartTop[];
-  /** One entry for each ordered pair of top-level states that has a transition. */
-  readonly moves: readonly ChartMove[];
-}
-
-/** One top-level state. */
-export interface ChartTop {
-  /** The state path, such as `Available`. */
-  readonly path: string;
-  /** A one-sentence description, or `""`. */
-  readonly description: string;
-  /** The index that selects the state's color. */
-  readonly family: number;
-  readonly initial: boolean;
-  readonly final: boolean;
-  /** The child states. */
-  readonly steps: readonly ChartStep[];
-  /** The layout of the child states, if there are any. */
-  readonly inside?: ChartDrawing | undefined;
-}
-
-/** A child of a top-level state. */
-export interface ChartStep {
-  /** The state path, such as `Available.idle`. */
-  readonly path: string;
-  readonly title: string;
-  /** `rest` waits, `effect` runs an operation, and `choice` transitions immediately. */
-  readonly kind: "rest" | "effect" | "choice";
-  /** Whether the state's operation can change the external database. */
-  readonly mutating: boolean;
-  readonly description: string;
-}
-
-/** The transitions from one top-level state to another. */
-export interface ChartMove {
-  readonly from: string;
-  readonly to: string;
-  readonly guards: readonly ChartGuard[];
-}
-
-/** The trigger, guard and actions of a transition. */
-export interface ChartGuard {
-  /** The trigger, such as `object.changed`, `done modify` or `always`. */
-  readonly event: string;
-  /** The guard's name and parameters, or `""`. */
-  readonly guard: string;
-  /** The actions that the transition runs. */
-  readonly actions: readonly string[];
-  /** A description of the transition, or `""`. */
-  readonly meaning: string;
-}
-
-/** A layout of boxes and arrows, in unscaled pixels. */
-export interface ChartDrawing {
-  readonly width: number;
-  readonly height: number;
-  readonly nodes: readonly ChartNode[];
-  readonly arrows: readonly ChartArrow[];
-}
-
-/** A box with absolute coordinates. */
-export interface ChartNode {
-  /** The state path, or `""` if the box is not a single state. */
-  readonly path: string;
-  readonly kind: "compound" | "state" | "bundle" | "final" | "initial" | "any";
-  readonly title: string;
-  readonly x: number;
-  readonly y: number;
-  readonly width: number;
-  readonly height: number;
-  readonly depth: number;
-  /** The index of the top-level state, which selects the color. */
-  readonly family: number;
-  /** A one-sentence description of the state. */
-  readonly description: string;
-  /** States that are drawn as rows of this box. */
-  readonly rows: readonly {
-    readonly path: string;
-    readonly text: string;
-    readonly y: number;
-    readonly height: number;
-    readonly description: string;
-  }[];
-  /** Additional text lines and their positions. */
-  readonly texts: readonly { readonly text: string; readonly x: number; readonly y: number }[];
-}
-
-/** An arrow that follows a polyline. */
-export interface ChartArrow {
-  readonly from: string;
-  readonly to: string;
-  readonly kind: string;
-  readonly points: readonly (readonly [number, number])[];
-  readonly both: boolean;
-  readonly label?: { readonly x: number; readonly y: number; readonly lines: readonly string[] } | undefined;
-  /** The transitions that the arrow represents, for its tooltip. */
-  readonly guards: readonly ChartGuard[];
-}
+export type {
+  CallRecord,
+  HistoryAnswer,
+  HistoryEntry,
+  OperationRecord,
+} from "../../../actor/history/types.ts";
 
 /**
  * The events of `/api/stream` and their payloads.

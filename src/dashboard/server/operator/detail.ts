@@ -7,22 +7,22 @@ import { isDuration } from "../../../api/duration.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../api/types.ts";
-import { pathOf } from "../../../actor/history/route.ts";
+import { pathOf } from "../../../statechart/path.ts";
 import { type Compared, driftOf } from "../../../statechart/model/drift.ts";
-import { policiesOf, presentDatabase, specOf, specProblem } from "../../../statechart/facts.ts";
-import type { Knowledge } from "../../../statechart/knowledge.ts";
-import { oneLine } from "../../../statechart/conditions.ts";
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
+import { oneLine } from "../../../statechart/conditions/condition.ts";
+import { policiesOf } from "../../../statechart/model/policies.ts";
+import { specOf, specProblem } from "../../../statechart/model/spec.ts";
+import { presentDatabase } from "../../../statechart/queries/observation.ts";
 
 /** Returns a resource's state, conditions, policies, failures and history. */
 export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Clock): DatabaseDetail {
-  const { object, snapshot, hibernating } = runner;
-  const knowledge = snapshot?.context.knowledge;
+  const { object, snapshot, hibernating, stores } = runner;
   return {
     row: toRow(runner, clock),
     configuration: configurationOf(snapshot?.value, hibernating, object.status?.state),
     suspended: hibernating,
-    fields: fieldsOf(runner, knowledge),
+    fields: fieldsOf(runner),
     conditions: (["Ready", "Synced"] as const).flatMap((type) => conditionOf(runner, type)),
     generation: object.metadata.generation,
     observedGeneration: object.status?.observedGeneration,
@@ -30,28 +30,32 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,
     nextTryAt: nextTryAt(runner, clock),
-    failures: Object.values(knowledge?.failures ?? {}).map((f) => ({
-      operation: f.effect,
+    failures: Object.values(stores.backoff.failures).filter((f) => f !== undefined).map((f) => ({
+      operation: f.operation,
       errorClass: f.errorClass,
       message: oneLine(maskUrls(f.message)),
       attempts: f.attempt,
       retryAt: wallTime(f.until, clock),
     })),
-    cache: cacheOf(knowledge, clock),
+    cache: cacheOf(runner, clock),
     history,
   };
 }
 
 /** Returns the active states, outermost first. A suspended actor has no snapshot and is always idle. */
-function configurationOf(value: unknown, suspended: boolean, stored: unknown): readonly string[] {
+function configurationOf(
+  value: string | object | undefined,
+  suspended: boolean,
+  stored: unknown,
+): readonly string[] {
   const before = typeof stored === "string" ? stored : ""; // The stored status may be invalid.
-  const path = value === undefined ? (suspended ? "Available.idle" : before) : pathOf(value);
+  const path = value === undefined ? (suspended ? "Available.inSync" : before) : pathOf(value);
   const keys = path === "" ? [] : path.split(".");
   return keys.map((_, i) => keys.slice(0, i + 1).join("."));
 }
 
-function cacheOf(knowledge: Knowledge | undefined, clock: Clock): DatabaseDetail["cache"] {
-  const observation = knowledge?.observation;
+function cacheOf({ stores }: RunnerView, clock: Clock): DatabaseDetail["cache"] {
+  const { observation } = stores.cache;
   if (observation === undefined) return { kind: "none" };
   return {
     kind: observation.kind,
@@ -93,9 +97,9 @@ function effectivePolicies({ object }: RunnerView): Record<string, string> {
 }
 
 /** Compares the spec with the observed database, or with `status.observed` before the first read. */
-function fieldsOf({ object }: RunnerView, knowledge: Knowledge | undefined): FieldComparison[] {
+function fieldsOf({ object, snapshot }: RunnerView): FieldComparison[] {
   const spec: Readonly<Record<string, unknown>> = specOf(object);
-  const database = knowledge && presentDatabase(knowledge);
+  const database = snapshot && presentDatabase(snapshot.context);
   const observation: Observed = database ?? object.status?.observed ?? {};
   const differing = differences(object, observation);
   return COMPARED.flatMap((field) => {

@@ -6,17 +6,20 @@
 import { TAG } from "../../../api/constants.ts";
 import type { Condition } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
-import { pathOf } from "../../../actor/history/route.ts";
+import { pathOf } from "../../../statechart/path.ts";
 import type { ActorRunner } from "../../../actor/runner.ts";
 import type { Database } from "../../../providers/provider.ts";
 import type { FleetRow, OrphanRow } from "../fleet.ts";
-import { needsUserAction } from "../../../statechart/attention.ts";
-import type { ConditionValue } from "../../../statechart/decision.ts";
-import type { Knowledge } from "../../../statechart/knowledge.ts";
+import { needsUserAction } from "../../../statechart/conditions/attention.ts";
+import { failureReason } from "../../../statechart/conditions/failure.ts";
 import type { Reason } from "../../../statechart/vocabulary.ts";
+import type { ConditionValue } from "../../../statechart/conditions/condition.ts";
 
 /** The parts of an actor runner that the dashboard reads. */
-export type RunnerView = Pick<ActorRunner, "object" | "snapshot" | "hibernating">;
+export type RunnerView = Pick<
+  ActorRunner,
+  "object" | "snapshot" | "hibernating" | "report" | "stores" | "wakeAt"
+>;
 
 /** The part of the operator that {@linkcode fleetRows} reads. */
 export interface FleetSource {
@@ -37,7 +40,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
   const ready = currentCondition(runner, "Ready");
   const synced = currentCondition(runner, "Synced");
   const replaced = replacementOf(runner);
-  const attention = needsAttention(ready, synced, snapshot?.context.knowledge);
+  const attention = needsAttention(ready, synced, runner);
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -74,18 +77,19 @@ export function replacementOf({ object: { status } }: Pick<RunnerView, "object">
 }
 
 /** Returns the actor's top-level state, or `status.state` if the actor is not running. */
-export function stateOf({ object, snapshot }: Pick<RunnerView, "object" | "snapshot">): string {
-  return snapshot?.context.decision.state ?? optionalText(object.status?.state) ?? "Pending";
+export function stateOf({ object, snapshot, report }: RunnerView): string {
+  return (snapshot && report?.state) ?? optionalText(object.status?.state) ?? "Pending";
 }
 
 const STATUSES = ["True", "False", "Unknown"] as const;
 
 /** Returns the actor's current condition, falling back to the possibly older one in the status. */
 export function currentCondition(
-  { object, snapshot }: Pick<RunnerView, "object" | "snapshot">,
+  { object, snapshot, report }: RunnerView,
   type: "Ready" | "Synced",
 ): ConditionValue | undefined {
-  const now = snapshot?.context.decision[type === "Ready" ? "ready" : "synced"];
+  // The report of a crashed actor is outdated.
+  const now = snapshot && report?.[type === "Ready" ? "ready" : "synced"];
   if (now !== undefined && now.message !== "") return now;
   const stored = storedCondition(object, type);
   return stored === undefined ? now : {
@@ -115,24 +119,21 @@ const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFai
 function needsAttention(
   ready: ConditionValue | undefined,
   synced: ConditionValue | undefined,
-  knowledge: Knowledge | undefined,
+  { stores }: RunnerView,
 ): boolean {
+  const isTransient = (reason: Reason) =>
+    Object.values(stores.backoff.failures).some((failure) =>
+      failure && failureReason(failure) === reason && TRANSIENT_ERRORS.has(failure.errorClass)
+    );
   return [ready, synced].some((condition) =>
     condition !== undefined && condition.status !== "True" && needsUserAction(condition.reason) &&
-    !(FAILURE_REASONS.has(condition.reason) && TRANSIENT_ERRORS.has(knowledge?.failure?.errorClass ?? ""))
+    !(FAILURE_REASONS.has(condition.reason) && isTransient(condition.reason))
   );
 }
 
 /** Returns the time of the actor's next scheduled action, in RFC 3339 format. */
-export function nextTryAt({ snapshot }: Pick<RunnerView, "snapshot">, clock: Clock): string | undefined {
-  if (snapshot === undefined) return undefined;
-  const { rest, knowledge } = snapshot.context;
-  const deadlines = rest === undefined
-    ? Object.values(knowledge.failures).map(({ until }) => until)
-    : [rest.until];
-  const now = clock.monotonic();
-  const upcoming = deadlines.filter((until) => until > now);
-  return upcoming.length === 0 ? undefined : wallTime(Math.min(...upcoming), clock);
+export function nextTryAt({ wakeAt }: RunnerView, clock: Clock): string | undefined {
+  return wakeAt < Infinity ? wallTime(wakeAt, clock) : undefined;
 }
 
 /** Smaller changes in the offset between the wall and monotonic clocks are treated as rounding noise. */

@@ -5,11 +5,10 @@
  */
 import type { Clock } from "../../../util/clock.ts";
 import type { History } from "../../../actor/history/history.ts";
-import { historyOf } from "../../../actor/history/format.ts";
 import type { Operator } from "../../../controller/manager.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
-import type { AccountSummary, DatabaseDetail, HistoryAnswer } from "../api/types.ts";
+import type { AccountSummary, DatabaseDetail } from "../api/types.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
 import type { FleetRow } from "../fleet.ts";
 import { detailOf } from "./detail.ts";
@@ -26,10 +25,7 @@ export interface FleetViewOptions {
 /** Creates a read-only view of the operator. */
 export function fleetView({ operator, history, clock, phase }: FleetViewOptions): FleetView {
   const runner = (uid: string) => operator.supervisor.runner(uid);
-  const findHistory = (uid: string): HistoryAnswer | undefined => {
-    const log = history.of(uid);
-    return log && historyOf(log);
-  };
+  const findHistory = (uid: string) => history.of(uid)?.toJSON();
   return {
     rows: () => fleetRows(operator, clock),
     row(uid): FleetRow | undefined {
@@ -49,24 +45,15 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
       return detailOf(found, findHistory(uid) ?? { namespace, name, uid, dropped: 0, entries: [] }, clock);
     },
     history: findHistory,
-    lastDeleted(namespace, name) {
-      const log = history.lastGone(namespace, name);
-      return log && historyOf(log);
-    },
+    lastDeleted: (namespace, name) => history.lastGone(namespace, name)?.toJSON(),
     summary(): OperatorSummary {
-      const { slot } = history;
       return {
         phase: phaseOf(phase(), operator),
         orphans: operator.orphans.orphans.length,
         accounts: [...operator.accounts()].filter((providerAccount) => providerAccount.client.name !== "none")
           .map((providerAccount) => accountOf(providerAccount, history, clock)),
         configurations: history.configurations(),
-        flow: [...history.edges()].map((edge) => ({
-          from: edge.from,
-          to: edge.to,
-          total: edge.total,
-          lastMinute: edge.lastMinute(slot),
-        })),
+        flow: history.flow(),
       };
     },
     orphans: () => orphanRows(operator),
@@ -91,8 +78,8 @@ function accountOf(providerAccount: ProviderAccount, history: History, clock: Cl
     running: scheduler.running,
     concurrency: scheduler.concurrency,
     ratePerSecond: scheduler.ratePerSecond,
-    callsLastMinute: tally.calls(),
-    failuresLastMinute: tally.failures(),
+    callsLastMinute: tally.calls.lastMinute(),
+    failuresLastMinute: tally.failures.lastMinute(),
     pausedUntil: scheduler.pausedUntil > now ? wallTime(scheduler.pausedUntil, clock) : undefined,
     lastListAt: observer.listedAt === Number.NEGATIVE_INFINITY
       ? undefined

@@ -1,14 +1,14 @@
 /** The panel that lists an actor's events, transitions and API calls. @module */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
-import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../server/api/types.ts";
+import type { CallRecord, HistoryAnswer, HistoryEntry, OperationRecord } from "../../server/api/types.ts";
 import { stepOf, topOf } from "../../../statechart/path.ts";
 import { stateColorClass } from "../state_color.ts";
 import { displayText } from "../text/safe.ts";
 import { count, duration, plural, timeOfDay } from "../text/format.ts";
 import { TimeOfDay } from "../timestamps.tsx";
 import { CopyButton } from "../copy.tsx";
-import { groupByGeneration, hasEffect, historyText, visitedStates } from "./steps.ts";
+import { groupByGeneration, historyText, triggerText } from "./steps.ts";
 
 /** Props of {@linkcode History}. */
 export interface HistoryProps {
@@ -20,7 +20,6 @@ export interface HistoryProps {
 /** Lists history entries grouped by resource generation, newest first. */
 export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
-  const [showAll, setShowAll] = useState(false);
   const list = useRef<HTMLElement>(null);
   useEffect(() => {
     const step = at === undefined
@@ -34,8 +33,6 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
     if (top < frame.scrollTop) frame.scrollTop = top - 40;
     else if (bottom > frame.scrollTop + frame.clientHeight) frame.scrollTop = bottom - frame.clientHeight + 8;
   }, [at]);
-  const moves = entries.filter(hasEffect);
-  const hidden = entries.length - moves.length;
   return (
     <section class="panel history" aria-labelledby="history-heading" ref={list}>
       <div class="heading">
@@ -44,21 +41,11 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
           {plural(entries.length, "step")}
           {dropped > 0 && ` (${count(dropped)} older steps discarded)`}
         </span>
-        {hidden > 0 && (
-          <label class="checkbox">
-            <input
-              type="checkbox"
-              checked={showAll}
-              onChange={(event) => setShowAll(event.currentTarget.checked)}
-            />
-            {`Show ${plural(hidden, "step")} without changes`}
-          </label>
-        )}
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
       {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
       <div class="generations" tabIndex={0} role="region" aria-label="Steps, newest first">
-        {groupByGeneration(showAll ? entries : moves).map((group) => (
+        {groupByGeneration(entries).map((group) => (
           <section
             key={group.generation}
             id={`generation-${group.generation}`}
@@ -84,8 +71,7 @@ function Step({ entry, selected, onSelect }: {
   readonly selected: boolean;
   readonly onSelect: (at: number | undefined) => void;
 }): JSX.Element {
-  const { n, at, event, cause, to, durationMs, calls, repeated = 0, lastAt } = entry;
-  const states = visitedStates(entry);
+  const { n, at, cause, from, to, durationMs, results, repeated = 0, lastAt } = entry;
   return (
     <li data-step={n} class={selected ? "step selected" : "step"}>
       <button
@@ -96,27 +82,37 @@ function Step({ entry, selected, onSelect }: {
       >
         <span class="sr-only">Show step {n} in the chart:</span>
         <TimeOfDay at={at} />
-        <code>{displayText(event)}</code>
+        <code>{triggerText(entry)}</code>
         {repeated > 0 && (
           <span class="flag">×{count(repeated + 1)}{lastAt && `, last ${timeOfDay(lastAt)}`}</span>
         )}
       </button>
-      <p class="cause">{displayText(cause)}</p>
+      {cause && <p class="cause">{displayText(cause)}</p>}
       <p class="state-path">
-        {states.length === 1 ? <StateName path={to} /> : states.map((path, index) => (
-          <span key={index}>
-            {index > 0 && <span class="muted" aria-label="to">→</span>}
-            <StateName path={path} short={index > 0 && topOf(states[index - 1] ?? "") === topOf(path)} />
-          </span>
-        ))}
-        <span class="muted">after {duration(durationMs)}</span>
+        {from === to && <span class="muted">stayed in</span>}
+        <StateName path={from} />
+        {from !== to && (
+          <>
+            <span class="muted" aria-label="to">→</span>
+            <StateName path={to} short={topOf(from) === topOf(to)} />
+            <span class="muted">after {duration(durationMs)}</span>
+          </>
+        )}
       </p>
-      {calls.length > 0 && (
-        <ul class="calls" aria-label="Calls">
-          {calls.map((call, index) => <Call key={index} call={call} />)}
-        </ul>
-      )}
+      {results.map((result, index) => <Result key={index} {...result} />)}
     </li>
+  );
+}
+
+function Result({ operation, outcome, detail, calls }: OperationRecord): JSX.Element {
+  return (
+    <ul class="calls" aria-label="Result and calls">
+      <li class={outcome === "ok" ? "success" : "danger"}>
+        <b>{displayText(operation)}: {displayText(outcome)}</b>
+        {detail && <span class="detail">{displayText(detail)}</span>}
+      </li>
+      {calls.map((call, index) => <Call key={index} call={call} />)}
+    </ul>
   );
 }
 

@@ -4,7 +4,7 @@ import type { HistoryEntry } from "../../server/api/types.ts";
 import { Icon } from "../icons.tsx";
 import { displayText } from "../text/safe.ts";
 import { duration, timeOfDay } from "../text/format.ts";
-import { indexAt } from "./steps.ts";
+import { indexAt, triggerText } from "./steps.ts";
 
 /** Props of {@linkcode HistoryControls}. */
 export interface HistoryControlsProps {
@@ -53,11 +53,11 @@ export function HistoryControls({ entries, at, onMove, onSelect }: HistoryContro
       {entry
         ? (
           <p class="step-summary">
-            <b>{timeOfDay(entry.at)}</b> <code>{displayText(entry.event)}</code> {displayText(entry.cause)}
+            <b>{timeOfDay(entry.at)}</b> <code>{triggerText(entry)}</code> {displayText(entry.cause)}
             <span class="muted">
               {entry.from === entry.to
                 ? ` · stayed in ${entry.from}`
-                : ` · ${entry.from} → ${entry.to} after ${duration(entry.durationMs)}`}
+                : ` · ${entry.from || "start"} → ${entry.to} after ${duration(entry.durationMs)}`}
             </span>
           </p>
         )

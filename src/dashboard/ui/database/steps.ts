@@ -4,7 +4,6 @@
  * @module
  */
 import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../../server/api/types.ts";
-import { topOf } from "../../../statechart/path.ts";
 import { duration, roundedDuration } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 
@@ -12,13 +11,9 @@ import { displayText } from "../text/safe.ts";
 export interface Frame {
   /** The active state as a dotted path. */
   readonly active: string;
-  /** The active top-level state. */
-  readonly top: string;
   /** The source state of the selected step. Undefined when the current state is shown. */
   readonly from?: string | undefined;
   readonly via: readonly string[];
-  /** The top-level states that the step visited, in order. Empty if it stayed in one. */
-  readonly passed: readonly string[];
 }
 
 /** Returns the path of the innermost active state. */
@@ -28,29 +23,12 @@ export function activeOf({ configuration, row }: DatabaseDetail): string {
 
 /** Returns the chart highlight for the current state. */
 export function presentFrame(detail: DatabaseDetail): Frame {
-  const active = activeOf(detail);
-  return { active, top: topOf(active), via: [], passed: [] };
+  return { active: activeOf(detail), via: [] };
 }
 
 /** Returns the chart highlight for a history entry. */
-export function stepFrame(entry: HistoryEntry): Frame {
-  const passed = withoutRepeats(visitedStates(entry).map(topOf).filter((top) => top !== ""));
-  return {
-    active: entry.to,
-    top: topOf(entry.to),
-    from: entry.from,
-    via: entry.via,
-    passed: passed.length > 1 ? passed : [],
-  };
-}
-
-/** Returns the states that a step visited, from source to target. */
-export function visitedStates({ from, via, to }: HistoryEntry): string[] {
-  return withoutRepeats([from, ...via, to]);
-}
-
-function withoutRepeats(paths: readonly string[]): string[] {
-  return paths.filter((path, index) => path !== paths[index - 1]);
+export function stepFrame({ from, via, to }: HistoryEntry): Frame {
+  return { active: to, from, via };
 }
 
 /** The history entries of one resource generation, newest first. */
@@ -90,9 +68,9 @@ export function indexAt(entries: readonly HistoryEntry[], at: number): number {
   return index < 0 ? entries.length - 1 : index;
 }
 
-/** Whether a step changed the state or completed an API call. */
-export function hasEffect(entry: HistoryEntry): boolean {
-  return entry.from !== entry.to || entry.calls.length > 0;
+/** Formats an event and the guards that passed, as in the chart: `database.unrecorded [mayCreate]`. */
+export function triggerText({ event, guards }: HistoryEntry): string {
+  return displayText(guards.length === 0 ? event : `${event} [${guards.join(", ")}]`);
 }
 
 /** Formats a call, for example `cloud modify: ok after 200 ms – sizeGb 20`. */
@@ -101,8 +79,30 @@ function callText(call: CallRecord): string {
   return `${call.to} ${call.verb}: ${displayText(call.outcome)} after ${duration(call.durationMs)}${detail}`;
 }
 
+/** Formats an entry as lines of text: event and guards, transition, results. */
+function entryLines(entry: HistoryEntry): string[] {
+  const { at, n, cause, from, to, durationMs, ready, synced, repeated, results } = entry;
+  const repeats = repeated ? ` (×${repeated + 1})` : "";
+  const transition = from === to
+    ? `stayed in ${to}`
+    : `${from || "start"} → ${to} after ${duration(durationMs)}`;
+  return [
+    `${at}  #${n}  ${triggerText(entry)}${repeats}${cause && `: ${displayText(cause)}`}`,
+    `    ${transition}; Ready ${ready}, Synced ${synced}`,
+    ...results.flatMap(({ operation, outcome, detail, calls }) => [
+      `    ${operation}: ${outcome}${detail ? ` – ${displayText(detail)}` : ""}`,
+      ...calls.map((call) => `      ${callText(call)}`),
+    ]),
+  ];
+}
+
 /** Formats the history as plain text, oldest first. */
 export function historyText(history: HistoryAnswer): string {
+  return `${historyLines(history).join("\n")}\n`;
+}
+
+/** Returns the lines of {@linkcode historyText}. */
+export function historyLines(history: HistoryAnswer): string[] {
   const { namespace, name, uid, dropped, entries } = history;
   const lines = [`History of ${namespace}/${name} (uid ${uid}), oldest first`];
   if (dropped > 0) lines.push(`(${dropped} older steps discarded)`);
@@ -110,15 +110,9 @@ export function historyText(history: HistoryAnswer): string {
   for (const entry of entries) {
     if (entry.generation !== generation) lines.push("", `generation ${entry.generation}`);
     generation = entry.generation;
-    const states = visitedStates(entry).join(" > ");
-    const repeats = entry.repeated ? ` (×${entry.repeated + 1})` : "";
-    lines.push(`${entry.at}  #${entry.n}  ${entry.event}${repeats}: ${displayText(entry.cause)}`);
-    lines.push(
-      `    ${states} after ${duration(entry.durationMs)}; Ready ${entry.ready}, Synced ${entry.synced}`,
-    );
-    for (const call of entry.calls) lines.push(`    ${callText(call)}`);
+    lines.push(...entryLines(entry));
   }
-  return `${lines.join("\n")}\n`;
+  return lines;
 }
 
 /** Formats a resource's detail as plain text, for pasting into a ticket. */

@@ -1,13 +1,12 @@
 /** The view of one database: its state, conditions and history. @module */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { ChartResponse, DatabaseDetail } from "../../server/api/types.ts";
-import { stepOf, topOf } from "../../../statechart/path.ts";
-import { Inside } from "../chart/inside.tsx";
+import type { DatabaseDetail } from "../../server/api/types.ts";
+import { stepOf } from "../../../statechart/path.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
 import { Link } from "../link.tsx";
-import { announcement, chart, database, now } from "../live/model.ts";
+import { announcement, database, now } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
@@ -45,26 +44,17 @@ export function DatabaseView({ namespace, name }: DatabaseViewProps): JSX.Elemen
       </section>
     );
   }
-  const chartRequest = chart.value;
-  return (
-    <DatabaseContent
-      detail={loaded}
-      gone={detail === null}
-      chart={chartRequest.state === "loaded" ? chartRequest.value : undefined}
-    />
-  );
+  return <DatabaseContent detail={loaded} gone={detail === null} />;
 }
 
 /** Renders a loaded resource. `gone` is true if it was deleted while the view was open. */
-export function DatabaseContent({ detail, gone, chart }: {
+export function DatabaseContent({ detail, gone }: {
   readonly detail: DatabaseDetail;
   readonly gone: boolean;
-  readonly chart: ChartResponse | undefined;
 }): JSX.Element {
   const { row, history } = detail;
   const { entries } = history;
   const [at, setAt] = useState<number | undefined>(undefined);
-  const [inside, setInside] = useState(false);
   const entry = at === undefined || entries.length === 0 ? undefined : entries[indexAt(entries, at)];
   const frame = entry ? stepFrame(entry) : presentFrame(detail);
   const move = (by: number) => setAt((old) => moveSelection(entries, old, by));
@@ -94,7 +84,6 @@ export function DatabaseContent({ detail, gone, chart }: {
     announcement.value = description;
   }, [description]);
   const inner = stepOf(activeOf(detail));
-  const top = chart?.states.find((state) => state.path === frame.top);
   return (
     <>
       <nav class="crumbs" aria-label="Breadcrumb">
@@ -131,15 +120,7 @@ export function DatabaseContent({ detail, gone, chart }: {
           <section class="panel chart-panel" aria-labelledby="chart-heading">
             <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
             <HistoryControls entries={entries} at={entry?.n} onMove={move} onSelect={setAt} />
-            {chart
-              ? <Statechart chart={chart} frame={frame} width={820} />
-              : <p class="muted">Loading chart…</p>}
-            {top?.inside && (
-              <details open={inside} onToggle={(event) => setInside(event.currentTarget.open)}>
-                <summary>Inside {topOf(frame.active)}</summary>
-                {inside && <Inside path={top.path} drawing={top.inside} active={frame.active} />}
-              </details>
-            )}
+            <Statechart frame={frame} />
           </section>
           <History history={history} at={entry?.n} onSelect={setAt} />
         </div>

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { isWithin } from "../../../statechart/path.ts";
 import { compare, type FleetRow, rowCondition } from "../../server/fleet.ts";
 
 /** The available sort orders. */
@@ -15,7 +16,7 @@ export interface FleetFilter {
   readonly q?: string | undefined;
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
-  /** Full path of the statechart, such as `Available.idle`. */
+  /** Full path of the statechart, such as `Available.inSync`. */
   readonly detail?: string | undefined;
   readonly reason?: string | undefined;
   /** The class name. `""` matches resources without a class. */
@@ -74,7 +75,7 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
   const selected = rows.filter((row) =>
     (filter.namespace === undefined || row.namespace === filter.namespace) &&
     (filter.state === undefined || row.state === filter.state) &&
-    (filter.detail === undefined || row.detail === filter.detail) &&
+    (filter.detail === undefined || isWithin(row.detail ?? "", filter.detail)) &&
     (filter.reason === undefined || displayedReason(row) === filter.reason) &&
     (filter.class === undefined || (row.className ?? "") === filter.class) &&
     (!filter.attention || row.attention === true) &&

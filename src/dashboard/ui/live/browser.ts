@@ -7,7 +7,8 @@ import { messageOf } from "../../../util/text.ts";
 import { formatFilter } from "../fleet/query.ts";
 import type { FleetFilter } from "../fleet/query.ts";
 import { parseRoute } from "../route.ts";
-import type { ChartResponse, OrphanRow } from "../../server/api/types.ts";
+import type { Diagram } from "../../chart/diagram.ts";
+import type { OrphanRow } from "../../server/api/types.ts";
 import { Feed } from "./feed.ts";
 import * as model from "./model.ts";
 import { NameOrder } from "./order.ts";
@@ -105,7 +106,6 @@ function syncRoute(): void {
     model.database.value = undefined;
     model.route.value = route;
   }
-  // Computing the layout is expensive for the operator, so request it only for views that show it.
   if ((route.view === "chart" || route.view === "database") && !chartRequested) void loadChart();
   feed?.follow(route.view === "database" ? `${route.namespace}/${route.name}` : undefined);
 }
@@ -116,7 +116,7 @@ async function loadChart(): Promise<void> {
   chartRequested = true;
   model.chart.value = { state: "loading" };
   try {
-    const value = await getJson("/api/chart") as ChartResponse;
+    const value = await getJson("/assets/diagrams.json") as Diagram[];
     model.chart.value = { state: "loaded", value };
   } catch (error) {
     model.chart.value = { state: "failed", error: messageOf(error) };

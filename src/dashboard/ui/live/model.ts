@@ -4,13 +4,8 @@
  * @module
  */
 import { computed, signal } from "@preact/signals";
-import type {
-  ChartResponse,
-  DatabaseDetail,
-  FleetRow,
-  FleetSummary,
-  OrphanRow,
-} from "../../server/api/types.ts";
+import type { Diagram } from "../../chart/diagram.ts";
+import type { DatabaseDetail, FleetRow, FleetSummary, OrphanRow } from "../../server/api/types.ts";
 import type { FleetFilter } from "../fleet/query.ts";
 import { countBy, displayedReason, parseFilter, selectRows } from "../fleet/query.ts";
 import type { Route } from "../route.ts";
@@ -36,8 +31,8 @@ export const rows = signal<readonly FleetRow[] | undefined>(undefined);
 export const summary = signal<FleetSummary | undefined>(undefined);
 /** The selected resource. Undefined while loading, and null if it does not exist. */
 export const database = signal<DatabaseDetail | null | undefined>(undefined);
-/** The statechart. */
-export const chart = signal<Loaded<ChartResponse>>({ state: "loading" });
+/** The statechart's diagrams, starting with the overview. */
+export const chart = signal<Loaded<readonly Diagram[]>>({ state: "loading" });
 /** Databases whose resource no longer exists. */
 export const orphans = signal<readonly OrphanRow[]>([]);
 /** The text of the live region for screen readers. */

@@ -1,6 +1,10 @@
 /** Components that explain a condition reason and how to resolve it. @module */
 import type { JSX } from "preact";
-import { type ActionOwner, REASON_MEANINGS, type ReasonMeaning } from "../../../statechart/reasons.ts";
+import {
+  type ActionOwner,
+  REASON_MEANINGS,
+  type ReasonMeaning,
+} from "../../../statechart/conditions/reasons.ts";
 import { CopyButton } from "../copy.tsx";
 import { Link } from "../link.tsx";
 import { reasonPath } from "../route.ts";

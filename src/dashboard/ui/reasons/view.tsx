@@ -1,7 +1,7 @@
 /** The reference view that explains every condition and Event reason. @module */
 import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
-import { type ActionOwner, REASON_MEANINGS } from "../../../statechart/reasons.ts";
+import { type ActionOwner, REASON_MEANINGS } from "../../../statechart/conditions/reasons.ts";
 import { type Reason, REASONS } from "../../../statechart/vocabulary.ts";
 import { formatFilter } from "../fleet/query.ts";
 import { Link } from "../link.tsx";

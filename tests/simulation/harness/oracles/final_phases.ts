@@ -5,13 +5,13 @@
  * @module
  */
 import { TAG } from "../../../../src/api/constants.ts";
-import { UNREAD_PERIODS } from "../../../../src/statechart/conditions.ts";
 import type { Plan } from "../plans/plan.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import type { World } from "../world/world.ts";
 import { confirmAbsences, convergenceProblems, countActors } from "./liveness.ts";
 import type { RetryTracker } from "./retries.ts";
 import type { SafetyOracle } from "./safety.ts";
+import { UNREAD_PERIODS } from "../../../../src/statechart/queries/deadlines.ts";
 
 /** A way in which the system has not converged. */
 export interface Problem {

@@ -9,8 +9,6 @@ import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
-import { secretName } from "../../../../src/statechart/binding.ts";
-import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import { isManaged } from "../../../support/kube/secrets.ts";
@@ -18,6 +16,8 @@ import type { Subject } from "../world/subject.ts";
 import { ACCOUNT, OTHER_ACCOUNT, type World } from "../world/world.ts";
 import type { SafetyOracle } from "./safety.ts";
 import { requestsSecret, secretProblem } from "./secrets.ts";
+import { policiesOf } from "../../../../src/statechart/model/policies.ts";
+import { isObserveOnly, secretName } from "../../../../src/statechart/model/spec.ts";
 
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: World, safety: SafetyOracle): string[] {

@@ -5,12 +5,12 @@
  */
 import { TAG } from "../../../../src/api/constants.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
-import { policiesOf } from "../../../../src/statechart/facts.ts";
 import type { Mutation } from "../world/gates.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import type { World } from "../world/world.ts";
 import type { Ledger } from "./ledger.ts";
 import type { PolicyOracle } from "./policies.ts";
+import { policiesOf } from "../../../../src/statechart/model/policies.ts";
 
 export class MutationOracle {
   readonly #inFlight = new Map<string, Mutation>();

@@ -7,11 +7,12 @@
 import { TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
-import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
 import { equal } from "../../../../src/util/equal.ts";
 import type { Mutation } from "../world/gates.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import type { World } from "../world/world.ts";
+import { policiesOf } from "../../../../src/statechart/model/policies.ts";
+import { isObserveOnly } from "../../../../src/statechart/model/spec.ts";
 
 /** Time needed to detect a stalled watch and catch up. */
 const STALLED_WATCH_MS = 180_000;

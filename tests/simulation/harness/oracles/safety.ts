@@ -3,7 +3,6 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { Effect } from "../../../../src/providers/simulated/ledger.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
-import { isObserveOnly, policiesOf } from "../../../../src/statechart/facts.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import type { Change } from "../../../support/kube/store.ts";
@@ -15,6 +14,8 @@ import { Owners } from "./owners.ts";
 import { PolicyOracle } from "./policies.ts";
 import { Provenance } from "./provenance.ts";
 import { SecretOracle } from "./secrets.ts";
+import { policiesOf } from "../../../../src/statechart/model/policies.ts";
+import { isObserveOnly } from "../../../../src/statechart/model/spec.ts";
 
 export class SafetyOracle {
   readonly #writers = new Map<string, string>();

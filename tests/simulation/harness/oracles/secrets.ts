@@ -9,8 +9,6 @@ import { TAG } from "../../../../src/api/constants.ts";
 import type { Condition, ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { StoredSecret } from "../../../../src/kube/secrets_port.ts";
 import { accessOf } from "../../../../src/providers/access.ts";
-import { secretName } from "../../../../src/statechart/binding.ts";
-import { isAdopted, isObserveOnly } from "../../../../src/statechart/facts.ts";
 import {
   type ConnectionDetails,
   connectionDetails,
@@ -18,6 +16,8 @@ import {
 import type { SecretChange } from "../../../support/kube/secrets.ts";
 import type { Change } from "../../../support/kube/store.ts";
 import type { World } from "../world/world.ts";
+import { isAdopted } from "../../../../src/statechart/model/policies.ts";
+import { isObserveOnly, secretName } from "../../../../src/statechart/model/spec.ts";
 
 /** Returns whether a resource should have a connection Secret. */
 export function requestsSecret({ cloud }: World, object: ExternalDatabase): boolean {

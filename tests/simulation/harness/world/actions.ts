@@ -4,7 +4,6 @@ import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
-import { secretName } from "../../../../src/statechart/binding.ts";
 import {
   type Action,
   type ConsoleChange,
@@ -13,6 +12,7 @@ import {
   type TimedAction,
 } from "../plans/plan.ts";
 import { ACCOUNT, OTHER_ACCOUNT, type World } from "./world.ts";
+import { secretName } from "../../../../src/statechart/model/spec.ts";
 
 const FOREIGN_FINALIZER = "example.com/keep";
 

@@ -142,7 +142,7 @@ export class ProcessView {
     return runners.length > 0 &&
       runners.every((k) =>
         "snapshot" in k &&
-        (k.snapshot?.hasTag("rest") !== false ||
+        (k.snapshot?.hasTag("waiting") !== false ||
           !k.snapshot.hasTag("mutating") && this.#hasCloudCall(k.object))
       );
   }

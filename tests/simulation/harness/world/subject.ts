@@ -15,7 +15,7 @@ export interface Subject {
     readonly runners: Iterable<{
       readonly object: ExternalDatabase;
       /** Undefined while the actor hibernates. */
-      readonly snapshot?: { hasTag(tag: "rest" | "mutating"): boolean } | undefined;
+      readonly snapshot?: { hasTag(tag: "waiting" | "mutating"): boolean } | undefined;
     }>;
     readonly size: number;
     /** Returns the newest known version of a resource, including responses to writes. */

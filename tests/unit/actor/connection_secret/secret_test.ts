@@ -32,33 +32,33 @@ import {
 } from "../../../../src/actor/connection_secret/secret.ts";
 import { newPassword, newRevision, systemEntropy } from "../../../../src/util/passwords.ts";
 import type { OwnerReference, StoredSecret } from "../../../../src/kube/secrets_port.ts";
-import { cr } from "../../statechart/support.ts";
+import { buildResource } from "../../../support/builders.ts";
 
 const PASSWORD: Password = { password: "s3cret", revision: "r1" };
 const ACCESS = { type: "postgresql", database: "orders", username: "dbadmin" };
 const FACTS = connectionDetails("simulated", "postgres", { access: ACCESS, endpoint: "db-1.example:5432" });
 
 function stored(facts = FACTS, password = PASSWORD): StoredSecret {
-  const made = newSecret(cr(), "orders-connection", facts, { published: password });
+  const made = newSecret(buildResource(), "orders-connection", facts, { published: password });
   return { ...made, metadata: { ...made.metadata, uid: "secret-1", resourceVersion: "7" } };
 }
 
 function patched(secret: StoredSecret, facts = FACTS, password = PASSWORD): StoredSecret {
-  const operations = structuredClone(secretPatch(secret, cr(), facts, { published: password }));
+  const operations = structuredClone(secretPatch(secret, buildResource(), facts, { published: password }));
   return jsonpatch.applyPatch(structuredClone(secret), operations as never, true).newDocument as StoredSecret;
 }
 
 Deno.test("a new Secret belongs to its resource and needs no patch", () => {
   const secret = stored();
-  assertEquals(ownerUid(secret), cr().metadata.uid);
+  assertEquals(ownerUid(secret), buildResource().metadata.uid);
   assertEquals(secret.metadata.labels, {
     [MANAGED_BY]: OPERATOR_NAME,
-    [SECRET_OWNER_LABEL]: cr().metadata.uid,
+    [SECRET_OWNER_LABEL]: buildResource().metadata.uid,
   });
   assertEquals(passwordOf(secret), { ...PASSWORD, rotation: undefined });
   const { kind, revision, facts } = summarizeSecret(secret);
   assertEquals([kind, revision, facts], ["ours", "r1", serializeDetails(FACTS)]);
-  assertEquals(secretPatch(secret, cr(), FACTS, { published: PASSWORD }), []);
+  assertEquals(secretPatch(secret, buildResource(), FACTS, { published: PASSWORD }), []);
   assertEquals(JSON.stringify(summarizeSecret(secret)).includes("s3cret"), false);
 });
 
@@ -86,7 +86,7 @@ Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys",
       ...PASSWORD,
       rotation: undefined,
     }]);
-    assertEquals(secretPatch(again, cr(), FACTS, { published: PASSWORD }), []);
+    assertEquals(secretPatch(again, buildResource(), FACTS, { published: PASSWORD }), []);
     assertEquals(again.data?.["other"], damaged.data?.["other"]);
     if (annotations !== undefined && "note" in annotations) {
       assertEquals(again.metadata.annotations?.["note"], "mine");
@@ -178,7 +178,7 @@ Deno.test("a conflict message names the Secret's owner reference or managed-by l
 
 Deno.test("a Secret belongs to its controller, or else to the first ExternalDatabase owner", () => {
   const { labels: _, annotations: __, ...metadata } = stored().metadata;
-  const { apiVersion, kind, metadata: { name, uid } } = cr();
+  const { apiVersion, kind, metadata: { name, uid } } = buildResource();
   const ours = { apiVersion, kind, name, uid, controller: true };
   const other = { ...ours, name: "other", uid: "other", controller: false };
   const loose = { ...ours, controller: false };

@@ -39,9 +39,8 @@ async function withServer(
   const clock = new ManualClock();
   const server = await serveView({
     clock,
-    view: viewOf(() => []),
+    view: viewOf(() => [], () => [{ id: BIG } as never]),
     metrics: { render: () => Promise.resolve("up 1\n"), contentType: "text/plain" },
-    chart: () => Promise.resolve({ big: BIG } as never),
     ...options,
   });
   const connections: Deno.TcpConn[] = [];
@@ -167,7 +166,7 @@ Deno.test("closes a connection that never starts the TLS handshake", async () =>
 
 Deno.test("aborts a response that the client reads too slowly", async () => {
   await withServer(async ({ server, clock, open }) => {
-    const slow = await open(get("/api/chart"));
+    const slow = await open(get("/api/orphans"));
     assertEquals(await slow.read(new Uint8Array(1)), 1);
     for (let i = 0; i < 9; i++) {
       await clock.advance(RESPONSE_TIMEOUT_MS / 10);
@@ -183,7 +182,7 @@ Deno.test("aborts a response that the client reads too slowly", async () => {
 Deno.test("limits concurrent responses, except for probes, metrics and event streams", async () => {
   await withServer(async ({ server, clock, open }) => {
     for (let i = 0; i < MAX_CONCURRENT_RESPONSES; i++) {
-      const slow = await open(get("/api/chart"));
+      const slow = await open(get("/api/orphans"));
       await slow.read(new Uint8Array(1));
     }
     const refused = await fetch(`${server.url}/api/fleet`);

@@ -4,24 +4,18 @@ import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/ope
 import { ManualClock } from "../../../support/manual_clock.ts";
 
 const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, entries: [] };
+const stores = { cache: {}, backoff: { failures: {} } };
 
 Deno.test("masks URL credentials in a failure message wherever it is truncated", () => {
-  const condition = { status: "Unknown", reason: "ProviderUnavailable", message: "" };
   for (let before = 440; before < 520; before++) {
     const message = `${"x".repeat(before)} postgres://operator:hunter2-hunter2@db.example/x`;
-    const observe = { effect: "observe", errorClass: "retryable", message, attempt: 1, until: 60_000 };
+    const observe = { operation: "observe", errorClass: "retryable", message, attempt: 1, until: 60_000 };
     const runner = {
       object: {
         metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
         spec: { engine: "postgres", version: "14", sizeGb: 20 },
       },
-      snapshot: {
-        value: { Available: "backingOff" },
-        context: {
-          decision: { state: "Available", ready: condition, synced: condition },
-          knowledge: { failures: { observe } },
-        },
-      },
+      stores: { ...stores, backoff: { failures: { observe } } },
       hibernating: false,
     } as unknown as RunnerView;
     const { failures } = detailOf(runner, history, new ManualClock());
@@ -49,6 +43,7 @@ Deno.test("builds a row and a detail from a malformed stored resource", () => {
             conditions: [{ type: "Ready", status: value, reason: value, message: value }, { type: "Synced" }],
           },
         },
+        stores,
         snapshot: undefined, // The actor crashed.
         hibernating: false,
       } as unknown as RunnerView;
@@ -74,6 +69,7 @@ Deno.test("a different engine or major version is drift, but a newer minor versi
         spec: { engine: "postgres", version: "14", sizeGb: 20 },
         status: { observed: { engine: "postgres", version: "14.2", sizeGb: 20, ...observed } },
       },
+      stores,
       snapshot: undefined,
       hibernating: true,
     } as unknown as RunnerView;
@@ -91,28 +87,21 @@ Deno.test("a row shows the actor's state, condition and next retry, or the statu
   const clock = new ManualClock({ monotonic: 1_000, now: Date.UTC(2026, 0, 1) });
   const status = { state: "Available", providerId: "db-1", conditions: [{ type: "Ready", status: "True" }] };
   const object = { metadata: { name: "a", namespace: "n", uid: "u", generation: 1 }, status };
-  const decision = { state: "Creating", ready: { status: "False", reason: "CreateFailed", message: "m" } };
-  const running = (context: object) => ({
-    object,
-    snapshot: { value: { Creating: "backingOff" }, context: { decision, ...context } },
-  });
+  const report = { state: "Creating", ready: { status: "False", reason: "CreateFailed", message: "m" } };
+  const running = { object, stores, report, snapshot: { value: { Creating: { requesting: "backoff" } } } };
   const runners = [
-    running({
-      knowledge: {
-        failures: { observe: { until: 500 }, report: { until: 61_000 }, create: { until: 31_000 } },
-      },
-    }),
-    running({ knowledge: { failures: {} }, rest: { ms: 4_000, until: 5_000 } }),
+    { ...running, wakeAt: 31_000 },
+    { ...running, wakeAt: Infinity },
     { object, hibernating: true },
     { object: { metadata: object.metadata } },
   ] as unknown as RunnerView[];
   const rows = fleetRows({ supervisor: { runners } }, clock);
   assertEquals(rows.map((row) => [row.state, row.ready, row.nextTryAt]), [
     ["Creating", "False", "2026-01-01T00:00:30.000Z"],
-    ["Creating", "False", "2026-01-01T00:00:04.000Z"],
+    ["Creating", "False", undefined],
     ["Available", "True", undefined],
     ["Pending", "Unknown", undefined],
   ]);
   const { detail, reason, message, providerId } = rows[0]!;
-  assertEquals([detail, reason, message, providerId], ["Creating.backingOff", "CreateFailed", "m", "db-1"]);
+  assertEquals([detail, reason, message, providerId], ["Creating.requesting", "CreateFailed", "m", "db-1"]);
 });

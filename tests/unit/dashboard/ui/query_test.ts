@@ -20,7 +20,7 @@ Deno.test("filters round-trip through the URL, and invalid values are ignored", 
       "?q=a+b",
       "?state=Drifted&reason=Updating&class=",
       "?attention=true&sort=next",
-      "?detail=Available.idle",
+      "?detail=Available.inSync",
     ]
   ) {
     assertEquals(formatFilter(parseFilter(search)), search);

@@ -3,23 +3,25 @@ import { renderToString } from "preact-render-to-string";
 import { App } from "../../../../src/dashboard/ui/app.tsx";
 import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
-import { databaseChart } from "../../../../src/dashboard/server/api/database_chart.ts";
+import { allDiagrams } from "../../../../src/dashboard/chart/layout.ts";
 import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.ts";
-import { REASON_MEANINGS } from "../../../../src/statechart/reasons.ts";
-import { REASONS } from "../../../../src/statechart/vocabulary.ts";
+import { REASON_MEANINGS } from "../../../../src/statechart/conditions/reasons.ts";
+import { REASONS, TOP_STATES } from "../../../../src/statechart/vocabulary.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
 import { NOW, sampleFleet, sampleOrphans, sampleRow, sampleSummary } from "./samples.ts";
 import { validateSpec } from "../../../../src/api/validate.ts";
 import { escapeUnsafe, withoutUnsafe } from "../../../../src/util/text.ts";
 import { displayText } from "../../../../src/dashboard/ui/text/safe.ts";
 import { quote } from "../../../../src/statechart/model/drift.ts";
-import { oneLine } from "../../../../src/statechart/conditions.ts";
 import * as model from "../../../../src/dashboard/ui/live/model.ts";
+import { oneLine } from "../../../../src/statechart/conditions/condition.ts";
 
-const chart = await databaseChart();
+const chart = allDiagrams();
 
 function show(path: string, detail?: DatabaseDetail | null): string {
-  model.route.value = parseRoute(path);
+  const { pathname, search } = new URL(path, "http://localhost");
+  model.route.value = parseRoute(pathname);
+  model.search.value = search;
   model.now.value = NOW;
   model.chart.value = { state: "loaded", value: chart };
   model.database.value = detail;
@@ -102,19 +104,29 @@ Deno.test("the overview shows problems before the list and renders only visible 
 Deno.test("the chart links each state to the filtered database list", () => {
   fleet(sampleFleet(2_000));
   const html = show("/chart");
-  for (const { path, steps } of chart.states) {
-    assertStringIncludes(html, `href="/?state=${path}"`);
-    for (const step of steps) assertStringIncludes(html, step.title);
-  }
-  assertStringIncludes(html, 'href="/?state=Available&amp;detail=Available.idle"');
+  for (const state of TOP_STATES) assertStringIncludes(html, `href="/?state=${state}"`);
+  assertStringIncludes(html, 'href="?state=Deleting"');
+});
+
+Deno.test("an opened state counts and lists the databases in its nested states", () => {
+  fleet(
+    ["Drifted.spec.updating", "Drifted.spec.reported", "Drifted.unhealthy"].map((detail) =>
+      sampleRow({ uid: detail, state: "Drifted", detail })
+    ),
+  );
+  assertStringIncludes(show("/chart?state=Drifted"), '"2 databases in Drifted.spec"');
+  assertStringIncludes(show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
 });
 
 Deno.test("the database view shows the active state, fields, conditions, next action and history", () => {
   fleet();
-  const row = sampleRow({ state: "Drifted", detail: "Drifted.modify" });
+  const row = sampleRow({ state: "Drifted", detail: "Drifted.spec.updating" });
   const html = show("/databases/shop/orders", sampleDetail(row));
-  assertEquals(html.match(/class="card f\d lit/g), ['class="card f3 lit']);
-  assertEquals(html.match(/class="chip effect lit/g)?.length, 1);
+  const active = /(?<=data-state=")[\w.]+(?=" class="active")/g;
+  assertEquals(html.match(active), ["Drifted"]);
+  assertEquals(show("/databases/shop/orders?state=Drifted.spec", sampleDetail(row)).match(active), [
+    "Drifted.spec.updating",
+  ]);
   for (
     const text of [
       "sizeGb is 20 and is being changed to 40",

@@ -26,7 +26,7 @@ export function sampleRow(change: Partial<FleetRow> = {}): FleetRow {
     version: "14.2",
     sizeGb: 20,
     state: "Available",
-    detail: "Available.idle",
+    detail: "Available.inSync",
     ready: "True",
     reason: "Available",
     synced: { status: "True", reason: "Available" },
@@ -46,14 +46,17 @@ type Kind = Pick<FleetRow, "state" | "detail" | "ready" | "reason" | "message" |
   readonly attention?: boolean;
 };
 const KINDS: readonly (readonly [number, Kind])[] = [
-  [100, kind("Creating.waiting", "False", "Creating", "Creating the database")],
-  [140, kind("Drifted.modify", "True", "Available", "sizeGb is 20 and is being changed to 40", "Updating")],
-  [160, kind("Pending.lookup", "Unknown", "Pending", "Checking for an existing database")],
-  [178, kind("Deleting.confirm", "False", "Deleting", "Deleting the database")],
-  [190, kind("Available.observe", "True", "Available", "The database is available")],
+  [100, kind("Creating.provisioning", "False", "Creating", "Creating the database")],
+  [
+    140,
+    kind("Drifted.spec.updating", "True", "Available", "sizeGb is 20 and is being changed to 40", "Updating"),
+  ],
+  [160, kind("Pending.awaitingConsistency", "Unknown", "Pending", "Checking for an existing database")],
+  [178, kind("Deleting.awaitingDeletion", "False", "Deleting", "Deleting the database")],
+  [190, kind("Available.refreshing", "True", "Available", "The database is available")],
   [194, {
     ...kind(
-      "Deleting.waiting",
+      "Deleting.blocked",
       "False",
       "DeletionProtected",
       "Deletion protection is enabled. Disable it in the spec or at the provider.",
@@ -62,7 +65,7 @@ const KINDS: readonly (readonly [number, Kind])[] = [
   }],
   [197, {
     ...kind(
-      "Creating.backingOff",
+      "Creating.requesting",
       "False",
       "CreateFailed",
       'The provider rejected the spec: engine "oracle" is not supported',
@@ -71,7 +74,7 @@ const KINDS: readonly (readonly [number, Kind])[] = [
   }],
   [199, {
     ...kind(
-      "Drifted.waiting",
+      "Drifted.spec.unrepairable",
       "True",
       "Available",
       "Cannot change the engine from mysql to postgres",
@@ -168,13 +171,12 @@ export function sampleSummary(
     accounts: sampleAccounts(now),
     configurations: counted(rows, (row) => row.detail ?? row.state),
     flow: [
-      { from: "Pending.lookup", to: "Creating.create", total: 311, lastMinute: 4 },
-      { from: "Creating.observe", to: "Available.idle", total: 309, lastMinute: 7 },
-      { from: "Available.idle", to: "Drifted.modify", total: 128, lastMinute: 23 },
-      { from: "Drifted.observe", to: "Available.idle", total: 121, lastMinute: 21 },
-      { from: "Available.idle", to: "Deleting.remove", total: 44, lastMinute: 2 },
-      { from: "Deleting.release", to: "Finalized", total: 40, lastMinute: 1 },
-      { from: "Available.idle", to: "Available.observe", total: 10_400, lastMinute: 1_200 },
+      { from: "Pending", to: "Creating", total: 311, lastMinute: 4 },
+      { from: "Creating", to: "Available", total: 309, lastMinute: 7 },
+      { from: "Available", to: "Drifted", total: 128, lastMinute: 23 },
+      { from: "Drifted", to: "Available", total: 121, lastMinute: 21 },
+      { from: "Available", to: "Deleting", total: 44, lastMinute: 2 },
+      { from: "Deleting", to: "Finalized", total: 40, lastMinute: 1 },
     ],
     ...change,
   };

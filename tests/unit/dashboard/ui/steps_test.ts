@@ -11,31 +11,12 @@ import { sampleDetail, sampleHistory } from "./sample_database.ts";
 import { NOW, sampleRow } from "./samples.ts";
 
 Deno.test("highlights a step's source, intermediate and target states", () => {
-  const [, finalized, , , listed, drifted] = sampleHistory();
-  assert(finalized && listed && drifted);
-  assertEquals(stepFrame(drifted), {
-    active: "Drifted.modify",
-    top: "Drifted",
-    from: "Available.idle",
-    via: ["Available.deciding", "Drifted.deciding"],
-    passed: ["Available", "Drifted"],
+  assertEquals(stepFrame(sampleHistory()[5]!), {
+    active: "Drifted.spec.updating",
+    from: "Available.inSync",
+    via: ["Drifted.checking"],
   });
-  assertEquals(stepFrame(listed).passed, []);
-  assertEquals(
-    stepFrame({
-      ...drifted,
-      from: "Pending.lookup",
-      via: ["Creating.deciding", "Pending.deciding"],
-      to: "Deleting.remove",
-    }).passed,
-    [
-      "Pending",
-      "Creating",
-      "Pending",
-      "Deleting",
-    ],
-  );
-  assertEquals(presentFrame(sampleDetail(sampleRow())).active, "Available.idle");
+  assertEquals(presentFrame(sampleDetail(sampleRow())).active, "Available.inSync");
 });
 
 Deno.test("history navigation stops at the oldest entry and at the current state", () => {
@@ -70,7 +51,9 @@ Deno.test("the copied text includes fields, conditions, steps and calls", () => 
   const text = detailText(detail, NOW);
   for (const entry of detail.history.entries) {
     assertStringIncludes(text, entry.cause);
-    for (const call of entry.calls) assertStringIncludes(text, `${call.to} ${call.verb}: ${call.outcome}`);
+    for (const call of entry.results.flatMap(({ calls }) => calls)) {
+      assertStringIncludes(text, `${call.to} ${call.verb}: ${call.outcome}`);
+    }
   }
   for (
     const part of [
@@ -79,13 +62,14 @@ Deno.test("the copied text includes fields, conditions, steps and calls", () => 
       "generation 2",
       "in 42 s",
       "×10",
+      "database.unrecorded [mayCreate]",
     ]
   ) {
     assertStringIncludes(text, part);
   }
   assertStringIncludes(
     text,
-    "Available.idle > Available.deciding > Drifted.deciding > Drifted.modify after 58 s",
+    "Available.inSync → Drifted.spec.updating after 58 s",
   );
 });
 
@@ -101,7 +85,12 @@ Deno.test("provider messages cannot inject lines or control characters into the 
     entries: [{
       ...entry,
       cause: evil,
-      calls: [{ to: "cloud", verb: "read", outcome: "ok", detail: evil, at: entry.at, durationMs: 1 }],
+      results: [{
+        operation: "observe",
+        outcome: "ok",
+        detail: evil,
+        calls: [{ to: "cloud", verb: "read", outcome: "ok", detail: evil, durationMs: 1 }],
+      }],
     }],
   });
   assert(!text.split("\n").some((line) => line.startsWith("fake line")));

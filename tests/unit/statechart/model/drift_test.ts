@@ -7,12 +7,12 @@ import {
   isEmpty,
   quote,
 } from "../../../../src/statechart/model/drift.ts";
-import type { ExternalState } from "../../../../src/statechart/knowledge.ts";
-import { cr, db } from "../support.ts";
+import { buildDatabase, buildResource } from "../../../support/builders.ts";
+import type { ExternalState } from "../../../../src/statechart/model/database.ts";
 
-const { spec } = cr();
+const { spec } = buildResource();
 const drift = (wanted: Partial<typeof spec>, found: Partial<ExternalState>) =>
-  driftOf({ ...spec, ...wanted }, db(found));
+  driftOf({ ...spec, ...wanted }, buildDatabase(found));
 
 const TABLE: readonly (readonly [
   name: string,
@@ -103,7 +103,7 @@ Deno.test("drift: applying the update leaves nothing to change", () => {
     fc.integer({ min: 1, max: 100 }),
     fc.integer({ min: 1, max: 100 }),
     (version, want, have) => {
-      const found = db({ sizeGb: have });
+      const found = buildDatabase({ sizeGb: have });
       const { change } = driftOf({ ...spec, version, sizeGb: want }, found);
       const after = driftOf({ ...spec, version, sizeGb: want }, { ...found, ...change });
       assertEquals(after.change, {});
@@ -113,10 +113,10 @@ Deno.test("drift: applying the update leaves nothing to change", () => {
 
 Deno.test("drift: changes are formatted, and long values are truncated", () => {
   assertEquals(
-    describeChange({ sizeGb: 50, version: "15" }, db()),
+    describeChange({ sizeGb: 50, version: "15" }, buildDatabase()),
     "sizeGb 20 → 50, version 14.2 → 15",
   );
-  assertEquals(describeChange({}, db()), "");
+  assertEquals(describeChange({}, buildDatabase()), "");
   assertEquals(quote('a"b'), '"a\\"b"');
   assert(quote("x".repeat(200)).length < 90);
 });

@@ -8,26 +8,36 @@ import {
   permitted,
   UPDATE_RETRY_MS,
 } from "../../../../src/statechart/model/update_attempts.ts";
-import { cr, inStep, known, view, WALL } from "../support.ts";
+import {
+  availableStatus,
+  buildContext,
+  buildResource,
+  type ResourceOverrides,
+  WALL_TIME,
+} from "../../../support/builders.ts";
 
-const at = (ms: number) => new Date(WALL + ms).toISOString();
+const at = (ms: number) => new Date(WALL_TIME + ms).toISOString();
 const size = (attempts: number, lastMs = -1_000, wanted = "50"): UpdateAttempt => ({
   field: "sizeGb",
   desired: wanted,
   attempts,
   lastAttemptTime: at(lastMs),
 });
-const k = (repair: readonly UpdateAttempt[], more: Parameters<typeof cr>[0] = {}) =>
-  known(cr({ status: inStep(), ...more }), { repair });
+
+function contextWith(updateAttempts: UpdateAttempt[], overrides: ResourceOverrides = {}) {
+  return buildContext(
+    buildResource({ ...overrides, status: availableStatus({ ...overrides.status, updateAttempts }) }),
+  );
+}
 
 Deno.test("a field gets three update attempts, then a long delay", () => {
   for (let n = 0; n < MAX_UPDATE_ATTEMPTS; n++) {
-    assertEquals(permitted(k(n === 0 ? [] : [size(n)]), view(), { sizeGb: 50 }), {
+    assertEquals(permitted(contextWith(n === 0 ? [] : [size(n)]), { sizeGb: 50 }), {
       change: { sizeGb: 50 },
       againMs: undefined,
     });
   }
-  assertEquals(permitted(k([size(MAX_UPDATE_ATTEMPTS)]), view(), { sizeGb: 50 }), {
+  assertEquals(permitted(contextWith([size(MAX_UPDATE_ATTEMPTS)]), { sizeGb: 50 }), {
     change: {},
     againMs: UPDATE_RETRY_MS - 1_000,
   });
@@ -35,42 +45,42 @@ Deno.test("a field gets three update attempts, then a long delay", () => {
 
 Deno.test("the attempt limit applies to each field separately", () => {
   const both = { sizeGb: 50, version: "15" };
-  assertEquals(permitted(k([size(3)]), view(), both).change, { version: "15" });
+  assertEquals(permitted(contextWith([size(3)]), both).change, { version: "15" });
   const version: UpdateAttempt = {
     field: "version",
     desired: "15",
     attempts: 3,
     lastAttemptTime: at(-60_000),
   };
-  assertEquals(permitted(k([version]), view(), both).change, { sizeGb: 50 });
-  assertEquals(permitted(k([version, size(3)]), view(), both), {
+  assertEquals(permitted(contextWith([version]), both).change, { sizeGb: 50 });
+  assertEquals(permitted(contextWith([version, size(3)]), both), {
     change: {},
     againMs: UPDATE_RETRY_MS - 60_000, // The earlier of the two retries.
   });
 });
 
 Deno.test("the retry delay, a spec edit, a reconcile request or a new value allows another attempt", () => {
-  const tries = (repair: readonly UpdateAttempt[], more: Parameters<typeof cr>[0] = {}) =>
-    permitted(k(repair, more), view(), { sizeGb: 50 }).change.sizeGb;
-  assertEquals(tries([size(3, -UPDATE_RETRY_MS)]), 50);
-  assertEquals(tries([size(3, 1 - UPDATE_RETRY_MS)]), undefined);
-  assertEquals(tries([size(3)], { meta: { generation: 2 } }), 50);
-  assertEquals(tries([size(3)], { meta: { annotations: { [ANNOTATION.reconcile]: "x" } } }), 50);
+  const allowed = (attempts: UpdateAttempt[], overrides: ResourceOverrides = {}) =>
+    permitted(contextWith(attempts, overrides), { sizeGb: 50 }).change.sizeGb;
+  assertEquals(allowed([size(3, -UPDATE_RETRY_MS)]), 50);
+  assertEquals(allowed([size(3, 1 - UPDATE_RETRY_MS)]), undefined);
+  assertEquals(allowed([size(3)], { meta: { generation: 2 } }), 50);
+  assertEquals(allowed([size(3)], { meta: { annotations: { [ANNOTATION.reconcile]: "x" } } }), 50);
   assertEquals(
-    tries([size(3)], {
+    allowed([size(3)], {
       meta: { annotations: { [ANNOTATION.reconcile]: "x" } },
-      status: inStep({ lastHandledReconcile: "x" }),
+      status: availableStatus({ lastHandledReconcile: "x" }),
     }),
     undefined,
   );
-  assertEquals(tries([size(3)], { meta: { annotations: { other: "x" } } }), undefined);
-  assertEquals(tries([size(3, -1_000, "49")]), 50);
+  assertEquals(allowed([size(3)], { meta: { annotations: { other: "x" } } }), undefined);
+  assertEquals(allowed([size(3, -1_000, "49")]), 50);
 });
 
 Deno.test("a future or invalid timestamp does not block updates", () => {
-  const tries = (repair: UpdateAttempt) => permitted(k([repair]), view(), { sizeGb: 50 });
-  assertEquals(tries(size(3, 365 * 86_400_000)).change, { sizeGb: 50 });
-  assertEquals(tries({ ...size(3), lastAttemptTime: "yesterday" }).change, { sizeGb: 50 });
+  const allowed = (attempts: UpdateAttempt) => permitted(contextWith([attempts]), { sizeGb: 50 });
+  assertEquals(allowed(size(3, 365 * 86_400_000)).change, { sizeGb: 50 });
+  assertEquals(allowed({ ...size(3), lastAttemptTime: "yesterday" }).change, { sizeGb: 50 });
 });
 
 Deno.test("an accepted update increments the count, and a new value resets it", () => {

@@ -1,0 +1,227 @@
+/**
+ * Writes the connection Secret.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import type { JsonPatchOperation } from "../../kube/port.ts";
+import type { StoredSecret } from "../../kube/secrets_port.ts";
+import type { Context } from "../../statechart/context.ts";
+import type { ConnectionDetails } from "../../statechart/model/connection_secret.ts";
+import { quote } from "../../statechart/model/drift.ts";
+import { isTerminating } from "../../statechart/model/resource.ts";
+import { secretName } from "../../statechart/model/spec.ts";
+import {
+  appliedRevision,
+  desiredDetails,
+  isRotationDue,
+  needsSecret,
+} from "../../statechart/queries/connection_secret.ts";
+import { suspensionOf } from "../../statechart/queries/suspension.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { newPassword, newRevision } from "../../util/passwords.ts";
+import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
+import { requireUnchanged } from "../guarded_mutation.ts";
+import { readResource } from "../requests.ts";
+import { emit } from "../status/events.ts";
+import { archive, ownSecrets } from "./archive.ts";
+import { ignoreNotFound, SecretClient } from "./client.ts";
+import {
+  ARCHIVED,
+  type Credentials,
+  credentialsOf,
+  describeOwner,
+  isForDatabase,
+  newSecret,
+  ownerOf,
+  ownerUid,
+  type Password,
+  secretPatch,
+  summarizeSecret,
+} from "./secret.ts";
+
+/** Creates, updates or deletes the connection Secret to match the resource. */
+export async function writeSecret(run: OperationRun): Promise<void> {
+  const { env, stores, signal } = run;
+  // A lagging watch can hide a deletion, which must not cause a new password.
+  await readResource(run);
+  const ctx = requireUnchanged(run);
+  const { object } = ctx;
+  const needed = needsSecret(ctx);
+  const name = needed ? secretName(object) : undefined;
+  precondition(!isTerminating(object) && suspensionOf(ctx) === undefined && (needed === false || name));
+
+  const client = new SecretClient(env, object.metadata.namespace, signal);
+  const context = { env, client, ctx, facts: desiredDetails(ctx), signal };
+  const former = await ownSecrets(env, client, object, name);
+  const secret = name === undefined ? undefined : await write(context, name, former[0]);
+  for (const obsolete of former) await discard(context, obsolete, secret);
+  stores.secret.removed =
+    ctx.view.secrets?.flatMap((s) => s.kind === "ours" && s.name !== name ? [s.uid] : []) ?? [];
+  stores.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
+}
+
+interface SecretWrite {
+  readonly env: OperationEnv;
+  readonly client: SecretClient;
+  readonly ctx: Context;
+  readonly facts: ConnectionDetails;
+  readonly signal: AbortSignal;
+}
+
+/** Writes the Secret `name`. `former` is the resource's Secret under a previous name. */
+async function write(
+  context: SecretWrite,
+  name: string,
+  former: StoredSecret | undefined,
+): Promise<StoredSecret> {
+  const { env, client, ctx: { object }, facts } = context;
+  const existing = await client.get(name);
+  // Store what was read, so that Ready is accurate even if the write fails.
+  context.ctx.secret.put(
+    existing && isOwn(object, existing) ? summarizeSecret(existing) : { kind: "absent" },
+    context.ctx.view.now,
+  );
+  if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing);
+  // The resource's own Secret is more recent than a kept Secret.
+  const sources = existing && isOwn(object, existing) ? [existing, former] : [former, existing];
+  const source = sources.find((s) => s && isReusable(context, s)) ??
+    await findKept(context);
+  const credentials = advance(context, source === undefined ? {} : credentialsOf(source));
+  const desired = newSecret(object, name, facts, credentials);
+  if (existing !== undefined) {
+    const operations = secretPatch(existing, object, facts, credentials);
+    requireMutable(object, existing, operations);
+    if (existing !== source && losesPassword(existing, credentials)) {
+      await archive(env, client, object, existing);
+    }
+    if (existing === source || existing.type === desired.type) {
+      return await client.patch(existing, operations);
+    }
+    await client.delete(existing); // The type of a Secret is immutable.
+  }
+  const created = await client.create(desired);
+  emit(env, object, {
+    type: "Normal",
+    reason: "SecretWritten",
+    action: "Bind",
+    note: `Created connection Secret ${quote(name)}.`,
+  });
+  return created;
+}
+
+/** Returns whether a Secret belongs to this resource, or to a resource that no longer exists. */
+async function mayUse(
+  { env, ctx: { object }, facts, signal }: SecretWrite,
+  secret: StoredSecret,
+): Promise<boolean> {
+  const { name, uid } = ownerOf(secret);
+  if (uid === object.metadata.uid) return true;
+  if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
+  if (!name) {
+    // A Secret from an earlier release has no marker, and a restore removes its owner reference.
+    return !secret.metadata.ownerReferences?.length && credentialsOf(secret).published !== undefined &&
+      isForDatabase(secret, object.status?.providerId, facts);
+  }
+  if (name === object.metadata.name) return true;
+  // Any resource with that name counts, because a restored owner has a new UID.
+  const key = { namespace: object.metadata.namespace, name };
+  return await env.cluster.get(key, { signal }).catch(ignoreNotFound) === undefined;
+}
+
+/** Returns whether the Secret's passwords carry over. A replacement inherits them; another adopted database does not. */
+function isReusable({ ctx: { object }, facts }: SecretWrite, secret: StoredSecret): boolean {
+  const { providerId: id, adopted } = object.status ?? {};
+  return isForDatabase(secret, id, facts) ||
+    (isOwn(object, secret) && (!adopted || credentialsOf(secret).providerId === undefined));
+}
+
+/** Finds the credentials of a newly adopted database in a kept Secret with another name, or else in an archive. */
+async function findKept(
+  { client, ctx: { object: { status } } }: SecretWrite,
+): Promise<StoredSecret | undefined> {
+  if (!status?.adopted || status.binding?.id === status.providerId) return undefined;
+  const kept = (await client.list()).filter((s) => credentialsOf(s).providerId === status.providerId);
+  // Of several archives, any could hold a password that was rotated because it leaked.
+  return kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
+}
+
+/** Publishes a pending password that the provider has applied, and generates a pending password if one is needed. */
+function advance({ env, ctx }: SecretWrite, { published, pending }: Credentials): Credentials {
+  if (pending !== undefined && pending.revision === appliedRevision(ctx)) {
+    [published, pending] = [pending, undefined];
+  }
+  if (published === undefined || isRotationDue(ctx.object, published.rotation)) {
+    pending ??= fresh(env, ctx.object);
+  }
+  return { providerId: ctx.object.status?.providerId, published, pending };
+}
+
+/** Returns whether replacing a Secret with `next` would drop a password. */
+function losesPassword(secret: StoredSecret, next: Credentials): boolean {
+  const { published, pending } = credentialsOf(secret);
+  if (published === undefined && secret.data?.["password"] !== undefined) return true;
+  const kept = [next.published?.password, next.pending?.password];
+  return [published, pending].some((held) => held !== undefined && !kept.includes(held.password));
+}
+
+function fresh({ entropy }: OperationEnv, object: ExternalDatabase): Password {
+  return {
+    password: newPassword(entropy),
+    revision: newRevision(entropy),
+    rotation: object.metadata.annotations?.[ANNOTATION.rotatePassword],
+  };
+}
+
+/** Deletes a Secret that is no longer used. Passwords that `successor` does not hold are archived first. */
+async function discard(
+  { env, client, ctx: { object } }: SecretWrite,
+  secret: StoredSecret,
+  successor: StoredSecret | undefined,
+): Promise<void> {
+  const { name } = secret.metadata;
+  if (losesPassword(secret, successor ? credentialsOf(successor) : {})) {
+    await archive(env, client, object, secret);
+  }
+  await client.delete(secret);
+  emit(env, object, {
+    type: "Normal",
+    reason: "SecretRemoved",
+    action: "Bind",
+    note: `Deleted connection Secret ${quote(name)} because the resource no longer uses it.`,
+  });
+}
+
+function isOwn(object: ExternalDatabase, secret: StoredSecret): boolean {
+  return ownerUid(secret) === object.metadata.uid;
+}
+
+function conflict(secret: StoredSecret): OperationError {
+  const name = quote(secret.metadata.name);
+  return new OperationError(
+    "taken",
+    `Secret ${name} ${
+      describeOwner(secret)
+    }. Choose another name in spec.connectionSecretRef.name, or delete that Secret`,
+  );
+}
+
+/**
+ * Throws if the patch changes an immutable Secret's data. The Secret may be in use, so only a user may delete
+ * it.
+ */
+function requireMutable(
+  object: ExternalDatabase,
+  secret: StoredSecret,
+  operations: readonly JsonPatchOperation[],
+): void {
+  if (secret.immutable !== true || !operations.some(({ path }) => path.startsWith("/data"))) return;
+  if (!isOwn(object, secret)) throw conflict(secret);
+  throw new OperationError(
+    "taken",
+    `Secret ${
+      quote(secret.metadata.name)
+    } needs an update but is immutable. Delete it to get a new Secret and password, or choose another name in spec.connectionSecretRef.name`,
+  );
+}

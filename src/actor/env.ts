@@ -1,0 +1,124 @@
+/**
+ * The dependencies of an actor's operations.
+ *
+ * @module
+ */
+import { NotSentError, type ProviderClient } from "../account/client.ts";
+import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
+import type { CrdStateCache } from "../kube/crd_state_cache.ts";
+import { type Cluster, type EventRecorder, KubeError } from "../kube/port.ts";
+import type { Secrets } from "../kube/secrets_port.ts";
+import { ProviderError } from "../providers/provider.ts";
+import type { Conditions } from "../statechart/conditions/condition.ts";
+import type { Context } from "../statechart/context.ts";
+import { OperationError } from "../statechart/stores/backoff.ts";
+import type { View } from "../statechart/view.ts";
+import type { TopState } from "../statechart/vocabulary.ts";
+import type { Logger } from "../telemetry/log.ts";
+import type { Metrics } from "../telemetry/metrics.ts";
+import { type Clock, rfc3339 } from "../util/clock.ts";
+import type { Entropy } from "../util/passwords.ts";
+import { messageOf } from "../util/text.ts";
+import type { History } from "./history/history.ts";
+import type { ReconcileTracer } from "./reconcile_tracer.ts";
+import type { ActorStores } from "./stores.ts";
+
+/** The dependencies that are specific to a provider account. */
+export interface AccountEnv {
+  readonly client: ProviderClient;
+  readonly view: (uid: string) => View;
+  /**
+   * Requests a poll. The circuit breaker needs a complete list before a missing database is treated as
+   * deleted.
+   */
+  readonly requestPoll: () => void;
+  /** Requests an account check. "Not found" is trusted only from the account that holds the database. */
+  readonly requestAccountCheck: () => void;
+  /** Resolves when an account check sent at or after `since` succeeds or fails. */
+  readonly awaitAccountCheck: (since: number, signal: AbortSignal) => Promise<void>;
+  /** Reports to the circuit breaker that a read by ID did not find the resource's database. */
+  readonly noteAbsent: (uid: string) => void;
+  /** Reports that a read by ID found the resource's database, which overrides a poll that missed it. */
+  readonly notePresent: (uid: string) => void;
+  /** Records that a database is confirmed to be gone, before the next list shows that. */
+  readonly noteDeleted: (id: string) => void;
+  /** Returns the resources that manage the database `id` in this account, according to the watch cache. */
+  readonly recordedBy: (id: string) => readonly ExternalDatabase[];
+}
+
+/** All dependencies of an operation. */
+export interface OperationEnv extends AccountEnv {
+  readonly cluster: Cluster;
+  /** The cached state of the CRD. Databases are never deleted while the CRD is terminating. */
+  readonly crd: CrdStateCache;
+  /** The Secret client, if the operator has access to Secrets. */
+  readonly secrets: Secrets | undefined;
+  /** The source of randomness for passwords. */
+  readonly entropy: Entropy;
+  readonly recorder: EventRecorder;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  /** Omit to disable tracing. */
+  readonly tracer?: Pick<ReconcileTracer, "operation"> | undefined;
+  readonly clusterId: () => string;
+  /** Requests a new list of all resources after a cluster restore is detected. */
+  readonly requestRelist: () => void;
+  /** Omit to disable history recording. */
+  readonly history?: Pick<History, "begin"> | undefined;
+  /** Returns the class to pin when adding the finalizer, or "" for the account configured by flags. */
+  readonly classOf: (object: ExternalDatabase) => string;
+}
+
+/** Returns a resource's namespace and name. */
+export function keyOf(object: ExternalDatabase): ObjectKey {
+  return { namespace: object.metadata.namespace, name: object.metadata.name };
+}
+
+/** Returns the current time in RFC 3339 format with whole seconds, like `metav1.Time`. */
+export function timestamp(clock: Clock): string {
+  return rfc3339(clock.now());
+}
+
+/** One run of an operation. */
+export interface OperationRun {
+  readonly env: OperationEnv;
+  readonly stores: ActorStores;
+  /** The context in which the statechart started the operation. */
+  readonly ctx: Context;
+  /** The conditions of the state that started it. */
+  readonly report: StateReport;
+  readonly signal: AbortSignal;
+}
+
+/** A top-level state and its conditions. */
+export interface StateReport extends Conditions {
+  readonly state: TopState;
+}
+
+/** Cancels an operation because its preconditions no longer hold. This is not a failure and causes no backoff. */
+export class SupersededError extends Error {
+  override readonly name = "SupersededError";
+}
+
+/** Throws {@linkcode SupersededError} unless the precondition holds. */
+export function precondition(holds: unknown): asserts holds {
+  if (!holds) throw new SupersededError("The resource or its database changed before the request was sent");
+}
+
+/** Classifies any error. One of an unexpected type is a `bug`. */
+export function toOperationError(cause: unknown): OperationError {
+  if (cause instanceof OperationError) return cause;
+  if (cause instanceof ProviderError) {
+    const { errorClass, code, retryAfterMs = errorClass === "throttled" ? 1_000 : undefined } = cause;
+    return new OperationError(errorClass, cause.message, { code, retryAfterMs, cause });
+  }
+  if (cause instanceof KubeError) {
+    return new OperationError("kubernetes", cause.message, {
+      code: cause.kind,
+      retryAfterMs: cause.retryAfterMs,
+      cause,
+    });
+  }
+  return new OperationError(cause instanceof NotSentError ? "retryable" : "bug", messageOf(cause), { cause });
+}

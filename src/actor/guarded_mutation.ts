@@ -1,0 +1,205 @@
+/**
+ * The only way in which an actor changes a database.
+ *
+ * A guard in the statechart is not enough, because a call can wait minutes in the rate limiter and a watch can lag.
+ *
+ * @module
+ */
+import { NotSentError, type TimedResponse } from "../account/client.ts";
+import type { Priority } from "../account/rate_limiter.ts";
+import {
+  type CreateRequest,
+  type Database,
+  type ModifyRequest,
+  ProviderError,
+} from "../providers/provider.ts";
+import type { Context } from "../statechart/context.ts";
+import { leftUnrecordedCreate } from "../statechart/guards/deletion.ts";
+import type { ExternalState } from "../statechart/model/database.ts";
+import { quote } from "../statechart/model/drift.ts";
+import { belongsToOther, ownership } from "../statechart/model/ownership.ts";
+import { hasFinalizer, incarnationOf, isTerminating } from "../statechart/model/resource.ts";
+import { isObserveOnly } from "../statechart/model/spec.ts";
+import { deletionSuspensionOf, suspensionOf } from "../statechart/queries/suspension.ts";
+import type { LogEntry } from "../statechart/stores/operation_log.ts";
+import { type OperationRun, precondition, SupersededError } from "./env.ts";
+import { readRecorded, readResource, storeRead } from "./requests.ts";
+
+/** Maximum age of the live read of the resource when a mutation is sent, in milliseconds. */
+export const MAX_READ_AGE_MS = 10_000;
+
+/** Options for {@linkcode guardedMutation}. */
+export interface MutationOptions {
+  readonly priority: Priority;
+  /** The operation's own precondition. It is checked after the live read and again as each request is sent. */
+  readonly isWanted: (ctx: Context) => boolean;
+  /** When the API server last returned the resource, if the operation can rely on that instead of a new read. */
+  readonly readAt?: number;
+}
+
+/**
+ * Takes a concurrency slot, reads the resource, checks the preconditions and runs `work`. All provider calls of `work`
+ * use that slot, so their results do not expire in a queue.
+ *
+ * @throws {SupersededError} If a precondition fails.
+ */
+export function guardedMutation(
+  run: OperationRun,
+  options: MutationOptions,
+  work: (mutation: Mutation) => Promise<void>,
+): Promise<void> {
+  return run.env.client.withSlot(options.priority, run.signal, async () => {
+    const mutation = new Mutation(run, options);
+    await mutation.verify();
+    await work(mutation);
+  });
+}
+
+/** Returns the current context, or cancels the operation if the resource changed since the statechart started it. */
+export function requireUnchanged({ stores, ctx: { object: planned } }: OperationRun): Context {
+  const ctx = stores.context();
+  const { object, resource } = ctx;
+  precondition(resource.discontinuity === undefined);
+  precondition(!resource.removed || leftUnrecordedCreate(ctx));
+  precondition(hasFinalizer(object) && isTerminating(object) === isTerminating(planned));
+  precondition(object.metadata.generation === planned.metadata.generation);
+  precondition(object.status?.providerId === planned.status?.providerId);
+  precondition(incarnationOf(object) === incarnationOf(planned));
+  return ctx;
+}
+
+/** Sends the requests of one guarded mutation and logs their outcomes. */
+export class Mutation {
+  #readAt: number;
+
+  constructor(readonly run: OperationRun, private readonly options: MutationOptions) {
+    this.#readAt = options.readAt ?? -Infinity;
+  }
+
+  /** Rereads the resource if the last read is too old, and checks the preconditions. */
+  async verify(): Promise<void> {
+    const now = this.run.env.clock.monotonic();
+    if (now - this.#readAt > MAX_READ_AGE_MS) {
+      await readResource(this.run);
+      this.#readAt = now;
+    }
+    this.#check();
+  }
+
+  /** Reads the recorded database. Cancels the operation unless the database exists and the resource owns it. */
+  async readOwned(): Promise<ExternalState> {
+    const database = await readRecorded(this.run);
+    precondition(database && ownership(this.#check(), database) === "ours");
+    return database;
+  }
+
+  /** Creates a database and caches it. */
+  async create(request: CreateRequest): Promise<ExternalState> {
+    const { env, ctx } = this.run;
+    return this.#cache(
+      await this.#send("create", undefined, async (...args) => {
+        const response = await env.client.create(request, ...args);
+        if (!belongsToOther(ctx, response.value)) return response;
+        const message = `The idempotency token returned database ${quote(response.value.id)}, ` +
+          "which belongs to another resource";
+        throw new ProviderError("exists", message, { code: "TokenUsed" });
+      }),
+    );
+  }
+
+  /** Updates the recorded database and caches the response. */
+  async update(id: string, request: ModifyRequest): Promise<ExternalState> {
+    return this.#cache(
+      await this.#send("update", id, (...args) => this.run.env.client.modify(id, request, ...args)),
+    );
+  }
+
+  /** Merges tags into a database's tags. `null` removes a tag. `isAllowed` is an additional precondition. */
+  async tag(
+    kind: "adopt" | "tag",
+    id: string,
+    tags: Readonly<Record<string, string | null>>,
+    isAllowed?: (ctx: Context) => boolean,
+  ): Promise<void> {
+    await this.#send(kind, id, (...args) => this.run.env.client.modify(id, { tags }, ...args), isAllowed);
+  }
+
+  /** Deletes the recorded database and drops it from the cache. `isAllowed` is an additional precondition. */
+  async delete(id: string, finalSnapshot?: string, isAllowed?: (ctx: Context) => boolean): Promise<void> {
+    const { env, stores } = this.run;
+    const { receivedAt } = await this.#send(
+      "delete",
+      id,
+      (...args) => env.client.delete(id, ...args, finalSnapshot),
+      isAllowed,
+    );
+    stores.cache.clear(receivedAt);
+    stores.backoff.acceptedDeletes++;
+  }
+
+  /** Appends to the operation log. Operations call this for a step that needed no request. */
+  log(kind: LogEntry["kind"], id: string | undefined, outcome: LogEntry["outcome"], code?: string): void {
+    const { env, stores, ctx } = this.run;
+    stores.log.append({
+      kind,
+      id,
+      outcome,
+      code,
+      at: env.clock.monotonic(),
+      incarnation: incarnationOf(ctx.object),
+    });
+  }
+
+  #check(): Context {
+    const ctx = requireUnchanged(this.run);
+    precondition((isTerminating(ctx.object) ? deletionSuspensionOf(ctx) : suspensionOf(ctx)) === undefined);
+    precondition(!isObserveOnly(ctx.object) && this.options.isWanted(ctx));
+    return ctx;
+  }
+
+  #cache({ value: database, sentAt, receivedAt }: TimedResponse<Database>): ExternalState {
+    this.run.stores.cache.writeThrough({ kind: "present", database, sentAt }, receivedAt);
+    return database;
+  }
+
+  async #send<T>(
+    kind: LogEntry["kind"],
+    id: string | undefined,
+    call: (
+      priority: Priority,
+      signal: AbortSignal,
+      beforeSend: () => void,
+      prepare: () => Promise<void>,
+    ) => Promise<T>,
+    isAllowed: (ctx: Context) => boolean = () => true,
+  ): Promise<T> {
+    const { run } = this;
+    let sentAt: number | undefined;
+    // The client calls this in the tick in which it sends, together with the leadership check.
+    const beforeSend = () => {
+      precondition(isAllowed(this.#check()));
+      sentAt = run.env.clock.monotonic();
+    };
+    try {
+      const response = await call(this.options.priority, run.signal, beforeSend, () => this.verify());
+      this.log(kind, id, "accepted");
+      return response;
+    } catch (error) {
+      if (!(error instanceof ProviderError)) {
+        // An aborted request may already have left the process.
+        if (sentAt !== undefined && !(error instanceof NotSentError)) this.log(kind, id, "unknown");
+        throw error;
+      }
+      const { errorClass, code } = error;
+      const outcome = errorClass === "unknown" || (errorClass === "exists" && kind === "create")
+        ? errorClass
+        : "refused";
+      this.log(kind, id, outcome, code);
+      if (errorClass !== "absent" || id === undefined || id !== run.ctx.object.status?.providerId) {
+        throw error;
+      }
+      storeRead(run, { kind: "absent", id, sentAt: sentAt ?? run.env.clock.monotonic() });
+      throw new SupersededError("The database disappeared");
+    }
+  }
+}

@@ -1,0 +1,216 @@
+/**
+ * Operations that record and clear the database's ID in the status.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { readiness } from "../../statechart/conditions/readiness.ts";
+import type { Context } from "../../statechart/context.ts";
+import { foundObserved, hasNoId } from "../../statechart/guards/creation.ts";
+import { type ExternalState, idOf, isRetained, type Observation } from "../../statechart/model/database.ts";
+import { quote } from "../../statechart/model/drift.ts";
+import { belongsToOther, copiesOf, isSuccessor, repointTarget } from "../../statechart/model/ownership.ts";
+import { isAdopted, wasAdopted } from "../../statechart/model/policies.ts";
+import { recentRecreateCount } from "../../statechart/model/recreation.ts";
+import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
+import { isObserveOnly, specOf } from "../../statechart/model/spec.ts";
+import { expectedAccount, isOtherAccount } from "../../statechart/queries/account.ts";
+import { discoveredDatabase } from "../../statechart/queries/discovery.ts";
+import { isDeleteRequested, successorOf } from "../../statechart/queries/observation.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { ExternalStateCache } from "../../statechart/stores/external_state_cache.ts";
+import { UNRECORDED_MS } from "../../statechart/view.ts";
+import { DeadlineError, withDeadline } from "../../util/wait.ts";
+import { type OperationRun, precondition, timestamp } from "../env.ts";
+import { lookUp, mayHaveSucceeded, readById } from "../requests.ts";
+import { statusOf } from "../status/desired_status.ts";
+import { emit, emitRecorded } from "../status/events.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+
+type Present = Observation & { readonly kind: "present" };
+
+/**
+ * Maximum wait for an account check before recording an ID, in milliseconds. Throttling can last minutes, and
+ * a crash would lose the unrecorded ID.
+ */
+const ACCOUNT_TIMEOUT_MS = 10_000;
+
+/** Records the ID of a database that was created, found, observed, renamed or switched over to. */
+export async function recordId(run: OperationRun): Promise<void> {
+  const { env, stores, ctx: planned } = run;
+  const { cache, log, resource } = stores;
+  const observing = isObserveOnly(planned.object);
+  const previous = planned.object.status?.providerId;
+  let observation = databaseToRecord(planned);
+  const { id } = observation.database;
+  const account = await accountOf(run, id, observation.sentAt);
+
+  if (!observing && (previous ?? id) !== id) observation = await verifySuccessor(run, id);
+  else if (
+    !observing && observation === cache.observation &&
+    (cache.invalid || cache.isExpired(env.clock.monotonic(), UNRECORDED_MS))
+  ) {
+    // Another resource may have adopted the database. If it is not found, its ID is still worth keeping.
+    const read = await readById(run, id, "create");
+    if (read.kind === "present") stores.putObservation(observation = read);
+    precondition(!belongsToOther(planned, observation.database));
+  }
+
+  const ctx = stores.context();
+  // Cleanup needs the account even if the resource is gone.
+  if (resource.removed) log.account ??= account;
+  precondition(!resource.removed && ctx.object.status?.providerId === previous);
+  precondition(!observing || isObserveOnly(ctx.object));
+  precondition((previous ?? id) === id || !isOtherAccount(ctx.view, log.account));
+  // After a discontinuity, the Created Event may have been emitted already.
+  const sent = log.sent("create");
+  const created = sent !== undefined && sent.at >= log.uncertainSince;
+  const written = await writeId(run, ctx, observation, account).catch((error: unknown) => {
+    if (account !== undefined) log.unrecorded = { account, seen: true };
+    resource.idPublished ||= mayHaveSucceeded(error);
+    throw error;
+  });
+  log.account ??= account;
+  if (written !== undefined) emitRecorded(env, ctx, written, observation.database, created);
+}
+
+/** Writes the ID together with the database's other details, and caches the observation. */
+export async function writeId(
+  run: OperationRun,
+  ctx: Context,
+  observation: Present,
+  account: string | undefined,
+): Promise<ExternalDatabase | undefined> {
+  const { object, cache, view } = ctx;
+  const { database } = observation;
+  const status: ExternalDatabaseStatus = {
+    ...object.status,
+    ...identityOf(ctx, database),
+    providerId: database.id,
+    resourceUid: object.metadata.uid,
+    incarnation: incarnationOf(object),
+    account: account ?? object.status?.account,
+    adopted: wasAdopted(object, database) || (isSuccessor(object, database) && isAdopted(object)) ||
+      undefined,
+    observeOnly: (isObserveOnly(object) && database.tags[TAG.uid] !== object.metadata.uid) || undefined,
+  };
+  const copies = copiesOf(database.id, (cache.lookup?.found ?? []).filter((d) => !belongsToOther(ctx, d)));
+  const recorded = { ...ctx, object: { ...object, status }, cache: new ExternalStateCache(view.now, copies) };
+  recorded.cache.put(observation, view.now);
+  const report = run.report;
+  // A database that keeps serving through a rename, a switchover or a repointing stays ready.
+  const ready = report.state === "Drifted" ? readiness(recorded, report.synced) : report.ready;
+  const written = await new StatusWriter(run).write(object, statusOf(recorded, { ...report, ready }));
+  if (written === undefined) return undefined;
+  cache.copies = copies;
+  if (cache.observation === undefined || idOf(cache.observation) !== database.id) {
+    cache.writeThrough(observation, observation.sentAt);
+  }
+  return written;
+}
+
+function databaseToRecord(ctx: Context): Present {
+  const { observation, lookedUpAt } = ctx.cache;
+  const database = foundObserved(ctx) ? undefined : hasNoId(ctx) ? discoveredDatabase(ctx) : successorOf(ctx);
+  if (observation?.kind === "present" && (database ?? observation.database).id === observation.database.id) {
+    return observation;
+  }
+  precondition(database);
+  return { kind: "present", database, sentAt: lookedUpAt };
+}
+
+/** Confirms with a read by ID that the identifier moved to the database `id`, because lists can lag. */
+async function verifySuccessor(run: OperationRun, id: string): Promise<Present> {
+  const read = await readById(run, id, "create");
+  if (read.kind === "present" && isSuccessor(run.ctx.object, read.database)) return read;
+  await lookUp(run);
+  throw new OperationError("retryable", `Database ${quote(id)} changed since it was listed`);
+}
+
+/** Returns the status fields that depend on how `database` relates to the previously recorded database. */
+function identityOf({ object, cache: { lookup } }: Context, database: ExternalState): ExternalDatabaseStatus {
+  const { id, identifier } = database;
+  const { status = {} } = object;
+  if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
+  const named = specOf(object).providerId;
+  // With no ID recorded, a tagged database that the spec names is passed over only if a switchover retired it.
+  const switched = status.providerId === undefined
+    ? lookup?.found.some((d) => d.id === named && !isRetained(d))
+    : repointTarget(object) === undefined;
+  return {
+    identifier,
+    previousIdentifier: undefined,
+    supersededProviderId: switched && named !== id ? named : undefined,
+    repointingTo: undefined,
+    endpoint: status.providerId === undefined || isSuccessor(object, database) ? status.endpoint : undefined,
+    lostProviderId: status.lostProviderId === id ? undefined : status.lostProviderId,
+  };
+}
+
+/**
+ * Returns the account that holds a database that was seen at `seenAt`. If the credentials changed around that time, a
+ * read by ID determines whether that is the old or the new account.
+ */
+export async function accountOf(run: OperationRun, id: string, seenAt: number): Promise<string | undefined> {
+  const { env, stores, ctx, signal } = run;
+  const before = expectedAccount(ctx) ?? ctx.view.provider?.account;
+  await withDeadline({
+    clock: env.clock,
+    ms: ACCOUNT_TIMEOUT_MS,
+    action: "Reading the provider's account",
+    signal,
+  }, (inner) => env.awaitAccountCheck(seenAt, inner)).catch((error: unknown) => {
+    if (!(error instanceof DeadlineError)) throw error;
+  });
+  const { provider, accountSince } = stores.context().view;
+  if (provider?.account === before && accountSince < seenAt) return before;
+  return (await readById(run, id, "create")).kind === "present" ? provider?.account : before;
+}
+
+/** Raises the incarnation and clears the ID of a lost or failed database, so that a new one can be created. */
+export async function clearId(run: OperationRun): Promise<void> {
+  const { env, ctx } = run;
+  const { object } = ctx;
+  if (incarnationOf(object) >= MAX_INT32) {
+    throw new OperationError(
+      "rejected",
+      `status.incarnation reached its limit of ${MAX_INT32}. Delete the resource and apply it again`,
+      { code: "ProvisioningFailed" },
+    );
+  }
+  const failed = isDeleteRequested(ctx);
+  const lost = failed ? undefined : object.status?.providerId;
+  const written = await new StatusWriter(run).write(object, {
+    state: "Pending",
+    incarnation: incarnationOf(object) + 1,
+    conditions: statusOf(ctx, run.report).conditions.filter(({ type }) => type !== "WithinQuota"),
+    providerId: undefined,
+    identifier: undefined,
+    previousIdentifier: undefined,
+    adopted: undefined,
+    endpoint: undefined,
+    providerState: undefined,
+    deletingProviderId: undefined,
+    finalSnapshot: undefined,
+    observeOnly: undefined,
+    observed: undefined,
+    updateAttempts: undefined,
+    ...(failed && { provisioningFailures: (object.status?.provisioningFailures ?? 0) + 1 }),
+    ...(lost &&
+      {
+        recreateCount: Math.min(recentRecreateCount(object.status, env.clock.now()) + 1, MAX_INT32),
+        lastRecreateTime: timestamp(env.clock),
+        lostProviderId: lost,
+      }),
+  });
+  // A provisioning failure already has its own Event.
+  if (written === undefined || lost === undefined) return;
+  emit(env, written, {
+    type: "Warning",
+    reason: "DatabaseReplaced",
+    action: "Recreate",
+    note: `Database ${quote(lost)} is missing and its data is gone. ` +
+      "Creating a new, empty database. Restore the data from a backup.",
+  });
+}

@@ -1,0 +1,126 @@
+/**
+ * Operations that add and remove the operator's finalizer.
+ *
+ * @module
+ */
+import * as patches from "../../kube/patches.ts";
+import { PINNED_CLASS } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import type { JsonPatchOperation } from "../../kube/port.ts";
+import { no } from "../../statechart/conditions/condition.ts";
+import type { Context } from "../../statechart/context.ts";
+import {
+  isAbandoned,
+  isAdoptionUnfinished,
+  keepsDatabase,
+  leftUnrecordedCreate,
+  wasNeverCreated,
+} from "../../statechart/guards/deletion.ts";
+import { hasFinalizer, incarnationOf, isNew, isTerminating } from "../../statechart/model/resource.ts";
+import { isObserveOnly, specOf } from "../../statechart/model/spec.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { LogEntry } from "../../statechart/stores/operation_log.ts";
+import { messageOf } from "../../util/text.ts";
+import { releaseSecrets } from "../connection_secret/archive.ts";
+import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
+import { mayHaveSucceeded, patchResource, readResource } from "../requests.ts";
+import { statusOf } from "../status/desired_status.ts";
+import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+import { checkNamespaceSelector } from "./authorize.ts";
+
+/** Adds the finalizer, which records the intent to create, and pins the class. */
+export async function addFinalizer(run: OperationRun): Promise<void> {
+  const { env, stores: { resource, log }, signal } = run;
+  // The finalizer pins the class, so check the namespace while the user can still choose another class.
+  if (isNew(resource.object)) await checkNamespaceSelector(env, resource.object, signal);
+  const { object } = resource;
+  const finalizer = patches.addFinalizer(object);
+  precondition(finalizer && !isTerminating(object));
+  const pin = patches.annotate(object.metadata, PINNED_CLASS, env.classOf(object));
+  try {
+    await patchResource(run, "patch", [...finalizer, ...pin]);
+  } catch (error) {
+    if (!(error instanceof OperationError && hasFinalizer(resource.object))) throw error;
+    // Another process added it first, and may be creating the database.
+    return log.reopenWindow(env.clock.monotonic());
+  }
+  if (resource.seenSinceNew && isNew(object) && isYoung(env, object)) log.provenNewAt = env.clock.monotonic();
+}
+
+/** Age in milliseconds after which a resource that looks new may have been restored from a backup. */
+const YOUNG_MS = 60_000;
+
+/** Returns whether the resource is recent enough to skip the lookup before its first create. */
+function isYoung(env: OperationEnv, { metadata }: ExternalDatabase): boolean {
+  const createdAt = Date.parse(metadata.creationTimestamp ?? "");
+  return Number.isNaN(createdAt) || env.clock.now() - createdAt < YOUNG_MS;
+}
+
+/** Cleans up the connection Secrets and removes the finalizer. */
+export async function removeFinalizer(run: OperationRun): Promise<void> {
+  const { env, stores, ctx, signal } = run;
+  const { object } = ctx;
+  const logOutcome = (outcome: LogEntry["outcome"]) =>
+    stores.log.append({
+      kind: "removeFinalizer",
+      outcome,
+      at: env.clock.monotonic(),
+      incarnation: incarnationOf(object),
+    });
+  if (leftUnrecordedCreate(ctx)) return logOutcome("accepted");
+
+  const cause = releaseCause(ctx);
+  const id = object.status?.providerId;
+  await releaseSecrets(env, ctx, cause, signal);
+  if (id !== undefined && cause === "deleted") env.noteDeleted(id);
+  const operations = [...stillObserved(object), ...patches.removeFinalizer(object.metadata) ?? []];
+  const written = await patchResource(run, "patch", operations).catch(async (error: unknown) => {
+    if (!mayHaveSucceeded(error)) throw error;
+    // Check whether the patch succeeded, so that its Event is still emitted.
+    const after = await readResource(run).catch(() => {
+      logOutcome("unknown");
+      throw error;
+    });
+    if (after !== undefined && hasFinalizer(after)) throw error;
+    return after;
+  });
+  logOutcome("accepted");
+  const note = reportFinalizerRemoved(env, object, cause, ctx);
+  if (written?.metadata.finalizers?.length && !hasFinalizer(written)) {
+    await writeFinalStatus(run, written, note);
+  }
+}
+
+/** Returns why the statechart is removing the finalizer. */
+export function releaseCause(ctx: Context): ReleaseCause {
+  if (isAbandoned(ctx)) return "abandon";
+  if (isObserveOnly(ctx.object) || isAdoptionUnfinished(ctx)) return "observeOnly";
+  if (wasNeverCreated(ctx)) return "neverCreated";
+  if (ctx.resource.crdTerminating) return "crdDeleted";
+  return keepsDatabase(ctx) ? "retain" : "deleted";
+}
+
+/**
+ * Makes the patch fail if the resource is no longer ObserveOnly, so that a stale cache cannot leak a
+ * database.
+ */
+function stillObserved(object: ExternalDatabase): JsonPatchOperation[] {
+  if (!isObserveOnly(object)) return [];
+  return [{ op: "test", path: "/spec/managementPolicy", value: specOf(object).managementPolicy }];
+}
+
+/** Reports that only other finalizers hold the resource. This is best effort, because the actor stops next. */
+async function writeFinalStatus(run: OperationRun, object: ExternalDatabase, note: string): Promise<void> {
+  const done = no(
+    "Deleting",
+    `${note} Waiting for other finalizers: ${object.metadata.finalizers?.join(", ")}`,
+  );
+  const status = statusOf({ ...run.ctx, object }, { state: "Finalized", ready: done, synced: done });
+  await new StatusWriter(run).write(object, status).catch((error: unknown) =>
+    run.env.log.log("debug", "Failed to write the final status after removing the finalizer", {
+      code: "FinalStatusFailed",
+      error: messageOf(error),
+    })
+  );
+}

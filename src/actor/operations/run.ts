@@ -1,0 +1,89 @@
+/**
+ * Runs an operation by name, with backoff, tracing, metrics and logging.
+ *
+ * @module
+ */
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { Operation } from "../../statechart/vocabulary.ts";
+import type { Random } from "../../util/random.ts";
+import { setPassword } from "../connection_secret/password.ts";
+import { writeSecret } from "../connection_secret/write.ts";
+import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+import { adopt } from "./adopt.ts";
+import { create } from "./create.ts";
+import { clearId, recordId } from "./database_id.ts";
+import { deleteDatabase, discard, recordIntent } from "./delete.ts";
+import { addFinalizer, removeFinalizer } from "./finalizer.ts";
+import { modify } from "./modify.ts";
+import { confirm, lookup, observe } from "./reads.ts";
+import { repoint } from "./repoint.ts";
+import { retain } from "./retain.ts";
+
+const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise<void>>> = {
+  addFinalizer,
+  adopt,
+  clearId,
+  confirm,
+  create,
+  delete: deleteDatabase,
+  discard,
+  lookup,
+  modify,
+  observe,
+  recordId,
+  recordIntent,
+  removeFinalizer,
+  repoint,
+  retain,
+  setPassword,
+  writeSecret,
+  writeStatus: (run) => new StatusWriter(run).publish(),
+};
+
+/** Runs an operation. Returns its error if it failed or was superseded. Only a failure starts a backoff. */
+export async function runOperation(
+  operation: Operation,
+  run: OperationRun,
+  random: Random,
+): Promise<Error | undefined> {
+  const { env: { clock, history, tracer, metrics, log }, stores: { backoff }, ctx: { object }, signal } = run;
+  const { namespace, name, uid } = object.metadata;
+  const startedAt = clock.monotonic();
+  const work = () => IMPLEMENTATIONS[operation](run);
+  let error: SupersededError | OperationError | undefined;
+  backoff.start(startedAt);
+  const record = history?.begin(operation, run.ctx, signal);
+  try {
+    await (tracer ? tracer.operation(object, operation, work) : work());
+  } catch (thrown) {
+    error = thrown instanceof SupersededError ? thrown : toOperationError(thrown);
+  }
+  if (signal.aborted || !(error instanceof OperationError)) record?.(error);
+  if (signal.aborted) return error;
+
+  const now = clock.monotonic();
+  metrics.reconcile(
+    error instanceof OperationError ? "error" : "success",
+    (now - startedAt) / 1_000,
+    operation,
+  );
+  if (!(error instanceof OperationError)) {
+    backoff.clear(operation);
+    return error;
+  }
+  backoff.fail(operation, error, now, random);
+  record?.(error);
+  metrics.retry(error.errorClass, operation);
+  // Throttling affects every call, and the rate limiter already logs it once.
+  log.log(error.errorClass === "throttled" ? "debug" : "warn", `The ${operation} operation failed`, {
+    code: "OperationFailed",
+    operation,
+    namespace,
+    name,
+    uid,
+    class: error.errorClass,
+    error: error.message,
+  });
+  return error;
+}

@@ -1,0 +1,43 @@
+/**
+ * Handles a resource that vanished, finalizer included, during its first create.
+ *
+ * The API server checks finalizers when a DELETE starts and removes the object moments later, even if a finalizer was
+ * added in between. The new database's ID was never published, so nobody uses it and it can be deleted. In every other
+ * case, the database is kept and reported as an orphan.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../api/schema.ts";
+import type { Context } from "../statechart/context.ts";
+import { forbiddenDeletion } from "../statechart/model/class.ts";
+import { idOf } from "../statechart/model/database.ts";
+import { ownedAmong, ownership } from "../statechart/model/ownership.ts";
+import { isAdopted, policiesOf, wasAdopted } from "../statechart/model/policies.ts";
+import { hasFinalizer, incarnationOf, isTerminating } from "../statechart/model/resource.ts";
+import { isObserveOnly, specOf } from "../statechart/model/spec.ts";
+import { presentDatabase } from "../statechart/queries/observation.ts";
+
+/** Returns a terminating copy of the removed resource, for which Deleting cleans up, if that is safe. */
+export function placeholderFor(ctx: Context): ExternalDatabase | undefined {
+  const { object, resource, cache: { observation, lookup }, log } = ctx;
+  const { metadata, status } = object;
+  if (!resource.seenSinceNew || resource.idPublished || resource.crdTerminating) return undefined;
+  if (!log.sent("create") || log.sent("removeFinalizer")) return undefined;
+  if (!hasFinalizer(object) || isTerminating(object) || incarnationOf(object) > 1) return undefined;
+
+  const database = presentDatabase(ctx);
+  if (database && (wasAdopted(object, database) || ownership(ctx, database) !== "ours")) return undefined;
+  const id = observation
+    ? idOf(observation)
+    : log.sent("delete")?.id ?? ownedAmong(object, lookup?.found ?? [])?.id;
+  const { deletion } = policiesOf(object, id);
+  const { paused, deletionProtection } = specOf(object);
+  if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) return undefined;
+  if (
+    paused || deletionProtection || isObserveOnly(object) || isAdopted(object, id) ||
+    forbiddenDeletion(object)
+  ) return undefined;
+
+  const deletionTimestamp = metadata.creationTimestamp ?? "1970-01-01T00:00:00Z";
+  return { ...object, metadata: { ...metadata, deletionTimestamp }, status: { ...status, providerId: id } };
+}

@@ -1,0 +1,153 @@
+/**
+ * Requests to the API server and the provider. Responses about the resource go straight into its stores.
+ *
+ * @module
+ */
+import type { Priority } from "../account/rate_limiter.ts";
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";
+import { provesRestore } from "../kube/reflector/restore.ts";
+import { ProviderError } from "../providers/provider.ts";
+import type { ExternalState, Lookup, Observation } from "../statechart/model/database.ts";
+import { isEdited, isTerminating } from "../statechart/model/resource.ts";
+import { isObserveOnly } from "../statechart/model/spec.ts";
+import { expectedAccount } from "../statechart/queries/account.ts";
+import { isDeleteRequested } from "../statechart/queries/observation.ts";
+import { OperationError } from "../statechart/stores/backoff.ts";
+import type { Source } from "../statechart/stores/resource_store.ts";
+import { keyOf, type OperationRun, precondition } from "./env.ts";
+
+/** Maximum age of an account check that is reused before a read, in milliseconds. */
+const ACCOUNT_CHECK_MAX_AGE_MS = 1_000;
+
+/** Reads the resource from the API server. Returns `undefined` if it was deleted or replaced. */
+export function readResource(run: OperationRun): Promise<ExternalDatabase | undefined> {
+  return request(run, "read", () => run.env.cluster.get(keyOf(run.ctx.object), { signal: run.signal }));
+}
+
+/**
+ * Patches the resource or its status. Returns the result, or `undefined` if the resource no longer exists.
+ *
+ * @throws {OperationError} A `conflict` after a 409 or 422. The store then holds the current resource.
+ */
+export async function patchResource(
+  run: OperationRun,
+  verb: "patch" | "patchStatus",
+  operations: readonly JsonPatchOperation[],
+): Promise<ExternalDatabase | undefined> {
+  const { env, stores, ctx, signal } = run;
+  precondition(stores.resource.discontinuity === undefined);
+  try {
+    return await request(run, "write", () => env.cluster[verb](keyOf(ctx.object), operations, { signal }));
+  } catch (error) {
+    if (!isConflict(error)) throw error;
+    // If the read fails too, report the original error, which mayHaveSucceeded recognizes.
+    if (await readResource(run).catch(() => Promise.reject(error)) === undefined) return undefined;
+    throw new OperationError("conflict", error.message, { cause: error });
+  }
+}
+
+/** Returns whether a failed patch may have succeeded: its response was lost, or a proxy may have sent it twice. */
+export function mayHaveSucceeded(error: unknown): boolean {
+  return error instanceof KubeError && (UNKNOWN_OUTCOME_KINDS.has(error.kind) || isConflict(error));
+}
+
+function isConflict(error: unknown): error is KubeError {
+  return error instanceof KubeError && (error.kind === "conflict" || error.kind === "invalid");
+}
+
+async function request(
+  { env, stores, signal }: OperationRun,
+  source: Source,
+  send: () => Promise<ExternalDatabase>,
+): Promise<ExternalDatabase | undefined> {
+  const { resource } = stores;
+  const { object: before, restores, removed } = resource;
+  const object = await send().catch((error: unknown) => {
+    if (error instanceof KubeError && error.kind === "notFound") return undefined;
+    throw error;
+  });
+  signal.throwIfAborted();
+  // A response from before a restore would look newer than the restored resource.
+  precondition(resource.restores === restores);
+  if (object?.metadata.uid !== before.metadata.uid) {
+    resource.remove(source);
+    return undefined;
+  }
+  if (removed) resource.reappear();
+  // Removing the last finalizer returns changed content under the same resourceVersion, which is not a restore.
+  const finalized = isTerminating(object) && !object.metadata.finalizers?.length;
+  if (!finalized && provesRestore(object, before)) {
+    env.requestRelist();
+    resource.restore(object);
+  } else stores.putResource(object, source);
+  return object;
+}
+
+/** Returns the priority of the operation's provider calls. Deletions and edits go first. */
+export function priorityOf({ ctx: { object } }: OperationRun): Priority {
+  return isTerminating(object) || isEdited(object) ? "urgent" : "followUp";
+}
+
+/** Reads any database by ID, without caching it. "Not found" is returned as an observation, not thrown. */
+export async function readById(
+  run: OperationRun,
+  id: string,
+  priority = priorityOf(run),
+): Promise<Observation> {
+  const { env, signal } = run;
+  // The request can wait in the rate limiter, and account checks are compared with the actual send time.
+  let sentAt = env.clock.monotonic();
+  try {
+    const { value: database } = await env.client.get(id, priority, signal, (at) => sentAt = at);
+    return { kind: "present", database, sentAt };
+  } catch (error) {
+    if (error instanceof ProviderError && error.errorClass === "absent") {
+      return { kind: "absent", id, sentAt };
+    }
+    throw error;
+  }
+}
+
+/** Reads and caches the recorded database. Returns `undefined` if it is not found. */
+export async function readRecorded(run: OperationRun): Promise<ExternalState | undefined> {
+  const id = run.ctx.object.status?.providerId;
+  if (id === undefined) throw new Error("Cannot read a database without status.providerId");
+  const observation = await readById(run, id);
+  storeRead(run, observation);
+  return observation.kind === "present" ? observation.database : undefined;
+}
+
+/** Caches a read of the recorded database, and starts the account-wide checks that an absence requires. */
+export function storeRead({ env, stores, ctx }: OperationRun, observation: Observation): void {
+  const { uid } = ctx.object.metadata;
+  stores.putObservation(observation);
+  if (observation.kind === "present") return env.notePresent(uid);
+  if (isObserveOnly(ctx.object)) return;
+  env.requestAccountCheck();
+  if (isDeleteRequested(ctx)) return;
+  // Skip a removed resource, because nothing would clear its entry in the circuit breaker.
+  if (!stores.resource.removed) env.noteAbsent(uid);
+  env.requestPoll();
+}
+
+/** Finds and caches the databases that carry the resource's UID tag. */
+export async function lookUp(run: OperationRun): Promise<Lookup> {
+  const { env, stores, ctx, signal } = run;
+  const { value: found, sentAt } = await env.client.lookup(
+    { [TAG.uid]: ctx.object.metadata.uid },
+    priorityOf(run),
+    signal,
+  );
+  stores.cache.putLookup({ found, sentAt }, env.clock.monotonic());
+  return { found, sentAt };
+}
+
+/** Waits for a recent account check. "Not found" is trusted only between two checks. */
+export async function checkAccount({ env, stores, ctx, signal }: OperationRun): Promise<void> {
+  // While checks fail, waiting for their backoff would only delay the status. The read is repeated later.
+  if (expectedAccount(ctx) !== undefined && stores.context().view.providerError === undefined) {
+    await env.awaitAccountCheck(env.clock.monotonic() - ACCOUNT_CHECK_MAX_AGE_MS, signal);
+  }
+}

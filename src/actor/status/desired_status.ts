@@ -1,0 +1,200 @@
+/**
+ * Builds and compares resource statuses. Timestamps are added when a status is written.
+ *
+ * @module
+ */
+import { ANNOTATION, TAG } from "../../api/constants.ts";
+import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { type ConditionValue, oneLine } from "../../statechart/conditions/condition.ts";
+import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
+import type { Context } from "../../statechart/context.ts";
+import { driftOf } from "../../statechart/model/drift.ts";
+import { defaultDeletionPolicy, policiesOf } from "../../statechart/model/policies.ts";
+import { quotaCondition } from "../../statechart/model/quota.ts";
+import { hasFinalizer } from "../../statechart/model/resource.ts";
+import { specOf, specProblem } from "../../statechart/model/spec.ts";
+import { pendingAttempts } from "../../statechart/model/update_attempts.ts";
+import { bindingStatus } from "../../statechart/queries/connection_secret.ts";
+import { isReadDue, mayBeShown, presentDatabase } from "../../statechart/queries/observation.ts";
+import { CONDITION_TYPES, type ConditionType } from "../../statechart/vocabulary.ts";
+import { equal } from "../../util/equal.ts";
+import type { StateReport } from "../env.ts";
+
+/** A condition without `lastTransitionTime`. */
+export type TimelessCondition = Omit<Condition, "lastTransitionTime">;
+
+/** A status whose conditions have no `lastTransitionTime`. */
+export type TimelessStatus = Omit<ExternalDatabaseStatus, "conditions"> & {
+  readonly conditions: readonly TimelessCondition[];
+};
+
+type Draft = { -readonly [K in keyof TimelessStatus]: TimelessStatus[K] };
+
+const OWN_CONDITIONS: readonly string[] = CONDITION_TYPES;
+
+/** Returns the desired status for a state. Fields without new data keep their values. */
+export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
+  const { object } = ctx;
+  const before = object.status ?? {};
+  const generation = object.metadata.generation;
+  const database = presentDatabase(ctx);
+  const conditions = [
+    condition("Ready", report.ready, object),
+    condition("Synced", report.synced, object),
+  ];
+  const status: Draft = {
+    ...before,
+    state: report.state,
+    observedGeneration: generation,
+    conditions,
+  };
+  if (database !== undefined && before.providerId === database.id) {
+    // Publish details only of a database that the resource owns or is authorized to observe.
+    const own = database.tags[TAG.uid] === object.metadata.uid;
+    const shown = mayBeShown(ctx);
+    if (own) {
+      drop(status, "observeOnly");
+      if (before.resourceUid !== undefined) status.resourceUid = object.metadata.uid;
+      if (database.identifier !== undefined) status.identifier ??= database.identifier;
+    }
+    if (shown) {
+      if (database.endpoint !== undefined) status.endpoint = database.endpoint;
+      status.providerState = database.providerState;
+      const { engine, version, sizeGb, usedGb } = database;
+      status.observed = { engine, version, sizeGb, ...(usedGb !== undefined ? { usedGb } : {}) };
+    }
+    const quota = shown ? quotaCondition(database) : undefined;
+    if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
+    if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
+      drop(status, "provisioningFailures");
+      drop(status, "deletingProviderId");
+      drop(status, "finalSnapshot");
+    }
+    // Clear the snapshot name after a policy change, unless a deletion that may take the snapshot has
+    // started.
+    if (policiesOf(object).deletion !== "Snapshot" && database.state !== "Deleting") {
+      drop(status, "finalSnapshot");
+    }
+    // Drift cannot be computed from an invalid spec.
+    const repair = specProblem(object) === undefined
+      ? pendingAttempts(ctx.log.updateAttempts, driftOf(object.spec, database).change)
+      : ctx.log.updateAttempts;
+    if (repair.length > 0) status.updateAttempts = [...repair];
+    else drop(status, "updateAttempts");
+  }
+  if (database === undefined && before.providerId !== undefined) {
+    const last = before.conditions?.find(({ type }) => type === "WithinQuota");
+    if (last !== undefined) conditions.push(withoutTime(last));
+  }
+  const policy = defaultDeletionPolicy(object);
+  if (
+    before.providerId !== undefined && policy !== "Delete" && policy !== object.class?.providerDeletionPolicy
+  ) status.defaultDeletionPolicy = policy;
+  if (ctx.cache.copies.length > 0 && before.providerId !== undefined) status.copies = [...ctx.cache.copies];
+  else drop(status, "copies");
+  // The retired ID stays ignored until the spec names the current database.
+  const named = specOf(object).providerId;
+  if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
+
+  const binding = bindingStatus(ctx);
+  if (binding !== undefined) status.binding = binding;
+  else drop(status, "binding");
+  const className = before.className ?? pinnedClassName(object);
+  if (className !== undefined && className !== "") status.className = className;
+
+  // No delete was sent. Clear the intent so that the circuit breaker also blocks this deletion after a
+  // restart.
+  if (report.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
+  const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
+  if (asked !== undefined && isReconcileHandled(ctx)) status.lastHandledReconcile = asked;
+  const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
+  // Consume the confirmation once the database exists, so that it does not apply to a later absence.
+  if (confirmed !== undefined && (report.synced.status === "True" || isPresent(ctx, report))) {
+    status.lastHandledConfirmation = confirmed;
+  }
+  return status;
+}
+
+/** Clears a field. Avoids `delete`, which makes V8 objects slower on this hot path. */
+function drop(status: Draft, field: Exclude<keyof Draft, "state" | "conditions">): void {
+  if (status[field] !== undefined) status[field] = undefined;
+}
+
+/** Returns the class name if provisioning may have started. */
+function pinnedClassName(object: ExternalDatabase): string | undefined {
+  const begun = hasFinalizer(object) || object.status?.providerId !== undefined;
+  return begun ? object.class?.name : undefined;
+}
+
+/** Returns whether the recorded database was observed and no later poll missed it. */
+function isPresent(ctx: Context, { synced }: StateReport): boolean {
+  const database = presentDatabase(ctx);
+  return database !== undefined && database.id === ctx.object.status?.providerId &&
+    synced.status !== "Unknown" && !isReadDue(ctx);
+}
+
+/** Returns whether a reconcile request was handled, by a read or by an attempt to create the database. */
+function isReconcileHandled(ctx: Context): boolean {
+  if (!ctx.cache.invalid) return true;
+  // A reconcile request clears failures, so any stored failure happened after it.
+  return ctx.object.status?.providerId === undefined && Object.values(ctx.backoff.failures).some(Boolean);
+}
+
+function condition(
+  type: ConditionType,
+  { status, reason, message, fromProvider }: ConditionValue,
+  object: ExternalDatabase,
+): TimelessCondition {
+  const text = oneLine(message);
+  // Keep the previous message if the provider error differs only in IDs or times, to avoid a status write.
+  const previous = fromProvider &&
+    object.status?.conditions?.find((c) =>
+      c.type === type && c.status === status && c.reason === reason && isSameMessage(c.message, text)
+    );
+  const observedGeneration = object.metadata.generation;
+  return { type, status, reason, message: previous ? previous.message : text, observedGeneration };
+}
+
+/** Returns the names of the fields that differ, ignoring condition timestamps. */
+export function changedFields(before: ExternalDatabaseStatus = {}, after: TimelessStatus): string[] {
+  const was: Readonly<Record<string, unknown>> = before;
+  const is: Readonly<Record<string, unknown>> = after;
+  const changed: string[] = [];
+  for (const field in is) {
+    const same = field === "conditions"
+      ? conditionsEqual(before.conditions ?? [], after.conditions)
+      : equal(was[field], is[field]);
+    if (!same) changed.push(field);
+  }
+  for (const field in was) if (!(field in is) && was[field] !== undefined) changed.push(field);
+  return changed;
+}
+
+/** Compares the conditions that the operator owns, ignoring timestamps. */
+function conditionsEqual(before: readonly Condition[], after: readonly TimelessCondition[]): boolean {
+  const own = OWN_CONDITIONS.flatMap((type) => before.find((c) => c.type === type) ?? []);
+  return own.length === after.length &&
+    own.every((condition, n) => equal({ ...condition, lastTransitionTime: undefined }, after[n]));
+}
+
+function withoutTime({ lastTransitionTime: _, ...rest }: Condition): TimelessCondition {
+  return rest;
+}
+
+/**
+ * Sets `lastTransitionTime` on conditions whose status changed. Preserves the conditions of other
+ * controllers.
+ */
+export function withTimes(
+  before: ExternalDatabaseStatus | undefined,
+  after: readonly TimelessCondition[],
+  time: string,
+): Condition[] {
+  const known = before?.conditions ?? [];
+  const foreign = known.filter((c) => !OWN_CONDITIONS.includes(c.type));
+  const own = after.map((c): Condition => {
+    const same = known.find((ctx) => ctx.type === c.type);
+    return { ...c, lastTransitionTime: same?.status === c.status ? same.lastTransitionTime : time };
+  });
+  return [...own, ...foreign];
+}

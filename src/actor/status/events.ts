@@ -1,0 +1,205 @@
+/**
+ * Emits Kubernetes Events and log lines for changes in a resource's lifecycle.
+ *
+ * @module
+ */
+import type { Condition, ExternalDatabase } from "../../api/schema.ts";
+import type { EventRecord } from "../../kube/port.ts";
+import type { Context } from "../../statechart/context.ts";
+import type { ExternalState } from "../../statechart/model/database.ts";
+import { quote, quoteAll } from "../../statechart/model/drift.ts";
+import { wasAdopted } from "../../statechart/model/policies.ts";
+import { isObserveOnly } from "../../statechart/model/spec.ts";
+import { presentDatabase } from "../../statechart/queries/observation.ts";
+import type { OperationEnv } from "../env.ts";
+
+/** Why the finalizer is removed. */
+export type ReleaseCause = "deleted" | "neverCreated" | "retain" | "abandon" | "crdDeleted" | "observeOnly";
+
+/** Records an Event for a resource. */
+export function emit(
+  env: OperationEnv,
+  regarding: ExternalDatabase,
+  event: Omit<EventRecord, "regarding">,
+): void {
+  env.recorder.record({ regarding, ...event });
+}
+
+/** The Event action for each reason that a database ID is recorded. */
+const RECORDED = { Observing: "Observe", Adopted: "Adopt", Created: "Create", Recorded: "Record" } as const;
+
+/**
+ * Emits the Event for a recorded ID. A database found by its tags is `Recorded`, so that `Created` is not
+ * repeated.
+ */
+export function emitRecorded(
+  env: OperationEnv,
+  ctx: Context,
+  after: ExternalDatabase,
+  database: ExternalState,
+  created: boolean,
+): void {
+  const { id, identifier = "", engine, version, sizeGb } = database;
+  const previous = ctx.object.status?.providerId;
+  if (previous !== undefined && !isObserveOnly(after)) {
+    const [reason, note] = previous === id
+      ? ["Renamed", `Database ${quote(id)} was renamed to ${quote(identifier)}.`]
+      : [
+        "SwitchedOver",
+        `The identifier ${quote(identifier)} moved from database ${quote(previous)} to ${
+          quote(id)
+        }. The previous database is no longer managed.`,
+      ];
+    return emit(env, after, { type: "Normal", reason, action: "Record", note });
+  }
+  const reason = howRecorded(ctx, after, database, created);
+  const found = reason === "Recorded" ? ", found by this resource's UID tag" : "";
+  emit(env, after, {
+    type: "Normal",
+    reason,
+    action: RECORDED[reason],
+    note: `${reason} database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}.`,
+  });
+}
+
+function howRecorded(
+  { object }: Context,
+  after: ExternalDatabase,
+  database: ExternalState,
+  created: boolean,
+): keyof typeof RECORDED {
+  if (after.status?.observeOnly === true) return "Observing";
+  if (wasAdopted(object, database)) return "Adopted";
+  return created ? "Created" : "Recorded";
+}
+
+/** Emits Events for the problems and recoveries in a status change. */
+export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+  emitQuotaEvent(env, before, after);
+  const copies = after.status?.copies?.filter((id) => !before.status?.copies?.includes(id)) ?? [];
+  if (copies.length > 0) {
+    const note = `Other databases carry this resource's tags: ${
+      quoteAll(copies)
+    }. The operator does not modify or delete them.`;
+    emit(env, after, { type: "Normal", reason: "CopyFound", action: "Observe", note });
+  }
+  const was = condition(before, "Synced");
+  const is = condition(after, "Synced");
+  if (is === undefined) return;
+  const ready = condition(after, "Ready");
+  if (ready?.status === "True" && wasNeverReady(before)) {
+    const age = env.clock.now() - Date.parse(after.metadata.creationTimestamp ?? "");
+    if (Number.isFinite(age)) env.metrics.ready(env.client.databaseClass, age / 1_000);
+  }
+  if (is.status === "True" && ready?.status === "True") {
+    if (was?.status === "True" && condition(before, "Ready")?.status === "True") return;
+    emit(env, after, {
+      type: "Normal",
+      reason: "Available",
+      action: "Observe",
+      note: `${ready.message}. ${is.message}`,
+    });
+    return;
+  }
+  if (is.status === "True") return; // Waiting for readiness needs no warning.
+  // Report an existing problem again when it starts to block deletion.
+  const deletionStarted = before.status?.state !== "Deleting" && after.status?.state === "Deleting";
+  if ((was?.reason === is.reason && !deletionStarted) || QUIET.has(is.reason)) return;
+  emit(env, after, {
+    type: is.reason === "Paused" ? "Normal" : "Warning",
+    reason: is.reason,
+    action: after.metadata.deletionTimestamp === undefined ? "Reconcile" : "Delete",
+    note: is.message,
+  });
+}
+
+/** Emits an Event when storage use crosses the quota in either direction. */
+function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
+  const is = condition(after, "WithinQuota");
+  const within = is?.status !== "False";
+  if (is === undefined || within === (condition(before, "WithinQuota")?.status !== "False")) return;
+  emit(env, after, {
+    type: within ? "Normal" : "Warning",
+    reason: is.reason,
+    action: "Observe",
+    note: is.message,
+  });
+}
+
+/** Reasons for normal progress, which the operations report in their own Events. */
+const QUIET: ReadonlySet<string> = new Set(["Pending", "Creating", "Updating", "Deleting"]);
+
+const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly message: (id: string) => string }> =
+  {
+    deleted: { reason: "Deleted", message: (id) => `Deleted database ${id}.` },
+    neverCreated: {
+      reason: "Deleted",
+      message: () => "No database was created, so there is nothing to delete.",
+    },
+    retain: {
+      reason: "Retained",
+      message: (id) => `Kept database ${id} and tagged it as retained because the deletion policy is Retain.`,
+    },
+    abandon: {
+      reason: "Abandoned",
+      message: (id) => `Kept database ${id} because the abandon annotation is set.`,
+    },
+    observeOnly: {
+      reason: "Released",
+      message: (id) => `Kept database ${id} because the resource only observed it.`,
+    },
+    crdDeleted: {
+      reason: "Retained",
+      message: (id) => `Kept database ${id} because the CustomResourceDefinition is being deleted.`,
+    },
+  };
+
+/** Reports why the finalizer was removed in an Event, the log and a metric. Returns the message. */
+export function reportFinalizerRemoved(
+  env: OperationEnv,
+  object: ExternalDatabase,
+  cause: ReleaseCause,
+  ctx: Context,
+): string {
+  const id = object.status?.providerId ?? presentDatabase(ctx)?.id;
+  const { reason, message } = RELEASED[cause];
+  const note = id === undefined && cause === "deleted"
+    ? "This resource owns no database."
+    : kept(cause, ctx)
+    ? message(id === undefined ? "(ID unknown)" : quote(id))
+    : `Cannot retain database ${quote(id ?? "")} because it is missing or being deleted at the provider.`;
+  emit(env, object, { type: cause === "abandon" ? "Warning" : "Normal", reason, action: "Delete", note });
+  const left = cause !== "deleted" && cause !== "neverCreated";
+  if (left) env.metrics.released(cause);
+  env.log.log(left ? "warn" : "info", note, {
+    code: "FinalizerRemoved",
+    namespace: object.metadata.namespace,
+    name: object.metadata.name,
+    uid: object.metadata.uid,
+    providerId: id,
+    cause,
+  });
+  return note;
+}
+
+/** Returns false if a database to retain was last observed missing or being deleted. */
+function kept(cause: ReleaseCause, ctx: Context): boolean {
+  const { observation } = ctx.cache;
+  if (cause !== "retain" || observation === undefined) return true;
+  return observation.kind === "present" && observation.database.state !== "Deleting";
+}
+
+/** Returns whether the resource has never been ready. A recreated database does not count as new. */
+function wasNeverReady(before: ExternalDatabase): boolean {
+  const ready = condition(before, "Ready");
+  if (ready?.status === "True" || before.status?.recreateCount !== undefined) return false;
+  const state = before.status?.state ?? "Pending";
+  if (state === "Pending" || state === "Creating") return true;
+  // The database is available but its initial password has not been applied.
+  return state === "Available" && ready?.reason === "SecretPending" &&
+    before.status?.binding?.revision === undefined;
+}
+
+function condition(object: ExternalDatabase, type: string): Condition | undefined {
+  return object.status?.conditions?.find((c) => c.type === type);
+}

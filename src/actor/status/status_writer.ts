@@ -1,0 +1,73 @@
+/**
+ * Writes the status of one resource.
+ *
+ * @module
+ */
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { patchStatus, type StatusGuard } from "../../kube/patches.ts";
+import type { Context } from "../../statechart/context.ts";
+import { equal } from "../../util/equal.ts";
+import { type OperationRun, type StateReport, timestamp } from "../env.ts";
+import { patchResource } from "../requests.ts";
+import { changedFields, statusOf, type TimelessStatus, withTimes } from "./desired_status.ts";
+import { emitStatusEvents } from "./events.ts";
+
+/** Writes the status on behalf of an operation. The runner starts one at a time, so writes never overlap. */
+export class StatusWriter {
+  constructor(private readonly run: OperationRun) {}
+
+  /** Returns whether the status needs a write. A write that the API server pruned is not repeated. */
+  static isOutdated(ctx: Context, report: StateReport): boolean {
+    if (report.synced.transient || ctx.resource.removed) return false;
+    const status = statusOf(ctx, report);
+    const { lastWrite, object } = ctx.resource;
+    const pruned = lastWrite?.resourceVersion === object.metadata.resourceVersion
+      ? lastWrite.change
+      : undefined;
+    return changedFields(object.status, status).length > 0 &&
+      (pruned === undefined || changedFields({ ...object.status, ...pruned }, status).length > 0);
+  }
+
+  /** Writes the conditions of the current state, with any additional fields, and emits Events for what changed. */
+  async publish(fields: Omit<ExternalDatabaseStatus, "conditions"> = {}): Promise<void> {
+    const { env, stores, ctx, report } = this.run;
+    // A copy from a stale list must not overwrite what an earlier process wrote since.
+    const written = await this.write(ctx.object, { ...statusOf(ctx, report), ...fields }, {
+      resourceVersion: !stores.resource.confirmed,
+    });
+    if (written !== undefined) emitStatusEvents(env, ctx.object, written);
+  }
+
+  /** Replaces the status of `object`. Returns the result, or `undefined` if the resource no longer exists. */
+  write(
+    object: ExternalDatabase,
+    status: TimelessStatus,
+    guard?: StatusGuard,
+  ): Promise<ExternalDatabase | undefined> {
+    const conditions = withTimes(object.status, status.conditions, timestamp(this.run.env.clock));
+    return this.patch(object, { ...status, conditions }, guard);
+  }
+
+  /** Changes status fields. The patch fails if the recorded database is no longer the one that `object` shows. */
+  async patch(
+    object: ExternalDatabase,
+    change: ExternalDatabaseStatus,
+    guard?: StatusGuard,
+  ): Promise<ExternalDatabase | undefined> {
+    const { resource } = this.run.stores;
+    const operations = patchStatus(object, change, guard);
+    if (operations === undefined) return object;
+    resource.lastWrite = { change };
+    const written = await patchResource(this.run, "patchStatus", operations);
+    // Keep only the fields that the patch contained and the API server did not store.
+    const before: Record<string, unknown> = object.status ?? {};
+    const stored: Record<string, unknown> = written?.status ?? {};
+    const pruned = Object.entries(change).filter(([field, value]) =>
+      !equal(before[field], value) && !equal(stored[field], value)
+    );
+    resource.lastWrite = written && pruned.length > 0
+      ? { change: Object.fromEntries(pruned), resourceVersion: written.metadata.resourceVersion }
+      : undefined;
+    return written;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Owns the stores of one resource, keeps them consistent with each other and builds the machine's context.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { isRefusal } from "../statechart/conditions/failure.ts";
+import type { Context, Host, Stores } from "../statechart/context.ts";
+import { withClass } from "../statechart/model/class.ts";
+import type { Observation } from "../statechart/model/database.ts";
+import { incarnationOf, isTerminating, isUserChange, reconcileDue } from "../statechart/model/resource.ts";
+import { secretName } from "../statechart/model/spec.ts";
+import { Backoff } from "../statechart/stores/backoff.ts";
+import { ExternalStateCache } from "../statechart/stores/external_state_cache.ts";
+import { OperationLog } from "../statechart/stores/operation_log.ts";
+import { ResourceStore, type Source } from "../statechart/stores/resource_store.ts";
+import { type SecretEvent, SecretStore } from "../statechart/stores/secret_store.ts";
+import type { View } from "../statechart/view.ts";
+import type { Clock } from "../util/clock.ts";
+import { placeholderFor } from "./removed_resource.ts";
+
+/** The stores of one resource. */
+export class ActorStores implements Stores {
+  readonly resource: ResourceStore;
+  readonly cache: ExternalStateCache;
+  readonly log: OperationLog;
+  readonly backoff: Backoff;
+  secret: SecretStore = new SecretStore();
+
+  constructor(
+    object: ExternalDatabase,
+    private readonly env: { readonly clock: Clock; view(object: ExternalDatabase): View },
+    private readonly host: Host,
+  ) {
+    const now = env.clock.monotonic();
+    this.resource = new ResourceStore(object);
+    this.cache = new ExternalStateCache(now, object.status?.copies);
+    this.log = new OperationLog(object);
+    this.backoff = new Backoff(now);
+    if (reconcileDue(object)) this.cache.invalidate(now);
+  }
+
+  /** Returns the current context. */
+  context(): Context {
+    const { resource, cache, log, backoff, secret, host } = this;
+    const view = this.env.view(resource.object);
+    const object = resource.object = withClass(resource.object, view);
+    secret.observed ??= view.secrets?.find((s) => s.kind === "ours" && s.name === secretName(object));
+    const ctx = { object, view, resource, cache, log, backoff, secret, host };
+    return resource.removed ? { ...ctx, object: placeholderFor(ctx) ?? object } : ctx;
+  }
+
+  /** Stores a copy of the resource. */
+  putResource(object: ExternalDatabase, source: Source): void {
+    const { resource, cache, log, backoff } = this;
+    const now = this.env.clock.monotonic();
+    const before = resource.object;
+    if (!resource.update(object, source, now)) return;
+    log.account = object.status?.account ?? log.account;
+    if (object.status?.providerId !== undefined) log.unrecorded = undefined;
+    if (isUserChange(before, object)) backoff.reset(now);
+    if (reconcileDue(object) && reconcileRequest(object) !== reconcileRequest(before)) cache.invalidate(now);
+    if (incarnationOf(object) > incarnationOf(before) && object.status?.providerId === undefined) {
+      cache.clear(now);
+      backoff.acceptedDeletes = 0;
+      log.unrecorded = undefined;
+      log.updateAttempts = [];
+    }
+  }
+
+  /** Stores a read by ID or the result of a poll. */
+  putObservation(observation: Observation): void {
+    this.cache.put(observation, this.env.clock.monotonic());
+    if (this.cache.observation !== observation || observation.kind === "absent") return;
+    const { id, state } = observation.database;
+    if (state !== "Available") return;
+    this.secret.databaseAvailable(id, observation.sentAt);
+    // A failed database can recover after the operator asked to delete it.
+    if (!isTerminating(this.resource.object) && !this.resource.removed && this.log.sent("delete", id)) {
+      this.log.revokeCleanup();
+    }
+  }
+
+  /** Stores an event from the Secret informer. */
+  putSecretEvent(event: SecretEvent): void {
+    const { secret, backoff } = this;
+    const before = secret.observed;
+    secret.watched(event, secretName(this.resource.object), this.env.clock.monotonic());
+    // Deleting an immutable Secret resolves its conflict.
+    if (
+      before?.kind === "ours" && secret.observed?.kind === "absent" && isRefusal(backoff.failures.writeSecret)
+    ) backoff.clear("writeSecret");
+  }
+
+  /** Prepares for a new actor after a discontinuity. The operation log is kept. */
+  recover(): void {
+    const { resource, cache, log, backoff } = this;
+    const now = this.env.clock.monotonic();
+    if (resource.discontinuity === "restored") {
+      log.revokeCleanup();
+      log.account = resource.object.status?.account ?? log.account;
+      backoff.reset(now);
+      resource.crdTerminating = false;
+      cache.phaseSince = now;
+      this.secret = new SecretStore(true);
+    }
+    resource.discontinuity = resource.foreignWrite = undefined;
+    resource.seenSinceNew = false;
+    cache.lookup = undefined;
+    cache.invalidate(now);
+    log.reopenWindow(now);
+  }
+}
+
+function reconcileRequest({ metadata }: ExternalDatabase): string | undefined {
+  return metadata.annotations?.[ANNOTATION.reconcile];
+}

@@ -1,0 +1,60 @@
+/**
+ * A diagram with its coordinates, in pixels. The documentation and the dashboard render the same data.
+ *
+ * @module
+ */
+import type { ChartState } from "./chart.ts";
+
+/** The width of every diagram, which fits a README. */
+export const WIDTH = 900;
+/** The height of a line of text. */
+export const LINE = 16;
+
+/** The overview or an opened state. */
+export interface Diagram {
+  /** The path of the opened state. It is empty for the overview. */
+  readonly path: string;
+  readonly description: string;
+  readonly height: number;
+  readonly boxes: readonly Box[];
+  readonly arrows: readonly Arrow[];
+}
+
+/** A rectangle. */
+export interface Rect {
+  readonly x: number;
+  readonly y: number;
+  readonly width: number;
+  readonly height: number;
+}
+
+/** A state, a reference to a state that is drawn elsewhere, or a frame around states. */
+export interface Box extends Rect {
+  readonly kind: ChartState["kind"] | "reference" | "exit" | "group";
+  readonly path: string;
+  readonly title: string;
+  readonly note: string;
+  readonly lines: readonly string[];
+  readonly opens?: string | undefined;
+}
+
+/** A line with a label. */
+export interface Arrow {
+  /** The paths of the source states. The initial arrow has none. */
+  readonly from: readonly string[];
+  /** The path of the target. A line that only leads to other arrows has none. */
+  readonly to?: string;
+  readonly points: readonly (readonly [x: number, y: number])[];
+  readonly label?: {
+    readonly x: number;
+    readonly y: number;
+    readonly lines: readonly string[];
+    readonly notes?: readonly string[];
+  };
+}
+
+/** Breaks text into lines, estimating their width from the average character. */
+export function wrap(text: string, width: number): string[] {
+  const line = new RegExp(`\\S.{0,${Math.floor(width / 5.6) - 1}}(?= |$)|\\S+`, "g");
+  return text.match(line) ?? [];
+}

@@ -1,0 +1,67 @@
+/**
+ * The wording of arrows and legends, shared by all output formats.
+ *
+ * @module
+ */
+import type { Branch, ChartState, Handler } from "./chart.ts";
+
+/** The rules that apply in every state, and are therefore not drawn. */
+export const LEGEND = [
+  "Resync: after every change, poll, timer or operation result, the current top-level state chooses again, based on one event that describes the resource or its database.",
+  "Backoff: a failed operation is reported in the status and retried after a growing delay, if the resync still leads to the same state.",
+  "Mutations finish first: no event, not even a deletion, interrupts a running mutation. The resync that follows raises the event.",
+] as const;
+
+/** Explains the shapes in an opened state. */
+export const NOTATION =
+  "A diamond marks a choice, which takes the first numbered guard that passes. A bold border marks a mutation, and its done arrow shows what follows success.";
+
+/** Returns an event's name, spelling out a wildcard. */
+export function eventLabel(event: string): string {
+  return event === "database.*" ? "other database events" : event.replace(".*", " events");
+}
+
+/** Returns a guard in brackets, numbered in evaluation order. */
+export function guardLabel({ guard }: Branch, index: number): string {
+  return guard === undefined ? "" : `${index + 1}. [${guard}]`;
+}
+
+/** Returns the label lines of the top-level transitions, by target. Database events come first. */
+export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<string, string[]> {
+  const exits = handlers
+    .toSorted((a, b) => Number(b.event.startsWith("database")) - Number(a.event.startsWith("database")))
+    .flatMap(({ event, branches }) =>
+      branches.map(({ guard, target }, index) => ({
+        event,
+        target,
+        guard: guard === "else" && index === 1 ? `not ${branches[0]!.guard}` : guard,
+      }))
+    )
+    .filter(({ target }) => root.states.some(({ path }) => path === target));
+  const labels = new Map<string, string[]>();
+  for (const [target, group] of Map.groupBy(exits, ({ target }) => target!)) {
+    // A guard that applies to many events is shown alone. The opened state lists the events.
+    const byEvent = Map.groupBy(
+      group,
+      ({ event, guard }) => guard && group.filter((exit) => exit.guard === guard).length > 2 ? "" : event,
+    );
+    const lines = [...byEvent].map(([event, branches]) => {
+      const guards = [...new Set(branches.map(({ guard }) => guard))].join(" or ");
+      return `${eventLabel(event)} ${guards && `[${guards}]`}`.trim();
+    });
+    labels.set(target, lines);
+  }
+  return labels;
+}
+
+/** Returns the initial child of an opened state, with the handlers that are drawn as its arrows. */
+export function entryOf(state: ChartState): ChartState {
+  const initial = state.states.find(({ path }) => path === state.initial)!;
+  return initial.handlers.length > 0 ? initial : { ...initial, handlers: state.handlers };
+}
+
+/** Describes what a state does, such as `mutates: create`. */
+export function activityLabel({ kind, operation }: ChartState): string {
+  if (operation === undefined) return kind === "waiting" ? "waits" : "";
+  return `${kind === "mutating" ? "mutates" : "reads"}: ${operation}`;
+}

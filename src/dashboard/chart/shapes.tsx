@@ -1,0 +1,74 @@
+/** Renders a diagram as SVG elements. The dashboard adds its live data through the callbacks. @module */
+import type { JSX } from "preact";
+import { topOf } from "../../statechart/path.ts";
+import { type Arrow, type Box, type Diagram, LINE } from "./diagram.ts";
+
+/** Renders the boxes and arrows. */
+export function Shapes({ diagram, wrapBox = (shape) => shape, wrapArrow = (shape) => shape }: {
+  readonly diagram: Diagram;
+  readonly wrapBox?: (shape: JSX.Element, box: Box) => JSX.Element;
+  readonly wrapArrow?: (shape: JSX.Element, arrow: Arrow) => JSX.Element;
+}): JSX.Element {
+  const overview = diagram.path === "";
+  return (
+    <g class={overview ? "overview" : "opened"}>
+      {diagram.boxes.map((box, index) => (
+        <g key={index} class={`${box.kind} ${topOf(box.path)}`} transform={`translate(${box.x} ${box.y})`}>
+          {wrapBox(<BoxShape box={box} titleY={overview ? 27 : 18} />, box)}
+        </g>
+      ))}
+      {diagram.arrows.map((arrow, index) => (
+        <g key={index} class={overview && arrow.from.length === 1 ? arrow.from[0] : undefined}>
+          {wrapArrow(<ArrowShape {...arrow} />, arrow)}
+        </g>
+      ))}
+    </g>
+  );
+}
+
+/** Renders lines of text. `y` is the first baseline. */
+export function Lines({ x, y, lines, class: className }: {
+  readonly x: number;
+  readonly y: number;
+  readonly lines: readonly string[];
+  readonly class?: string;
+}): JSX.Element {
+  return (
+    <>
+      {lines.map((line, i) => line && <text key={i} class={className} x={x} y={y + i * LINE}>{line}</text>)}
+    </>
+  );
+}
+
+function BoxShape({ box, titleY }: { readonly box: Box; readonly titleY: number }): JSX.Element {
+  const { kind, width, height, title, note, lines } = box;
+  return (
+    <>
+      <rect class="shape" width={width} height={height} rx={lines.length > 0 ? 8 : 13} />
+      {kind === "final" && <rect class="shape" x={3} y={3} width={width - 6} height={height - 6} rx={5} />}
+      {kind === "choice" && <path class="solid" d="M18 6l7 7-7 7-7-7z" />}
+      <Lines class="title" x={kind === "choice" ? 31 : 12} y={titleY} lines={[title]} />
+      {note && <text class="note" x={width - 12} y={17} text-anchor="end">{note}</text>}
+      <Lines x={12} y={titleY + 18} lines={lines} />
+    </>
+  );
+}
+
+function ArrowShape({ from, to, points, label }: Arrow): JSX.Element {
+  const [fromX, fromY] = points.at(-2)!;
+  const [x, y] = points.at(-1)!;
+  const angle = Math.atan2(y - fromY, x - fromX) * 180 / Math.PI;
+  return (
+    <>
+      <path class="line" d={`M${points.join(" ")}`} />
+      {from.length === 0 && <circle class="solid" cx={fromX} cy={fromY} r={5} />}
+      {to !== undefined && (
+        <path class="solid" d="M1 0l-10-4.5v9z" transform={`translate(${x} ${y}) rotate(${angle})`} />
+      )}
+      {label && <Lines class="label" {...label} />}
+      {label?.notes && (
+        <Lines class="note" x={label.x} y={label.y + label.lines.length * LINE + 3} lines={label.notes} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,39 @@
+/** Renders a diagram as a self-contained SVG file. @module */
+import { renderToString } from "preact-render-to-string";
+import { type Diagram, LINE, WIDTH, wrap } from "./diagram.ts";
+import { LEGEND, NOTATION } from "./labels.ts";
+import { Lines, Shapes } from "./shapes.tsx";
+import { diagramCss } from "./style.ts";
+
+/** Returns the SVG text, with a heading and the legend. It follows the viewer's light or dark theme. */
+export function toSvg(diagram: Diagram): string {
+  const title = diagram.path || "ExternalDatabase lifecycle";
+  const description = wrap(diagram.description, WIDTH);
+  const legend = diagram.path === "" ? LEGEND : [NOTATION, ...LEGEND];
+  const top = 48 + description.length * LINE;
+  const legendY = top + diagram.height + LINE;
+  const height = legendY + legend.length * LINE;
+  const css = `${diagramCss((light) => light)}@media (prefers-color-scheme: dark) {${
+    diagramCss((_, dark) => dark)
+  }}`;
+  const svg = renderToString(
+    <svg
+      xmlns="http://www.w3.org/2000/svg"
+      class="diagram"
+      width={WIDTH}
+      height={height}
+      viewBox={`0 0 ${WIDTH} ${height}`}
+    >
+      <title>{title}</title>
+      <style>{css}</style>
+      <rect class="paper" width={WIDTH} height={height} rx={8} />
+      <Lines class="heading" x={14} y={34} lines={[title]} />
+      <Lines x={14} y={56} lines={description} />
+      <g transform={`translate(0 ${top})`}>
+        <Shapes diagram={diagram} />
+      </g>
+      <Lines class="note" x={14} y={legendY} lines={legend} />
+    </svg>,
+  );
+  return `${svg}\n`;
+}

@@ -1,0 +1,84 @@
+/**
+ * The values of conditions.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { truncateText, withoutUnsafe } from "../../util/text.ts";
+import type { ConditionType, Reason } from "../vocabulary.ts";
+
+/** A condition without its type and timestamp. */
+export interface ConditionValue {
+  readonly status: "True" | "False" | "Unknown";
+  readonly reason: Reason;
+  /** Describes the problem, then the fix. */
+  readonly message: string;
+  /** The message contains a provider error. It is not rewritten if only IDs or times in it change. */
+  readonly fromProvider?: true | undefined;
+  /** The situation normally ends within moments, so it is not worth a status write. */
+  readonly transient?: true | undefined;
+}
+
+/** The conditions that a state reports. */
+export interface Conditions {
+  readonly ready: ConditionValue;
+  readonly synced: ConditionValue;
+}
+
+/** Returns a condition with status `False`. */
+export function no(reason: Reason, message: string): ConditionValue {
+  return { status: "False", reason, message };
+}
+
+/** Returns a condition with status `Unknown`. */
+export function unknown(reason: Reason, message: string): ConditionValue {
+  return { status: "Unknown", reason, message };
+}
+
+/** Marks a condition as not worth a status write. */
+export function transient(condition: ConditionValue): ConditionValue {
+  return { ...condition, transient: true };
+}
+
+/** Returns the condition for a failed read. Its reason is `otherwise` unless the error class has its own. */
+export function providerError(
+  errorClass: string | undefined,
+  message: string,
+  error: string,
+  otherwise: Reason = "ProviderUnavailable",
+): ConditionValue {
+  const reason = errorClass === "throttled"
+    ? "Throttled"
+    : errorClass === "unauthorized"
+    ? "Unauthorized"
+    : otherwise;
+  return { ...unknown(reason, `${message}: ${normalize(error)}`), fromProvider: true };
+}
+
+/** Returns a condition from the resource's status. */
+export function storedCondition(object: ExternalDatabase, type: ConditionType): ConditionValue | undefined {
+  const stored = object.status?.conditions?.find((c) => c.type === type);
+  return stored && { status: stored.status, reason: stored.reason as Reason, message: stored.message };
+}
+
+/** Maximum length of a condition message, in UTF-16 code units. */
+export const MAX_LINE = 512;
+
+/** Removes control characters from a message and truncates it. */
+export function oneLine(message: string): string {
+  return truncateText(withoutUnsafe(message), MAX_LINE);
+}
+
+/**
+ * Removes request IDs, times and durations from a provider error, so that a repeated error causes no status
+ * write.
+ */
+export function normalize(message: string): string {
+  const lasting = message
+    .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/gi, "…")
+    .replace(/\b\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)\b/g, "…")
+    .replace(/\b(request[ -]?id)\b["':= ]*[\w-]+/gi, "$1 …")
+    .replace(/\bwithin \d+(\.\d+)? ?(ms|s|seconds?)\b/gi, "in time")
+    .replace(/\b(in|after) \d+(\.\d+)? ?(ms|s|seconds?)\b/gi, "$1 …");
+  return oneLine(lasting);
+}

@@ -1,0 +1,139 @@
+/**
+ * Describes a failed operation as a condition.
+ *
+ * @module
+ */
+import { truncateText } from "../../util/text.ts";
+import { type Failure, LAST_STEP, longestDelayMs } from "../stores/backoff.ts";
+import type { Operation, Reason } from "../vocabulary.ts";
+import { type ConditionValue, MAX_LINE, no, normalize, oneLine, transient, unknown } from "./condition.ts";
+
+const OPERATION_LABELS = {
+  addFinalizer: "Adding the finalizer",
+  lookup: "Looking up the database by tag",
+  adopt: "Adopting the database",
+  repoint: "Repointing the resource",
+  create: "Creating the database",
+  recordId: "Recording the database ID",
+  observe: "Reading the database",
+  confirm: "Checking whether the database exists",
+  modify: "Updating the database",
+  writeSecret: "Writing the connection Secret",
+  setPassword: "Setting the password",
+  discard: "Deleting the failed database",
+  clearId: "Preparing to recreate the database",
+  recordIntent: "Recording the deletion",
+  delete: "Deleting the database",
+  retain: "Marking the database as retained",
+  removeFinalizer: "Removing the finalizer",
+  writeStatus: "Writing the status",
+} as const;
+
+/** Returns the condition reason for a failed operation. */
+export function failureReason(failure: Failure): Reason {
+  if (isRefusal(failure) && failure.code === "NotAllowed") return "NotAllowed";
+  switch (failure.code) {
+    case "DeletionProtected":
+    case "ProvisioningFailed":
+    case "SnapshotFailed":
+      return failure.code;
+    case "SnapshotExists":
+      return "Conflict";
+    case "DatabaseFailed": // The database to adopt has failed.
+      return "CreateFailed";
+  }
+  switch (failure.errorClass) {
+    case "taken":
+      return failure.operation === "writeSecret" ? "SecretConflict" : "Conflict";
+    case "throttled":
+      return "Throttled";
+    case "unauthorized":
+      return "Unauthorized";
+    case "bug":
+      return "ActorFailed";
+  }
+  const busy = failure.errorClass === "busy"; // A busy database only delays the operation.
+  const cluster = failure.errorClass === "kubernetes" || failure.errorClass === "conflict";
+  switch (failure.operation) {
+    case "create":
+    case "adopt":
+    case "repoint":
+      return busy || cluster ? "Pending" : "CreateFailed";
+    case "recordId":
+      return "Creating";
+    case "writeSecret":
+    case "setPassword":
+      return "SecretPending";
+    case "modify":
+      return busy || cluster ? "Updating" : "UpdateFailed";
+    case "discard":
+    case "delete":
+    case "retain":
+      return busy || cluster ? "Deleting" : "DeleteFailed";
+    default:
+      return cluster ? "Pending" : "ProviderUnavailable";
+  }
+}
+
+/** Advice to append to a failure message, by error class. */
+const CLASS_HINTS: Readonly<Record<string, string>> = {
+  throttled: ". Requests to this account resume automatically",
+  unauthorized: ". Update the operator's credentials or permissions; no restart is needed",
+};
+
+/** Operations that a provider can reject because of the spec. */
+const BY_SPEC: ReadonlySet<Operation> = new Set<Operation>(["create", "modify"]);
+
+function hintOf({ code = "", errorClass, operation }: Failure): string {
+  return HINTS[code] ?? CLASS_HINTS[errorClass] ??
+    (errorClass === "rejected" && BY_SPEC.has(operation) ? ". Edit the spec to retry immediately" : "");
+}
+
+/** Advice to append to a failure message, by provider error code. */
+const HINTS: Readonly<Record<string, string>> = {
+  DeletionProtected:
+    ". Set spec.deletionProtection to false, disable protection at the provider, or set spec.deletionPolicy to Retain",
+  SnapshotFailed:
+    ". The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain",
+  SnapshotExists:
+    ". The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain",
+};
+
+/** Returns the condition for a failed operation: the error, advice and the backoff step. */
+export function failureCondition(failure: Failure): ConditionValue {
+  const reason = failureReason(failure);
+  if (isRefusal(failure) && failure.operation !== "writeSecret") return no(reason, oneLine(failure.message));
+  const what = OPERATION_LABELS[failure.operation];
+  // Ownership errors contain UIDs that the user needs, so they are not normalized.
+  const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
+  // Avoid naming the operation twice.
+  const why = detail.startsWith(`${what}: `) ? detail.slice(what.length + 2) : detail;
+  // Truncate the error so that the advice always fits.
+  const rest = `${hintOf(failure)} (${describeBackoff(failure)})`;
+  const begin = `${what} failed: `;
+  const message = `${begin}${truncateText(why, MAX_LINE - begin.length - rest.length)}${rest}`;
+  const read = failure.operation === "lookup" || failure.operation === "observe" ||
+    failure.operation === "confirm";
+  const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"
+    ? unknown(reason, message)
+    : no(reason, message);
+  // Reporting a failed status write would fail too, and could delay the ID.
+  if (failure.operation === "recordId" || failure.operation === "recordIntent") return transient(condition);
+  return failure.errorClass === "taken" ? condition : { ...condition, fromProvider: true };
+}
+
+/** Describes the backoff. The text contains no timestamp, so it causes at most one status write per step. */
+function describeBackoff({ attempt, operation, errorClass, retryAfterMs }: Failure): string {
+  const step = attempt < LAST_STEP ? `retry step ${attempt}` : `retry step ${LAST_STEP} or later`;
+  const ms = retryAfterMs !== undefined ? undefined : longestDelayMs(operation, errorClass, attempt);
+  if (ms === undefined) return step;
+  return `${step}, next attempt within ${
+    ms > 120_000 ? `${Math.ceil(ms / 60_000)} min` : `${Math.ceil(ms / 1_000)} s`
+  }`;
+}
+
+/** Returns whether the operator itself denied the resource access to a class, database or Secret. */
+export function isRefusal(failure: Failure | undefined): boolean {
+  return failure?.errorClass === "taken" ||
+    (failure?.errorClass === "retryable" && failure.code === "NotAllowed");
+}

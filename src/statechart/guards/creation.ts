@@ -1,0 +1,155 @@
+/**
+ * The guards of Pending and Creating.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { Context } from "../context.ts";
+import { ownedAmong, ownership } from "../model/ownership.ts";
+import { hasFinalizer, incarnationOf, isEdited, isTerminating, reconcileDue } from "../model/resource.ts";
+import { isManaged, isObserveOnly, observedId, specOf } from "../model/spec.ts";
+import { isAccountConfirmed, isCreatedElsewhere } from "../queries/account.ts";
+import { isSecretInSync, takesPassword } from "../queries/connection_secret.ts";
+import { consistentAt, pollMs } from "../queries/deadlines.ts";
+import {
+  adoptionTarget,
+  discoveredDatabase,
+  duplicateCreate,
+  isAdoptionStarted,
+  isTokenError,
+  predecessorsOf,
+} from "../queries/discovery.ts";
+import {
+  blockingDatabases,
+  needsAuthorization,
+  taggedDatabases,
+  unrecordedDatabase,
+} from "../queries/observation.ts";
+import { classLimit } from "../queries/suspension.ts";
+import { UNRECORDED_MS } from "../view.ts";
+
+/** Delay before repeating a create whose name was taken, in milliseconds. */
+const NAME_TAKEN_RETRY_MS = 600_000;
+
+/** Number of consecutive provisioning failures after which the operator stops trying. */
+const MAX_PROVISIONING_FAILURES = 3;
+
+/** The resource only observes its database. */
+export function observesOnly({ object }: Context): boolean {
+  return isObserveOnly(object);
+}
+
+/** The status has no database ID. */
+export function hasNoId({ object }: Context): boolean {
+  return object.status?.providerId === undefined;
+}
+
+/** The status says that the recorded database was being provisioned. */
+export function wasCreating(ctx: Context): boolean {
+  return !hasNoId(ctx) && ctx.object.status?.state === "Creating";
+}
+
+/** The status says that the recorded database had drifted. */
+export function wasDrifted(ctx: Context): boolean {
+  return !hasNoId(ctx) && ctx.object.status?.state === "Drifted";
+}
+
+/** The status records a database and no other state. The first read corrects this assumption. */
+export function wasAvailable(ctx: Context): boolean {
+  return !hasNoId(ctx) && !wasCreating(ctx) && !wasDrifted(ctx);
+}
+
+/** Only this process has the database's ID. Recording it comes before everything else, even a pause. */
+export function holdsUnrecordedId(ctx: Context): boolean {
+  const database = unrecordedDatabase(ctx);
+  return database !== undefined && database.state !== "Deleting" && hasFinalizer(ctx.object) &&
+    (isTerminating(ctx.object) || ownership(ctx, database) !== "otherCluster");
+}
+
+/** A response or a recent lookup showed a database that provably belongs to the resource. */
+export function foundOwned(ctx: Context): boolean {
+  if (holdsUnrecordedId(ctx)) return true;
+  const { object, cache, log, view } = ctx;
+  // Another account can hold a copy with the same tags, which must not be deleted.
+  const trusted = isTerminating(object)
+    ? isAccountConfirmed(view, log.account, cache.lookedUpAt)
+    : !observesOnly(ctx) && unrecordedDatabase(ctx) === undefined;
+  const owned = ownedAmong(object, taggedDatabases(ctx));
+  return trusted && owned !== undefined && owned.state !== "Deleting" &&
+    view.now - cache.lookedUpAt <= UNRECORDED_MS;
+}
+
+/** A database with the resource's tags exists, but it is being deleted or cannot be recorded. */
+export function foundTagged(ctx: Context): boolean {
+  return discoveredDatabase(ctx) !== undefined ||
+    (specOf(ctx.object).providerId === undefined && blockingDatabases(ctx).length > 0);
+}
+
+/** A recent, authorized read found the database that an ObserveOnly resource names. */
+export function foundObserved(ctx: Context): boolean {
+  const { object, cache, view } = ctx;
+  return observesOnly(ctx) && cache.observation?.kind === "present" &&
+    cache.observation.database.id === observedId(object) &&
+    !cache.invalid && !cache.isExpired(view.now, pollMs(ctx)) && !needsAuthorization(ctx);
+}
+
+/** The resource has its finalizer, needs a new database, and no earlier request can have created one. */
+export function mayCreate(ctx: Context): boolean {
+  const { object, cache, view } = ctx;
+  if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
+  if (adoptionTarget(ctx) !== undefined || predecessorsOf(ctx)?.length !== 0) return false;
+  if (foundTagged(ctx) || isCreatedElsewhere(ctx)) return false;
+  // The window applies with idempotency tokens too, because a provider can expire a token.
+  const consistent = consistentAt(ctx);
+  const duplicate = duplicateCreate(ctx);
+  if (duplicate === undefined) return view.now >= consistent;
+  return !isTokenError(duplicate) && cache.lookedUpAt >= consistent &&
+    view.now >= consistent + NAME_TAKEN_RETRY_MS;
+}
+
+/** The create needs a password, which must be stored in the connection Secret first. */
+export function needsSecretFirst(ctx: Context): boolean {
+  return mayCreate(ctx) && takesPassword(ctx) && !isSecretInSync(ctx);
+}
+
+/** The resource asks for an existing database, and no earlier request can have created one for it. */
+export function mayAdopt(ctx: Context): boolean {
+  if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
+  return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
+}
+
+/** The idempotency token belongs to a database that is gone or being deleted, so it cannot create another. */
+export function isTokenSpent(ctx: Context): boolean {
+  if (unrecordedDatabase(ctx)?.state === "Deleting") return true;
+  if (!foundTagged(ctx)) {
+    return isNameTaken(ctx) && isTokenError(duplicateCreate(ctx)) &&
+      ctx.cache.lookedUpAt >= consistentAt(ctx);
+  }
+  const owned = discoveredDatabase(ctx);
+  const tagged = owned ? [owned] : blockingDatabases(ctx);
+  return tagged.every((d) => d.state === "Deleting") &&
+    tagged.some((d) => Number(d.tags[TAG.incarnation] ?? 1) >= incarnationOf(ctx.object));
+}
+
+/** An earlier resource with this namespace and name left a database, and the resource does not adopt it. */
+export function hasPredecessor(ctx: Context): boolean {
+  return adoptionTarget(ctx) === undefined && (predecessorsOf(ctx)?.length ?? 0) > 0;
+}
+
+/** The provider reported a duplicate for the last create. */
+export function isNameTaken(ctx: Context): boolean {
+  return duplicateCreate(ctx) !== undefined && adoptionTarget(ctx) === undefined && !isCreatedElsewhere(ctx);
+}
+
+/** A create may have succeeded unnoticed, because its response was lost or an earlier process sent it. */
+export function isCreateOutcomeUnknown(ctx: Context): boolean {
+  if (adoptionTarget(ctx) !== undefined) return ctx.cache.lookedUpAt < consistentAt(ctx);
+  return ctx.view.now < consistentAt(ctx) && !isCreatedElsewhere(ctx);
+}
+
+/** Provisioning failed too often. A spec edit or a reconcile request allows one more attempt. */
+export function hasExhaustedAttempts({ object, resource }: Context): boolean {
+  const { provisioningFailures = 0, providerId } = object.status ?? {};
+  return provisioningFailures + 1 >= MAX_PROVISIONING_FAILURES && !reconcileDue(object) &&
+    !isEdited(object) && !resource.hasWritten("deletingProviderId", providerId);
+}

@@ -1,0 +1,132 @@
+/**
+ * The guards of Available and Drifted.
+ *
+ * @module
+ */
+import { pollFailure } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import { driftOf, isEmpty } from "../model/drift.ts";
+import { asksToAdopt, mayReclaim, ownership } from "../model/ownership.ts";
+import { policiesOf } from "../model/policies.ts";
+import { recreationWaitMs } from "../model/recreation.ts";
+import { isEdited, isTerminating } from "../model/resource.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { permitted } from "../model/update_attempts.ts";
+import { doubtOf, isAbsenceConfirmed } from "../queries/absence.ts";
+import { unreadAt, updateSettlesAt } from "../queries/deadlines.ts";
+import {
+  blockingDatabases,
+  databaseOf,
+  hasIdentifierMoved,
+  isReadDue,
+  needsAuthorization,
+  observationOf,
+  presentDatabase,
+  successorOf,
+} from "../queries/observation.ts";
+import { classLimit } from "../queries/suspension.ts";
+
+/** Maximum age of the lookup on which a database is replaced, in milliseconds. */
+const ABSENCE_MAX_AGE_MS = 60_000;
+
+/** The resource was available and is unchanged, so a restart needs no read of its own. */
+export function canAwaitPoll(ctx: Context): boolean {
+  const { object, cache } = ctx;
+  const { state, conditions = [] } = object.status ?? {};
+  const { generation } = object.metadata;
+  const current = conditions.some((c) =>
+    c.type === "Synced" && (c.observedGeneration ?? generation) === generation
+  );
+  return state === "Available" && current && !isEdited(object) &&
+    !conditions.some((c) => c.reason === "ActorFailed") &&
+    cache.observation === undefined && !isReadDue(ctx) && !needsAuthorization(ctx);
+}
+
+/** The last poll failed, or the provider has not responded for several poll intervals. */
+export function isUnreachable(ctx: Context): boolean {
+  return pollFailure(ctx) !== undefined || ctx.view.now >= unreadAt(ctx);
+}
+
+/** The provider is working on a database that matches its spec, for example to take a backup. */
+export function isMaintenance(ctx: Context): boolean {
+  const { change, pending, engine } = driftOf(ctx.object.spec, databaseOf(ctx));
+  return isEmpty(change) && !pending && !engine;
+}
+
+/** The policy is to report drift instead of repairing it. */
+export function reportsDrift(ctx: Context): boolean {
+  return isObserveOnly(ctx.object) ||
+    (policiesOf(ctx.object).drift === "Report" && !isEmpty(driftOf(ctx.object.spec, databaseOf(ctx)).change));
+}
+
+/** An update can remove the drift, and the policy, the class and the attempt limit allow it. */
+export function mayUpdate(ctx: Context): boolean {
+  return presentDatabase(ctx) !== undefined && !reportsDrift(ctx) && classLimit(ctx) === undefined &&
+    !isEmpty(permitted(ctx, driftOf(ctx.object.spec, databaseOf(ctx)).change).change);
+}
+
+/** The response to the last update was lost, and that update can still take effect. */
+export function isUpdateOutcomeUnknown(ctx: Context): boolean {
+  return ctx.view.now < updateSettlesAt(ctx) && mayUpdate(ctx);
+}
+
+/** The last read did not find the database. */
+export function isNotFound(ctx: Context): boolean {
+  return observationOf(ctx)?.kind === "absent";
+}
+
+/** Many databases disappeared at once, which suggests an outage or the wrong region. */
+export function isMassAbsence(ctx: Context): boolean {
+  return doubtOf(ctx)?.kind === "circuitBreaker";
+}
+
+/** The recorded database is missing, but other databases carry the resource's tags. */
+export function hasCopies(ctx: Context): boolean {
+  return !isObserveOnly(ctx.object) && doubtOf(ctx)?.kind !== "unchecked" &&
+    blockingDatabases(ctx).some((d) => d.id !== ctx.object.status?.providerId);
+}
+
+/** The grace period is over, and the policy is to report the loss instead of creating a replacement. */
+export function reportsLoss(ctx: Context): boolean {
+  if (isObserveOnly(ctx.object)) return true;
+  const doubt = doubtOf(ctx)?.kind;
+  return policiesOf(ctx.object).missing === "Report" &&
+    (doubt === undefined || doubt === "poll" || doubt === "account");
+}
+
+/** The absence was confirmed recently, and the policy is to create an empty replacement. */
+export function mayRecreate(ctx: Context): boolean {
+  return policiesOf(ctx.object).missing === "Recreate" && isAbsenceConfirmed(ctx) &&
+    recreationWaitMs(ctx) === 0 && ctx.view.now - ctx.cache.lookedUpAt <= ABSENCE_MAX_AGE_MS;
+}
+
+/** The recorded database lacks the resource's UID tag, and the spec asks to adopt it. */
+export function mayRetag(ctx: Context): boolean {
+  const { object } = ctx;
+  const database = databaseOf(ctx);
+  return ownership(ctx, database) === "foreign" && mayReclaim(object, database) &&
+    asksToAdopt(object, database.id) && classLimit(ctx) === undefined;
+}
+
+/** No lookup was made since the last read, so a successor could be missing from the cache. */
+export function needsLookup({ cache }: Context): boolean {
+  return cache.lookedUpAt < cache.readAt;
+}
+
+/** The database was only renamed, or a successor took over its identifier while the resource is live. */
+export function mayFollowIdentifier(ctx: Context): boolean {
+  if (successorOf(ctx) !== undefined) return !isTerminating(ctx.object);
+  // RDS renames the retired instance before it renames the new one. Following that rename would select stale data.
+  return !presentDatabase(ctx)?.identifier?.startsWith(`${ctx.object.status?.identifier}-old`);
+}
+
+/** A rename or switchover must be recorded before repointing starts, so that the right database is retained. */
+export function isSwitchingOver(ctx: Context): boolean {
+  return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
+    (needsLookup(ctx) || mayFollowIdentifier(ctx));
+}
+
+/** A repointing has started. The Secret stays as it is until the repointing finishes or is rolled back. */
+export function isRepointing({ object }: Context): boolean {
+  return object.status?.repointingTo !== undefined;
+}

@@ -1,0 +1,144 @@
+/**
+ * Resolves a resource's class and applies the class's defaults and limits.
+ *
+ * @module
+ */
+import { ANNOTATION, PINNED_CLASS } from "../../api/constants.ts";
+import { isSameEngine } from "../../api/engines.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { equal } from "../../util/equal.ts";
+import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
+import type { View } from "../view.ts";
+import { quote } from "./drift.ts";
+import { hasFinalizer, isBlockedBeforeStart, isNew } from "./resource.ts";
+import { isObserveOnly, requestedClass, specOf } from "./spec.ts";
+
+/**
+ * Returns the name of a resource's class, or "" for the account configured by flags.
+ *
+ * The class cannot change once provisioning starts, because that could duplicate or leak a database. It is
+ * pinned in the write that adds the finalizer, and later copied to the status.
+ */
+export function classNameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
+  const { status, metadata } = object;
+  if (status?.className !== undefined) return status.className;
+  if (status?.providerId !== undefined) return "";
+  if (!isNew(object)) {
+    const pinned = metadata.annotations?.[PINNED_CLASS];
+    if (pinned !== undefined) return pinned;
+    if (hasFinalizer(object)) return "";
+  }
+  return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
+}
+
+/** Returns the resource with the policies that it inherits from its class and provider. */
+export function withClass(
+  object: ExternalDatabase,
+  view: Partial<Pick<View, "class" | "provider">>,
+): ExternalDatabase {
+  const { name = "", defaults, allowed } = view.class ?? {};
+  const providerDeletionPolicy = view.provider?.defaultDeletionPolicy;
+  const inherited = name === "" && providerDeletionPolicy === undefined
+    ? undefined
+    : { name, defaults, providerDeletionPolicy, deletionPolicies: allowed?.deletionPolicies };
+  if (equal(object.class, inherited)) return object;
+  const { class: _, ...rest } = object;
+  return inherited === undefined ? rest : { ...rest, class: inherited };
+}
+
+/** Returns a blocking condition if the class is unavailable or differs from `spec.className`. */
+export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {
+  const { name, missing, loading } = view.class ?? { name: "" };
+  if (loading) {
+    return transient(
+      unknown("ClassMissing", `Waiting for the list of classes: ${missing ?? "no response yet"}`),
+    );
+  }
+  if (missing !== undefined) return no("ClassMissing", `Cannot reconcile: ${missing}`);
+  const wanted = requestedClass(object);
+  if (wanted === undefined || wanted === name) return undefined;
+  const pinnedClass = name === "" ? "the account configured by the operator's flags" : `class ${quote(name)}`;
+  return no(
+    "Conflict",
+    `Cannot change the class to ${
+      quote(wanted)
+    } because provisioning started in ${pinnedClass}. Revert spec.className.`,
+  );
+}
+
+/**
+ * Returns whether the finalizer can be added. That write pins the class, so the class must be resolved first.
+ */
+export function mayAddFinalizer(object: ExternalDatabase, view: View): boolean {
+  if (view.class?.loading && view.class.name === "") return false;
+  return !isBlockedBeforeStart(object) || classCondition(object, view) === undefined;
+}
+
+/** Returns the condition for a deletion that is blocked because the class is unavailable. */
+export function classlessDeletion(object: ExternalDatabase, view: View): ConditionValue | undefined {
+  const { missing, loading } = view.class ?? {};
+  if (loading) {
+    return transient(unknown(
+      "ClassMissing",
+      `Deletion is waiting for the list of classes: ${missing ?? "no response yet"}`,
+    ));
+  }
+  if (missing === undefined) return undefined;
+  return no(
+    "ClassMissing",
+    `Deletion is blocked: ${
+      missing.replace(/\.$/, "")
+    }. Restore the class, or annotate the resource with ${ANNOTATION.abandon}=${object.metadata.uid} to remove it and keep the database.`,
+  );
+}
+
+/** Returns why the class forbids the deletion that the resource asks for, if it does. */
+export function forbiddenDeletion(object: ExternalDatabase): string | undefined {
+  const { name = "", deletionPolicies } = object.class ?? {};
+  if (deletionPolicies === undefined) return undefined;
+  const { metadata, status } = object;
+  const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
+  if (keeps && (status?.providerId === undefined || status.observeOnly)) return undefined;
+  const policy = keeps ? "Retain" : specOf(object).deletionPolicy;
+  if (policy === undefined || deletionPolicies.includes(policy)) return undefined;
+  const fix = keeps
+    ? `Remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
+    : `Set spec.deletionPolicy to ${deletionPolicies.join(" or ")}`;
+  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. ${fix}.`;
+}
+
+const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";
+
+/** Returns why the class forbids the resource's spec, if it does. */
+export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">): string | undefined {
+  const { name = "", allowed, closed } = view.class ?? {};
+  if (closed) {
+    return "This resource has the operator's finalizer but no class, and new databases must use a class. Delete the resource and apply it again without metadata.finalizers.";
+  }
+  if (allowed === undefined) return undefined;
+  const { engine = "", version = "", sizeGb = 0 } = specOf(object);
+  const { engines, versions, sizeGb: size } = allowed;
+  const classLabel = `class ${quote(name)}`;
+  if (engines !== undefined && !engines.some((e) => isSameEngine(e, engine))) {
+    return `spec.engine is ${quote(engine)}, but ${classLabel} allows only ${
+      engines.join(", ")
+    }. ${LIMIT_ADVICE}`;
+  }
+  if (versions !== undefined && !versions.some((v) => hasVersionPrefix(version, v))) {
+    return `spec.version is ${quote(version)}, but ${classLabel} allows only ${
+      versions.join(", ")
+    }. ${LIMIT_ADVICE}`;
+  }
+  if (size?.min !== undefined && sizeGb < size.min) {
+    return `spec.sizeGb is ${sizeGb}, but ${classLabel} requires at least ${size.min}. ${LIMIT_ADVICE}`;
+  }
+  if (size?.max !== undefined && sizeGb > size.max) {
+    return `spec.sizeGb is ${sizeGb}, but ${classLabel} allows at most ${size.max}. ${LIMIT_ADVICE}`;
+  }
+  return forbiddenDeletion(withClass(object, view));
+}
+
+/** Matches whole version components: the prefix 16 matches 16 and 16.2, but not 160. */
+function hasVersionPrefix(version: string, prefix: string): boolean {
+  return `${version}.`.toLowerCase().startsWith(`${prefix}.`.toLowerCase());
+}

@@ -1,0 +1,80 @@
+/**
+ * Resolves the policies of a resource from its spec, its class and the origin of its database.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
+import type { ExternalState } from "./database.ts";
+import { specOf } from "./spec.ts";
+
+/** The effective policies. Defaults depend on whether the database was created or adopted. */
+export interface Policies {
+  readonly deletion: "Delete" | "Retain" | "Snapshot";
+  readonly drift: "Repair" | "Report";
+  readonly missing: "Recreate" | "Report";
+}
+
+/**
+ * Returns the effective policies for a database. A database named in `spec.providerId` is never recreated.
+ */
+export function policiesOf(object: ExternalDatabase, id?: string): Policies {
+  const { status } = object;
+  const spec = specOf(object);
+  const adopted = isAdopted(object, id);
+  const inherited = adopted ? undefined : object.class?.defaults; // Class defaults must not delete adopted data.
+  return {
+    deletion: status?.repointingTo !== undefined
+      ? "Retain"
+      : spec.deletionPolicy ?? (adopted ? "Retain" : defaultDeletionPolicy(object)),
+    drift: spec.driftPolicy ?? inherited?.driftPolicy ?? (adopted ? "Report" : "Repair"),
+    missing: spec.providerId !== undefined
+      ? "Report"
+      : spec.onMissing ?? inherited?.onMissing ?? (adopted ? "Report" : "Recreate"),
+  };
+}
+
+/**
+ * Returns whether the database `id` is adopted rather than created. An unrecorded database counts only if the
+ * spec names it. Otherwise, setting `spec.providerId` during a create would cause the new database to be
+ * retained.
+ */
+export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
+  const { status } = object;
+  if (id !== undefined && id === status?.providerId) return status.adopted ?? false;
+  const wanted = specOf(object).providerId;
+  return wanted !== undefined && (id === undefined || id === wanted);
+}
+
+/**
+ * Like {@linkcode isAdopted}, but also checks an unrecorded database's adoption tag, which survives a spec
+ * edit or a cleared status.
+ */
+export function wasAdopted(
+  object: ExternalDatabase,
+  { id, tags }: Pick<ExternalState, "id" | "tags">,
+): boolean {
+  return isAdopted(object, id) ||
+    (id !== object.status?.providerId && tags[TAG.adopted] === object.metadata.uid);
+}
+
+/** Deletion policies, from the one that keeps the least data to the one that keeps the most. */
+const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
+
+/**
+ * Returns the default policy of a created database. It is at least as safe as the default recorded in the status. If
+ * the class does not allow it, returns the next safer policy that the class allows.
+ */
+export function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): Policies["deletion"] {
+  const current = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";
+  const policy =
+    DELETION_POLICIES.findLast((each) => each === current || each === status?.defaultDeletionPolicy) ??
+      current;
+  const asSafe = DELETION_POLICIES.slice(DELETION_POLICIES.indexOf(policy));
+  return asSafe.find((each) => inherited?.deletionPolicies?.includes(each)) ?? policy;
+}
+
+/** Returns the `ifExists` policy in force. */
+export function ifExistsOf(object: ExternalDatabase): NonNullable<ExternalDatabaseSpec["ifExists"]> {
+  return specOf(object).ifExists ?? object.class?.defaults?.ifExists ?? "Report";
+}

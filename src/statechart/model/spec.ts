@@ -1,0 +1,73 @@
+/**
+ * Reads the fields of a stored spec, which may be invalid.
+ *
+ * @module
+ */
+import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
+import { validateSpec } from "../../api/validate.ts";
+
+/** Returns the stored spec. Any field can be missing, because an older CRD schema may have accepted it. */
+export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> {
+  return (object.spec as ExternalDatabaseSpec | undefined | null) ?? {};
+}
+
+/** Returns `spec.className` if it is a non-empty string. */
+export function requestedClass(object: ExternalDatabase): string | undefined {
+  const { className } = specOf(object);
+  return typeof className === "string" && className !== "" ? className : undefined;
+}
+
+/** Returns `spec.connectionSecretRef` if it is an object. */
+export function secretRef(object: ExternalDatabase): { readonly name?: string | undefined } | undefined {
+  const ref: unknown = specOf(object).connectionSecretRef;
+  if (typeof ref !== "object" || ref === null) return undefined;
+  const { name } = ref as { readonly name?: unknown };
+  return typeof name === "string" ? { name } : {};
+}
+
+const problems = new WeakMap<object, { readonly message: string | undefined }>();
+
+/** Returns the spec's validation error, if any. The result is cached. */
+export function specProblem(object: ExternalDatabase): string | undefined {
+  const key = typeof object.spec === "object" && object.spec !== null ? object.spec : object;
+  let known = problems.get(key);
+  if (known === undefined) {
+    const result = validateSpec(object.spec);
+    known = { message: result.ok ? undefined : result.message };
+    problems.set(key, known);
+  }
+  return known.message;
+}
+
+/** Returns whether the management policy forbids all changes at the provider. */
+export function isObserveOnly(object: ExternalDatabase): boolean {
+  return specOf(object).managementPolicy === "ObserveOnly";
+}
+
+/** Returns whether this operator version supports the resource's management policy. */
+export function isManagementKnown(object: ExternalDatabase): boolean {
+  const management: string | undefined = specOf(object).managementPolicy;
+  return management === undefined || management === "Full" || management === "ObserveOnly";
+}
+
+/** Returns the ID that an ObserveOnly resource reads: the database that it owns, else the one that its spec names. */
+export function observedId(object: ExternalDatabase): string | undefined {
+  const { providerId, observeOnly } = object.status ?? {};
+  const named = specOf(object).providerId;
+  return observeOnly ? named ?? providerId : providerId ?? named;
+}
+
+/** Maximum length of a Kubernetes object name. */
+const MAX_NAME = 253;
+
+/** Returns the name of the connection Secret, or `undefined` if the name is too long. */
+export function secretName(object: ExternalDatabase): string | undefined {
+  const name = secretRef(object)?.name ?? `${object.metadata.name}-connection`;
+  return name.length > MAX_NAME ? undefined : name;
+}
+
+/** Returns whether the operator may create or update the resource's database. */
+export function isManaged(object: ExternalDatabase): boolean {
+  return object.metadata.deletionTimestamp === undefined && !specOf(object).paused &&
+    !isObserveOnly(object) && specProblem(object) === undefined;
+}

@@ -1,0 +1,13 @@
+/**
+ * The promise actor through which machines run operations.
+ *
+ * @module
+ */
+import { fromPromise, type PromiseActorLogic } from "xstate";
+import type { Host } from "./context.ts";
+import type { Operation } from "./vocabulary.ts";
+
+/** Asks the host to run the named operation. Leaving the invoking state aborts it. */
+export const operationActor: PromiseActorLogic<void, { host: Host; name: Operation }> = fromPromise((
+  { input, signal },
+) => input.host.run(input.name, signal));

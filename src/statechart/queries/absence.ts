@@ -1,0 +1,87 @@
+/**
+ * The one check that a database is really gone. It guards recreation and finalizer removal.
+ *
+ * @module
+ */
+import type { Context } from "../context.ts";
+import { absenceConfirmed, isTerminating } from "../model/resource.ts";
+import { consistencyWindowMs, type View } from "../view.ts";
+import { expectedAccount, isAccountConfirmed, isAccountVerifiedSince } from "./account.ts";
+import { clamp, consistentAt, LOOKUP_MIN_MS, nextLookupAt, nextPollAt } from "./deadlines.ts";
+import { isDeleteRequested, observationOf, wasJustDeleted } from "./observation.ts";
+
+/** A reason not to trust "not found" yet. */
+export interface Doubt {
+  readonly kind:
+    | "unchecked"
+    | "listed"
+    | "consistencyWindow"
+    | "circuitBreaker"
+    | "gracePeriod"
+    | "poll"
+    | "account";
+  /** When another read can resolve the doubt, or Infinity if it depends on something else. */
+  readonly recheckAt: number;
+}
+
+/** Returns whether every check agrees that the resource has no database. */
+export function isAbsenceConfirmed(ctx: Context): boolean {
+  return doubtOf(ctx) === undefined;
+}
+
+/** Returns the first check that has not passed. Without a recorded ID, the lookup by tag is the only evidence. */
+export function doubtOf(ctx: Context): Doubt | undefined {
+  const { object, cache, view } = ctx;
+  const { lookup, lookedUpAt } = cache;
+  const id = object.status?.providerId;
+  const absentAt = id === undefined ? lookedUpAt : cache.readAt;
+  const account = expectedAccount(ctx);
+  const unexpected = id !== undefined && !isDeleteRequested(ctx);
+  const unconfirmed = unexpected && !absenceConfirmed(object);
+
+  const unread = id !== undefined && (observationOf(ctx)?.kind !== "absent" || cache.invalid);
+  const outdated = (account !== undefined && absentAt < view.accountSince) ||
+    (unexpected && absentAt < view.massAbsenceOverAt);
+  if (unread || outdated || lookup === undefined || lookedUpAt < absentAt) {
+    return { kind: "unchecked", recheckAt: -Infinity };
+  }
+  if (lookup.found.some((d) => d.id === id || wasJustDeleted(ctx, d.id))) {
+    return { kind: "listed", recheckAt: nextPollAt(ctx, lookedUpAt) };
+  }
+  const windowEnd = absenceConsistentAt(ctx);
+  if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
+  // The circuit breaker does not track terminating resources, so any open breaker holds them.
+  if (unconfirmed && (isTerminating(object) ? view.massAbsence : view.massAbsent)) {
+    return { kind: "circuitBreaker", recheckAt: Infinity };
+  }
+  const missingSince = Math.max(cache.phaseSince, view.accountSince);
+  const graceEnd = missingSince + view.missingGraceMs;
+  if (unexpected && absentAt < graceEnd) {
+    const intervalMs = clamp(absentAt - missingSince, LOOKUP_MIN_MS, view.pollMs);
+    return { kind: "gracePeriod", recheckAt: Math.min(absentAt + intervalMs, graceEnd) };
+  }
+  // Only a complete poll shows whether other databases are missing too.
+  if (unconfirmed && view.roundAt < absentAt) return { kind: "poll", recheckAt: Infinity };
+  return accountDoubt(view, account, absentAt) ?? accountDoubt(view, account, lookedUpAt);
+}
+
+/** Returns a doubt unless the request sent at `at` provably reached `account`. */
+export function accountDoubt(view: View, account: string | undefined, at: number): Doubt | undefined {
+  if (isAccountConfirmed(view, account, at)) return undefined;
+  // If only the check before the request is missing, repeat the request. Otherwise wait for the check after it.
+  return { kind: "account", recheckAt: isAccountVerifiedSince(view, account, at) ? -Infinity : Infinity };
+}
+
+/** Reads can lag behind a mutation by one consistency window, but they cannot report a deletion too early. */
+function absenceConsistentAt(ctx: Context): number {
+  const { object, log, view } = ctx;
+  const windowMs = consistencyWindowMs(view);
+  const id = object.status?.providerId;
+  const deletedAt = log.sent("delete")?.at ?? -Infinity;
+  if (!isDeleteRequested(ctx) || log.mutatedAt > deletedAt) {
+    return Math.max(consistentAt(ctx), Math.max(log.mutatedAt, deletedAt) + windowMs);
+  }
+  // A recorded ID means that the previous process's create finished, so a restart alone is no reason to wait.
+  const accepted = log.last((e) => e.kind === "delete" && e.outcome === "accepted")?.id === id;
+  return accepted ? log.uncertainSince + windowMs : consistentAt(ctx);
+}

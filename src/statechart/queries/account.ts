@@ -1,0 +1,48 @@
+/**
+ * Determines whether a response came from the account that holds the database. Credentials can change at any time.
+ *
+ * @module
+ */
+import { type ConditionValue, no } from "../conditions/condition.ts";
+import type { Context } from "../context.ts";
+import { quote } from "../model/drift.ts";
+import { ACCOUNT_BRACKET_MS, type View } from "../view.ts";
+
+/** Returns the account that holds the database, or that received a create with an unknown outcome. */
+export function expectedAccount({ log }: Context): string | undefined {
+  return log.account ?? log.unrecorded?.account;
+}
+
+/** Returns whether the credentials are for an account other than `account`. */
+export function isOtherAccount({ provider }: View, account: string | undefined): boolean {
+  return account !== undefined && provider?.account !== undefined && provider.account !== account;
+}
+
+/** Returns whether a check sent at or after `at` returned `account`. */
+export function isAccountVerifiedSince(view: View, account: string | undefined, at: number): boolean {
+  return view.provider?.account === account && view.accountAt >= at;
+}
+
+/** Returns whether checks shortly before and after a request sent at `at` both returned `account`. */
+export function isAccountConfirmed(view: View, account: string | undefined, at: number): boolean {
+  return account === undefined ||
+    (isAccountVerifiedSince(view, account, at) &&
+      view.accountCheckTimes.some((time) => time <= at && time >= at - ACCOUNT_BRACKET_MS));
+}
+
+/** Returns whether a create whose result is not recorded definitely went to another account than the current one. */
+export function isCreatedElsewhere({ log: { unrecorded, uncertainSince }, view }: Context): boolean {
+  if (unrecorded === undefined || !isOtherAccount(view, unrecorded.account)) return false;
+  const previous = view.previousAccount;
+  return unrecorded.seen || (previous?.account === unrecorded.account && previous.sentAt >= uncertainSince);
+}
+
+/** Returns the condition for credentials that are not for `account`. */
+export function accountConflict(view: View, account = ""): ConditionValue {
+  return no(
+    "Conflict",
+    `The credentials are for account ${quote(view.provider?.account ?? "")}, but this resource uses account ${
+      quote(account)
+    }. Restore the credentials for that account.`,
+  );
+}

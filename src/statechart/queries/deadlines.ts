@@ -1,0 +1,79 @@
+/**
+ * Computes deadlines from the stores, so that reentering a state never shortens or extends a wait.
+ *
+ * Deadlines are monotonic milliseconds. -Infinity means now, and Infinity means never.
+ *
+ * @module
+ */
+import { isDuration, parseDuration } from "../../api/duration.ts";
+import { POLL_INTERVAL_MS } from "../../api/schema.ts";
+import type { Context } from "../context.ts";
+import { specOf } from "../model/spec.ts";
+import { consistencyWindowMs } from "../view.ts";
+
+/** Longest interval between reads of a database that is changing, in milliseconds. */
+export const POLL_CAP_MS = 30_000;
+
+/** Shortest interval between lookups by tag, in milliseconds. */
+export const LOOKUP_MIN_MS = 2_000;
+
+/** Conditions become Unknown after this many poll intervals without a successful read. */
+export const UNREAD_PERIODS = 3;
+
+/** Limits a value to a range. The upper bound wins if the bounds cross. */
+export function clamp(value: number, min: number, max: number): number {
+  return Math.min(Math.max(value, min), max);
+}
+
+/**
+ * Returns `spec.pollInterval` clamped to between 10 s and 24 h, or the operator's default, in milliseconds.
+ */
+export function pollMs(ctx: Context): number {
+  const text: unknown = specOf(ctx.object).pollInterval;
+  // Spec validation reports a malformed value. It must not crash the actor here.
+  if (typeof text !== "string" || !isDuration(text)) return ctx.view.pollMs;
+  return Math.min(Math.max(parseDuration(text), POLL_INTERVAL_MS.min), POLL_INTERVAL_MS.max);
+}
+
+/** Returns when to read a changing database again. The interval grows with the duration of the change. */
+export function nextPollAt({ cache }: Context, last = cache.readAt, minMs = 500): number {
+  return last + clamp((last - cache.phaseSince) / 3, minMs, POLL_CAP_MS);
+}
+
+/** Returns when to read a stable database. The account-wide poll covers it unless `spec.pollInterval` is shorter. */
+export function nextIdleReadAt(ctx: Context): number {
+  if (pollMs(ctx) >= ctx.view.pollMs) return Infinity;
+  return ctx.backoff.failures.observe ? -Infinity : ctx.cache.lastReadAt + pollMs(ctx);
+}
+
+/** Returns when the last successful read becomes too old to report. */
+export function unreadAt(ctx: Context, periodMs = pollMs(ctx)): number {
+  return ctx.cache.lastReadAt + UNREAD_PERIODS * periodMs;
+}
+
+/** Returns when an empty lookup can be trusted: one consistency window after the last create that could be in flight. */
+export function consistentAt({ resource, log, view }: Context): number {
+  const otherProcess = resource.seenSinceNew
+    ? -Infinity
+    : Math.max(view.settleSince, resource.foreignWrite?.at ?? -Infinity);
+  return Math.max(log.uncertainSince, otherProcess) + consistencyWindowMs(view);
+}
+
+/** Returns when to repeat a lookup during the consistency window that ends at `end`. */
+export function nextLookupAt({ cache: { lookedUpAt }, view }: Context, end: number): number {
+  if (lookedUpAt === -Infinity) return -Infinity;
+  if (view.crowded) return end; // The poller lists once for all waiting resources.
+  const elapsed = lookedUpAt - (end - consistencyWindowMs(view));
+  return Math.min(end, lookedUpAt + clamp(elapsed / 9, LOOKUP_MIN_MS, POLL_CAP_MS));
+}
+
+/** Returns when an update with an unknown outcome can no longer take effect and undo a later one. */
+export function updateSettlesAt({ log, view }: Context): number {
+  return log.unknownUpdateAt + (view.provider?.effectBoundMs ?? 0);
+}
+
+/** Returns when the tag writes of an unfinished repointing can no longer take effect. */
+export function repointingSettlesAt(ctx: Context): number {
+  if (ctx.object.status?.repointingTo === undefined) return -Infinity;
+  return Math.max(consistentAt(ctx), ctx.log.unknownUpdateAt + consistencyWindowMs(ctx.view));
+}

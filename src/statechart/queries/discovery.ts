@@ -1,0 +1,61 @@
+/**
+ * Determines which database a resource without a recorded ID should get.
+ *
+ * @module
+ */
+import { type ConditionValue, no } from "../conditions/condition.ts";
+import type { Context } from "../context.ts";
+import type { ExternalState } from "../model/database.ts";
+import { quoteAll } from "../model/drift.ts";
+import { ownedAmong } from "../model/ownership.ts";
+import { ifExistsOf } from "../model/policies.ts";
+import { incarnationOf } from "../model/resource.ts";
+import { specOf } from "../model/spec.ts";
+import type { LogEntry } from "../stores/operation_log.ts";
+import { taggedDatabases, unrecordedDatabase } from "./observation.ts";
+
+/** Returns the IDs that `ifExists` applies to, or `undefined` while the account has not been listed. */
+export function predecessorsOf({ object, view }: Context): readonly string[] | undefined {
+  return ifExistsOf(object) === "Create" ? [] : view.predecessors;
+}
+
+/** Returns the ID of the existing database that the resource asks to adopt, if any. */
+export function adoptionTarget(ctx: Context): string | undefined {
+  const { object } = ctx;
+  const predecessors = predecessorsOf(ctx);
+  const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0] : undefined;
+  return object.status?.providerId ?? specOf(object).providerId ?? sole;
+}
+
+/** Returns whether the adoption's tags were sent already. Every earlier create was accounted for before that. */
+export function isAdoptionStarted(ctx: Context): boolean {
+  const last = ctx.log.last((e) => e.kind === "create" || (e.kind === "adopt" && e.outcome !== "refused"));
+  return last?.kind === "adopt" && last.id === adoptionTarget(ctx) && last.at >= ctx.log.uncertainSince;
+}
+
+/** Returns the resource's own database, from the response to a mutation or from a lookup. */
+export function discoveredDatabase(ctx: Context): ExternalState | undefined {
+  return unrecordedDatabase(ctx) ?? ownedAmong(ctx.object, taggedDatabases(ctx));
+}
+
+/** Returns the last create if the provider reported a duplicate for it. A user's change allows another attempt. */
+export function duplicateCreate({ object, log, backoff }: Context): LogEntry | undefined {
+  const last = log.last((e) => e.kind === "create");
+  if (last?.outcome !== "exists" || last.incarnation !== incarnationOf(object)) return undefined;
+  return isTokenError(last) || backoff.resetAt <= last.at ? last : undefined;
+}
+
+/** Returns whether the duplicate was the idempotency token, rather than the database's name. */
+export function isTokenError(entry: LogEntry | undefined): boolean {
+  return entry?.code === "TokenUsed" || entry?.code === "IdempotencyMismatch";
+}
+
+/** Returns the condition for tagged databases of which none provably belongs to the resource. */
+export function unprovenOwnership(databases: readonly ExternalState[]): ConditionValue {
+  return no(
+    "Duplicate",
+    `Cannot prove that this resource owns any of the databases with its tags: ${
+      quoteAll(databases.map((d) => d.id))
+    }. Set spec.providerId to select one.`,
+  );
+}

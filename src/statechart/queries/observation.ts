@@ -1,0 +1,144 @@
+/**
+ * Interprets the cached read of a resource's database.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { isRefusal } from "../conditions/failure.ts";
+import type { Context } from "../context.ts";
+import { type ExternalState, idOf, isRenamed, type Observation } from "../model/database.ts";
+import { quote } from "../model/drift.ts";
+import { isOriginal, isSuccessor, ownership } from "../model/ownership.ts";
+import { isAdopted, wasAdopted } from "../model/policies.ts";
+import { isEdited, isTerminating } from "../model/resource.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { consistencyWindowMs } from "../view.ts";
+
+/** Returns the cached read, unless the status records a different ID. */
+export function observationOf({ object, cache: { observation } }: Context): Observation | undefined {
+  const id = object.status?.providerId;
+  return observation && (id === undefined || id === idOf(observation)) ? observation : undefined;
+}
+
+/** Returns the database if the cached read found it. */
+export function presentDatabase(ctx: Context): ExternalState | undefined {
+  const observation = observationOf(ctx);
+  return observation?.kind === "present" ? observation.database : undefined;
+}
+
+/** Returns the database in a state that is entered only while it is present. */
+export function databaseOf(ctx: Context): ExternalState {
+  const database = presentDatabase(ctx);
+  if (database === undefined) throw new Error("The current state requires a cached database");
+  return database;
+}
+
+/** Returns the recorded ID, quoted for use in a message. */
+export function quotedId({ object }: Context): string {
+  return quote(object.status?.providerId ?? "");
+}
+
+/**
+ * Returns an owned database whose ID is not in the status yet. It either has the resource's UID tag or is the
+ * untagged result of a create. Observing a database does not make the resource its owner.
+ */
+export function unrecordedDatabase({ object, cache: { observation } }: Context): ExternalState | undefined {
+  if (object.status?.providerId !== undefined || observation?.kind !== "present") return undefined;
+  const { database, onlyObserved = false } = observation;
+  const owner = database.tags[TAG.uid];
+  if (owner === object.metadata.uid) return database;
+  return owner === undefined && !onlyObserved && !isObserveOnly(object) ? database : undefined;
+}
+
+/** Returns whether the status may describe the observed database: the resource owns it or was authorized to observe it. */
+export function mayBeShown({ object, cache: { observation } }: Context): boolean {
+  if (observation?.kind !== "present") return false;
+  if (observation.onlyObserved && isObserveOnly(object)) return true;
+  return observation.database.tags[TAG.uid] === object.metadata.uid &&
+    !isRenamed(object, observation.database);
+}
+
+/**
+ * Returns whether the database may hold data, in which case it is never replaced after a failure. That
+ * applies if it was adopted, had an endpoint, was available or was already reported as `DatabaseFailed`.
+ */
+export function everAvailable(ctx: Context): boolean {
+  const { object } = ctx;
+  const { providerId, endpoint, providerState = "", conditions = [] } = object.status ?? {};
+  const database = presentDatabase(ctx);
+  if (endpoint !== undefined || database?.endpoint !== undefined || database?.mayHoldData) return true;
+  if (database === undefined ? isAdopted(object) : wasAdopted(object, database)) return true;
+  if (providerId === undefined || (database !== undefined && database.id !== providerId)) return false;
+  return /^available$/i.test(providerState) ||
+    conditions.some((c) => c.reason === "DatabaseFailed");
+}
+
+/** Returns whether this or an earlier operator process requested the deletion of the recorded database. */
+export function isDeleteRequested({ object: { status }, resource, log }: Context): boolean {
+  const id = status?.providerId;
+  return id !== undefined &&
+    (log.sent("delete", id) !== undefined ||
+      (resource.inheritedIntent === id && status?.deletingProviderId === id));
+}
+
+/** Returns whether the recorded database must be read, because a poll missed it or the cache was invalidated. */
+export function isReadDue({ object, cache }: Context): boolean {
+  return object.status?.providerId !== undefined &&
+    (cache.invalid || (cache.observation?.kind !== "absent" && cache.unlistedAt > cache.readAt));
+}
+
+/** Returns whether the cached read is too old to act on. The TTL applies only to edits, because polls cover the rest. */
+export function isStale(ctx: Context): boolean {
+  const { object, cache, backoff, view } = ctx;
+  const failure = backoff.failures.observe;
+  if (cache.invalid || cache.unlistedAt > cache.readAt || needsAuthorization(ctx)) return true;
+  if (isTerminating(object)) return false; // Cleanup reads the database before it changes anything.
+  if (isEdited(object) && cache.isExpired(backoff.resetAt, view.cacheTtlMs)) return true;
+  return failure !== undefined && cache.readAt < failure.until && cache.isExpired(view.now, view.cacheTtlMs);
+}
+
+/** Returns whether an ObserveOnly resource was denied its last read, or has only the unauthorized result of a poll. */
+export function needsAuthorization(ctx: Context): boolean {
+  return isObserveOnly(ctx.object) &&
+    (isRefusal(ctx.backoff.failures.observe) ||
+      (ctx.cache.observation?.kind === "present" && !mayBeShown(ctx)));
+}
+
+/** Returns the databases from the last lookup that carry the resource's UID and cluster tags. */
+export function taggedDatabases(ctx: Context): readonly ExternalState[] {
+  return (ctx.cache.lookup?.found ?? []).filter((d) =>
+    ownership(ctx, d) === "ours" && !wasJustDeleted(ctx, d.id)
+  );
+}
+
+/** Returns the tagged databases that prevent a create: all except copies that are being deleted. */
+export function blockingDatabases(ctx: Context): readonly ExternalState[] {
+  return taggedDatabases(ctx).filter((d) => d.state !== "Deleting" || isOriginal(d) !== false);
+}
+
+/** Returns whether the database was deleted so recently that a list may still include it. */
+export function wasJustDeleted({ log, view }: Context, id: string): boolean {
+  return view.now - (log.sent("delete", id)?.at ?? -Infinity) <= consistencyWindowMs(view);
+}
+
+/** Returns the tagged database that took over the recorded identifier, as in a blue/green switchover. */
+export function successorOf(ctx: Context): ExternalState | undefined {
+  const current = presentDatabase(ctx)?.identifier;
+  return taggedDatabases(ctx).find((d) => isSuccessor(ctx.object, d) && d.identifier !== current);
+}
+
+/** Returns whether the recorded identifier may no longer name the recorded database. */
+export function hasIdentifierMoved(ctx: Context): boolean {
+  const { object, cache } = ctx;
+  if (object.status?.identifier === undefined || isObserveOnly(object) || observationOf(ctx) === undefined) {
+    return false;
+  }
+  const database = presentDatabase(ctx);
+  if (database === undefined && isDeleteRequested(ctx)) return false;
+  const owner = database === undefined ? "ours" : ownership(ctx, database);
+  if (owner !== "ours") return owner === "renamed";
+  // A rename can be the first half of a switchover, so look for a successor before deleting.
+  const unchecked = isTerminating(object) && object.status.previousIdentifier !== undefined &&
+    cache.lookedUpAt < cache.readAt;
+  return unchecked || successorOf(ctx) !== undefined;
+}

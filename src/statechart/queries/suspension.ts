@@ -1,0 +1,91 @@
+/**
+ * Determines why a resource cannot be reconciled at the moment.
+ *
+ * @module
+ */
+import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
+import type { Context } from "../context.ts";
+import {
+  classCondition,
+  classlessDeletion,
+  forbiddenDeletion,
+  mayAddFinalizer,
+  notAllowed,
+} from "../model/class.ts";
+import { quote } from "../model/drift.ts";
+import { policiesOf } from "../model/policies.ts";
+import { hasFinalizer, isNew } from "../model/resource.ts";
+import { isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
+import { accountConflict, isOtherAccount } from "./account.ts";
+
+/** Returns the problem that suspends a live resource, if there is one. */
+export function suspensionOf(ctx: Context): ConditionValue | undefined {
+  const { object, view } = ctx;
+  return resourceProblem(ctx) ?? providerProblem(ctx) ??
+    (isObserveOnly(object) && view.class?.closed ? classLimit(ctx) : undefined);
+}
+
+/** Returns the problem that suspends the cleanup of a terminating resource, if there is one. */
+export function deletionSuspensionOf(ctx: Context): ConditionValue | undefined {
+  const { object, view } = ctx;
+  const forbidden = object.status?.providerId === undefined ? undefined : forbiddenDeletion(object);
+  if (forbidden !== undefined) return no("NotAllowed", `Deletion is blocked. ${forbidden}`);
+  if (specOf(object).paused) return no("Paused", "Deletion is paused. Set spec.paused to false to resume.");
+  return unknownPolicy(ctx) ?? classlessDeletion(object, view) ?? providerProblem(ctx);
+}
+
+/** Returns whether the finalizer must be added. A stripped finalizer is restored even on a suspended resource. */
+export function needsFinalizer(ctx: Context): boolean {
+  const { object, view } = ctx;
+  if (hasFinalizer(object) || isObserveOnly(object)) return false;
+  return isNew(object) ? resourceProblem(ctx) === undefined : mayAddFinalizer(object, view);
+}
+
+/** Returns the condition for a spec that the class forbids, if it does. */
+export function classLimit({ object, view }: Context): ConditionValue | undefined {
+  const problem = notAllowed(object, view);
+  return problem === undefined ? undefined : no("NotAllowed", problem);
+}
+
+function resourceProblem(ctx: Context): ConditionValue | undefined {
+  const { object, view } = ctx;
+  const invalid = specProblem(object);
+  if (invalid !== undefined) {
+    return no("InvalidSpec", `${invalid.replace(/\.$/, "")}. Edit the resource to fix the spec.`);
+  }
+  if (specOf(object).paused) {
+    return no("Paused", "Reconciliation is paused. Set spec.paused to false to resume.");
+  }
+  return classCondition(object, view) ??
+    (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) : undefined);
+}
+
+function providerProblem({ log, view }: Context): ConditionValue | undefined {
+  if (view.provider !== undefined) {
+    return isOtherAccount(view, log.account) ? accountConflict(view, log.account) : undefined;
+  }
+  if (view.providerError === undefined) {
+    return transient(unknown("ProviderUnavailable", "Waiting for the provider."));
+  }
+  return providerError(view.providerErrorClass, "Waiting for the provider", view.providerError);
+}
+
+/** A newer CRD can allow policies that this operator version cannot carry out. */
+function unknownPolicy({ object }: Context): ConditionValue | undefined {
+  const { deletion } = policiesOf(object);
+  if (!isManagementKnown(object)) {
+    return no(
+      "InvalidSpec",
+      `Deletion is blocked because spec.managementPolicy ${
+        quote(String(specOf(object).managementPolicy))
+      } is not supported. Set it to Full or ObserveOnly.`,
+    );
+  }
+  if (deletion === "Delete" || deletion === "Retain" || deletion === "Snapshot") return undefined;
+  return no(
+    "InvalidSpec",
+    `Deletion is blocked because spec.deletionPolicy ${
+      quote(String(deletion))
+    } is not supported. Set it to Delete, Retain or Snapshot.`,
+  );
+}

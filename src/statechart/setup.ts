@@ -1,0 +1,132 @@
+/**
+ * The machine's actions and guards, and the three kinds of nested state: waiting, operation and choice.
+ *
+ * @module
+ */
+import { assign, raise, setup } from "xstate";
+import * as creation from "./guards/creation.ts";
+import * as deletion from "./guards/deletion.ts";
+import * as drift from "./guards/drift.ts";
+import type { ConditionValue } from "./conditions/condition.ts";
+import type { Context, Host } from "./context.ts";
+import { classifyDatabase, classifyResource, type DatabaseEvent } from "./events.ts";
+import { operationActor } from "./operation_actor.ts";
+import { isAbsenceConfirmed } from "./queries/absence.ts";
+import { isReadDue } from "./queries/observation.ts";
+import { secretMachine } from "./secret_machine.ts";
+import { type Operation, READS } from "./vocabulary.ts";
+
+const predicates = { ...creation, ...drift, ...deletion, isAbsenceConfirmed, isReadDue };
+
+/** The name of a guard. */
+export type Guard = keyof typeof predicates;
+
+/** What a nested state reports and waits for. The runner reads it from the state's `meta`. */
+export interface StateMeta {
+  /** Returns the `Synced` condition. */
+  readonly synced: (ctx: Context) => ConditionValue;
+  /** Returns the `Ready` condition. By default, it equals `Synced`. */
+  readonly ready?: (ctx: Context, synced: ConditionValue) => ConditionValue;
+  /** Returns when to resync even if nothing changes. Times in the past are ignored. */
+  readonly wakeAt?: (ctx: Context) => number;
+  /** Returns whether the state waits for a consistency window. The poller lists once for many such resources. */
+  readonly awaitsConsistency?: (ctx: Context) => boolean;
+  readonly operation?: Operation;
+  /** Returns when to run the operation. By default, it runs at once. */
+  readonly dueAt?: (ctx: Context) => number;
+}
+
+/** The types, actors, actions and guards that the states share. */
+export const chart = setup({
+  types: { context: {} as Context, input: {} as Host, events: {} as DatabaseEvent },
+  actors: { operation: operationActor, connectionSecret: secretMachine },
+  actions: {
+    readStores: assign(({ context }) => context.host.context()),
+    classify: raise(({ context }) => ({ type: classifyResource(context) ?? classifyDatabase(context) })),
+    classifyDatabase: raise(({ context }) => ({ type: classifyDatabase(context) })),
+  },
+  guards: {
+    ...Object.fromEntries(
+      Object.entries(predicates).map((
+        [name, test],
+      ) => [name, ({ context }: { context: Context }) => test(context)]),
+    ) as Record<Guard, (args: { context: Context }) => boolean>,
+    isNotDue: ({ context }, { dueAt }: Pick<StateMeta, "dueAt">) =>
+      dueAt !== undefined && context.view.now < dueAt(context),
+    isBackingOff: ({ context: { backoff, view } }, { operation }: { operation: Operation }) =>
+      view.now < backoff.retryAt(operation, view),
+  },
+});
+
+/** The definition of a state. */
+export type StateConfig = Parameters<typeof chart.createStateConfig>[0];
+
+/** The actions that reread the stores and raise the event that describes them. */
+export const RESYNC = ["readStores", "classify"] as const;
+
+/** A transition that explicitly ignores an event. */
+export const IGNORE = {};
+
+type Options = StateMeta & Pick<StateConfig, "on"> & { readonly description: string };
+
+/** A state that makes no requests. */
+export function waiting({ description, on = {}, ...meta }: Options): StateConfig {
+  return { description, meta, on, tags: "waiting" };
+}
+
+/**
+ * A state that runs an operation when it is due and not backing off. On success the machine moves to the state `next`,
+ * which must be another operation state. Either way it then resyncs, so a retry passes through the same guards again.
+ *
+ * A running mutation ignores all events. None is lost, because the resync derives them from the stores.
+ */
+export function operation(
+  name: Operation,
+  { description, on = {}, next, ...meta }: Options & { readonly next?: string },
+): StateConfig {
+  const read = READS.has(name);
+  // A due lookup resyncs instead, because the end of a consistency window can make it unnecessary.
+  const polls = read && name !== "lookup";
+  return {
+    description,
+    on,
+    meta: { ...meta, operation: name },
+    initial: "starting",
+    states: {
+      starting: {
+        always: [
+          { guard: { type: "isNotDue", params: meta }, target: "waiting" },
+          { guard: { type: "isBackingOff", params: { operation: name } }, target: "backoff" },
+          { target: "running" },
+        ],
+      },
+      waiting: { tags: "waiting", on: polls ? { "read.due": "running" } : {} },
+      backoff: { tags: ["waiting", "backoff"] },
+      running: {
+        tags: read ? "reading" : "mutating",
+        invoke: {
+          src: "operation",
+          input: ({ context }) => ({ host: context.host, name }),
+          onDone: { target: next === undefined ? "waiting" : `${next}.waiting`, actions: RESYNC },
+          onError: { target: "backoff", actions: RESYNC },
+        },
+        on: { ...(read && { "resource.specChanged": { target: "waiting", actions: RESYNC } }), "*": IGNORE },
+      },
+    },
+  };
+}
+
+/** A choice pseudostate: takes the first transition whose guard passes. */
+export function choice(
+  description: string,
+  always: readonly { guard?: Guard; target: string }[],
+): StateConfig {
+  return { description, tags: "choice", always };
+}
+
+/** The initial state of a top-level state. It raises the event that selects a nested state. */
+export function classifying(
+  description = "Raises one event, on entry and on every resync. Resource events take priority.",
+): StateConfig {
+  return { description, tags: "choice", entry: "classify" };
+}

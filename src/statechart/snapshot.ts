@@ -1,0 +1,48 @@
+/**
+ * Reads the current state, its conditions and its next deadline from a snapshot of the machine.
+ *
+ * @module
+ */
+import type { SnapshotFrom } from "xstate";
+import type { Conditions } from "./conditions/condition.ts";
+import { failureCondition, isRefusal } from "./conditions/failure.ts";
+import type { DatabaseMachine } from "./machine.ts";
+import type { StateMeta } from "./setup.ts";
+import type { TopState } from "./vocabulary.ts";
+
+/** A snapshot of the machine. */
+export type DatabaseSnapshot = SnapshotFrom<DatabaseMachine>;
+
+/** Returns the top-level state. */
+export function topStateOf({ value }: DatabaseSnapshot): TopState {
+  return (typeof value === "string" ? value : Object.keys(value)[0]) as TopState;
+}
+
+/** Returns the `meta` of the current nested state. */
+export function metaOf(snapshot: DatabaseSnapshot): StateMeta {
+  const [meta] = Object.values(snapshot.getMeta());
+  if (meta === undefined) throw new Error(`No transition leads out of ${JSON.stringify(snapshot.value)}`);
+  return meta as StateMeta;
+}
+
+/** Returns the conditions of the current state. Call it when the state is entered, before the stores change again. */
+export function conditionsOf(snapshot: DatabaseSnapshot, meta: StateMeta): Conditions {
+  const ctx = snapshot.context;
+  const failure = meta.operation && snapshot.hasTag("backoff")
+    ? ctx.backoff.failures[meta.operation]
+    : undefined;
+  const synced = failure === undefined ? meta.synced(ctx) : failureCondition(failure);
+  const denied = failure?.operation === "observe" && isRefusal(failure);
+  return { ready: denied ? synced : meta.ready?.(ctx, synced) ?? synced, synced };
+}
+
+/** Returns the deadlines of a waiting state, in monotonic milliseconds. Infinity means that there is none. */
+export function deadlinesOf(
+  { context: ctx }: DatabaseSnapshot,
+  { operation, dueAt, wakeAt }: StateMeta,
+): { operationAt: number; resyncAt: number } {
+  const future = (at = Infinity) => at > ctx.view.now ? at : Infinity;
+  const operationAt = operation &&
+    Math.max(dueAt?.(ctx) ?? -Infinity, ctx.backoff.retryAt(operation, ctx.view));
+  return { operationAt: future(operationAt), resyncAt: future(wakeAt?.(ctx)) };
+}

@@ -1,0 +1,65 @@
+/**
+ * Available: the database matches the spec.
+ *
+ * @module
+ */
+import { storedCondition } from "../conditions/condition.ts";
+import { inSyncCondition, pollFailure, readiness, UNREAD } from "../conditions/readiness.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { nextPollAt } from "../queries/deadlines.ts";
+import { classLimit } from "../queries/suspension.ts";
+import { classifying, operation, type StateConfig } from "../setup.ts";
+import { IDLE, refreshing, stillServing, suspended, syncingSecret } from "./shared.ts";
+
+/** The Available state. */
+export const Available: StateConfig = {
+  id: "Available",
+  description: "The database matches the spec. The account-wide poll detects changes.",
+  initial: "checking",
+  on: {
+    "resource.deleting": "Deleting",
+    "resource.needsFinalizer": "Drifted",
+    "resource.suspended": ".suspended",
+    "resource.repointed": "Drifted",
+    "database.inSync": [{ guard: "isUnreachable", target: ".unreachable" }, { target: ".inSync" }],
+    "database.modifying": [{ guard: "isMaintenance", target: ".maintenance" }, { target: "Drifted" }],
+    "database.*": "Drifted",
+    "cache.empty": [{ guard: "canAwaitPoll", target: ".awaitingPoll" }, { target: ".refreshing" }],
+    "cache.stale": ".refreshing",
+    "secret.outdated": ".syncingSecret",
+  },
+  states: {
+    checking: classifying(),
+    inSync: operation("observe", {
+      ...IDLE,
+      description: "Has nothing to do. The actor can hibernate.",
+      synced: inSyncCondition,
+      ready: stillServing,
+    }),
+    awaitingPoll: operation("observe", {
+      ...IDLE,
+      description: "Keeps the stored status after a restart, until the first poll arrives.",
+      synced: (ctx) => {
+        const stored = storedCondition(ctx.object, "Synced")!;
+        return pollFailure(ctx) ??
+          (stored.status === "True" && !isObserveOnly(ctx.object) ? classLimit(ctx) : undefined) ?? stored;
+      },
+      ready: (ctx) => readiness(ctx, storedCondition(ctx.object, "Ready") ?? UNREAD),
+    }),
+    maintenance: operation("observe", {
+      description: "Polls while the provider works on the database, for example during a backup.",
+      dueAt: nextPollAt,
+      synced: inSyncCondition,
+      ready: stillServing,
+    }),
+    unreachable: operation("observe", {
+      ...IDLE,
+      description: "Keeps the last known endpoint while the provider does not respond.",
+      synced: inSyncCondition,
+      ready: stillServing,
+    }),
+    refreshing,
+    syncingSecret,
+    suspended,
+  },
+};

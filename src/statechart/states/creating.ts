@@ -1,0 +1,147 @@
+/**
+ * Creating: the database is being requested or provisioned.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
+import { NO_ENDPOINT, SECRET_NAME_TOO_LONG } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import type { ExternalState } from "../model/database.ts";
+import { quote } from "../model/drift.ts";
+import { secretName } from "../model/spec.ts";
+import { discoveredDatabase } from "../queries/discovery.ts";
+import { databaseOf, quotedId } from "../queries/observation.ts";
+import { choice, classifying, operation, type StateConfig } from "../setup.ts";
+import {
+  awaitingDeletion,
+  confirmingAbsence,
+  IDLE,
+  nextStatePollAt,
+  refreshing,
+  suspended,
+  syncingSecret,
+  unrecognizedState,
+} from "./shared.ts";
+
+const failed: StateConfig = {
+  description: "The database failed before it held any data, so it is deleted and replaced.",
+  initial: "checking",
+  states: {
+    checking: choice("Determines how far the replacement has progressed.", [
+      { guard: "isAbsenceConfirmed", target: "clearingId" },
+      { guard: "isNotFound", target: "confirmingAbsence" },
+      { guard: "isBeingDeleted", target: "awaitingDeletion" },
+      { guard: "hasExhaustedAttempts", target: "exhausted" },
+      { guard: "isIntentRecorded", target: "deleting" },
+      { target: "recordingIntent" },
+    ]),
+    recordingIntent: operation("recordIntent", {
+      description: "Records in the status that a delete follows.",
+      synced: replacing,
+      next: "#Creating.failed.deleting",
+    }),
+    deleting: operation("discard", {
+      description: "Sends the delete request.",
+      synced: replacing,
+      next: "#Creating.failed.awaitingDeletion",
+    }),
+    awaitingDeletion: awaitingDeletion(replacing),
+    confirmingAbsence: confirmingAbsence(replacing),
+    clearingId: operation("clearId", {
+      description: "Clears the recorded ID, so that Pending starts again.",
+      synced: replacing,
+    }),
+    exhausted: operation("observe", {
+      ...IDLE,
+      description: "Stops after three failures in a row, until a user retries.",
+      synced: (ctx) =>
+        failure(
+          ctx,
+          `Find the cause at the provider, then edit the spec or set the ${ANNOTATION.reconcile} annotation to retry.`,
+        ),
+    }),
+  },
+};
+
+/** The Creating state. */
+export const Creating: StateConfig = {
+  id: "Creating",
+  description: "Requests the database, records its ID and waits until it is usable.",
+  initial: "checking",
+  on: {
+    "resource.deleting": "Deleting",
+    "resource.needsFinalizer": "Pending",
+    "resource.suspended": [{ guard: "holdsUnrecordedId", target: ".recordingId" }, {
+      guard: "hasNoId",
+      target: "Pending",
+    }, { target: ".suspended" }],
+    "resource.repointed": "Drifted",
+    "database.unrecorded": [
+      { guard: "foundOwned", target: ".recordingId" },
+      { guard: "needsSecretFirst", target: ".storingPassword" },
+      { guard: "mayCreate", target: ".requesting" },
+      { target: "Pending" },
+    ],
+    "database.provisioning": ".provisioning",
+    "database.provisioningFailed": ".failed",
+    "database.inSync": "Available",
+    "database.*": "Drifted",
+    "cache.*": ".refreshing",
+    "secret.outdated": ".syncingSecret",
+  },
+  states: {
+    checking: classifying(),
+    storingPassword: operation("writeSecret", {
+      description: "Stores the initial password in the connection Secret, so that a crash cannot lose it.",
+      dueAt: ({ object }) => secretName(object) === undefined ? Infinity : -Infinity,
+      synced: ({ object }) =>
+        secretName(object) === undefined
+          ? SECRET_NAME_TOO_LONG
+          : unknown("Creating", "Storing the password."),
+      next: "#Creating.requesting",
+    }),
+    requesting: operation("create", {
+      description:
+        "Sends the create request. If the response is lost, mayCreate fails and Pending looks for the database.",
+      synced: () => unknown("Creating", "Waiting for the provider to respond to the create request."),
+      ready: (_, synced) => synced.reason === "Creating" ? no(synced.reason, synced.message) : synced,
+      next: "#Creating.recordingId",
+    }),
+    recordingId: operation("recordId", {
+      description: "Records the database's ID in the status.",
+      // The same condition as in provisioning, which saves that state a write.
+      synced: (ctx) => beingProvisioned(discoveredDatabase(ctx)!),
+      next: "#Creating.provisioning",
+    }),
+    provisioning: operation("observe", {
+      description: "Polls until the database is available and has an endpoint.",
+      dueAt: nextStatePollAt,
+      synced: (ctx) => {
+        const database = databaseOf(ctx);
+        if (database.state === "Provisioning") return beingProvisioned(database);
+        return database.unknownState ? unrecognizedState(ctx) : NO_ENDPOINT;
+      },
+    }),
+    failed,
+    refreshing,
+    syncingSecret,
+    suspended,
+  },
+};
+
+function beingProvisioned({ id }: ExternalState): ConditionValue {
+  return no("Creating", `Database ${quote(id)} is being provisioned.`);
+}
+
+function replacing(ctx: Context): ConditionValue {
+  return failure(ctx, "The operator is replacing it.");
+}
+
+function failure(ctx: Context, advice: string): ConditionValue {
+  const count = (ctx.object.status?.provisioningFailures ?? 0) + 1;
+  return no(
+    "ProvisioningFailed",
+    `Provisioning of database ${quotedId(ctx)} failed (${count} in a row). ${advice}`,
+  );
+}

@@ -1,0 +1,227 @@
+/**
+ * Deleting: the resource is terminating. The only way out is Finalized.
+ *
+ * @module
+ */
+import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { type ConditionValue, no, providerError } from "../conditions/condition.ts";
+import { polledReadiness } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import { isAdoptionUnfinished } from "../guards/deletion.ts";
+import type { ExternalState } from "../model/database.ts";
+import { quote } from "../model/drift.ts";
+import { candidates } from "../model/ownership.ts";
+import { specOf } from "../model/spec.ts";
+import { accountDoubt, doubtOf } from "../queries/absence.ts";
+import { accountConflict, expectedAccount, isOtherAccount } from "../queries/account.ts";
+import { clamp, consistentAt, nextPollAt, POLL_CAP_MS, repointingSettlesAt } from "../queries/deadlines.ts";
+import { unprovenOwnership } from "../queries/discovery.ts";
+import {
+  databaseOf,
+  isDeleteRequested,
+  isReadDue,
+  quotedId,
+  taggedDatabases,
+} from "../queries/observation.ts";
+import { deletionSuspensionOf } from "../queries/suspension.ts";
+import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
+import { ACCOUNT_WAIT_MS } from "../view.ts";
+import { awaitingDeletion, confirmingAbsence, held, renamed } from "./shared.ts";
+
+const resolve = [
+  { guard: "nothingToCleanUp", target: ".removingFinalizer" },
+  { guard: "holdsUnrecordedId", target: ".recordingId" },
+  { guard: "isCleanupSuspended", target: ".suspended" },
+  { actions: "classifyDatabase" },
+] as const;
+
+const retain = { guard: "shouldRetain", target: ".retaining" } as const;
+const retained = { guard: "isDatabaseRetained", target: ".removingFinalizer" } as const;
+
+/** The Deleting state. */
+export const Deleting: StateConfig = {
+  id: "Deleting",
+  description:
+    "Deletes the database and confirms that it is gone, or retains it. Then removes the finalizer.",
+  initial: "resolving",
+  on: {
+    "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, ...resolve],
+    "database.*": [retain, retained, { target: ".present" }],
+    "database.notFound": [retain, { target: ".absent" }],
+    "database.unrecorded": [{ guard: "foundOwned", target: ".recordingId" }, {
+      guard: "foundCandidates",
+      target: ".discovering",
+    }, { target: ".absent" }],
+    "database.notOwned": [{ guard: "isAdoptionUnfinished", target: ".notOwned" }, retain, retained, {
+      target: ".notOwned",
+    }],
+    "database.renamed": ".renamed",
+    "cache.empty": [retain, { guard: "isBeingDeleted", target: ".awaitingDeletion" }, {
+      target: ".refreshing",
+    }],
+    "cache.stale": ".refreshing",
+    "resource.removed": [{ guard: "isCleanupOver", target: "Finalized" }, ...resolve],
+    // Only a cluster restore can undo a deletion, and that restarts the actor.
+    "resource.needsFinalizer": IGNORE,
+    "resource.suspended": IGNORE,
+    "resource.repointed": IGNORE,
+    "secret.outdated": IGNORE,
+  },
+  states: {
+    resolving: classifying(),
+    present: choice("The database exists, and the policy is Delete or Snapshot.", [
+      { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
+      { guard: "isBeingDeleted", target: "awaitingDeletion" },
+      { guard: "isProtected", target: "blocked" },
+      { guard: "mayDelete", target: "requesting" },
+      { target: "recordingIntent" },
+    ]),
+    awaitingStableState: operation("confirm", {
+      description: "Polls until provisioning or an update finishes, so that the database can be deleted.",
+      dueAt: nextPollAt,
+      synced: busy,
+    }),
+    blocked: waiting({ description: "Waits for a spec that allows the delete.", synced: protection }),
+    recordingIntent: operation("recordIntent", {
+      description: "Records in the status that a delete follows, and the name of any final snapshot.",
+      synced: deleting,
+      next: "#Deleting.requesting",
+    }),
+    requesting: operation("delete", {
+      description: "Sends the delete request.",
+      synced: deleting,
+      next: "#Deleting.awaitingDeletion",
+    }),
+    awaitingDeletion: awaitingDeletion((ctx) =>
+      isDeleteRequested(ctx) ? deleting() : no(
+        "Deleting",
+        `Database ${quotedId(ctx)} is already being deleted at the provider. ` +
+          "Waiting for that to finish.",
+      )
+    ),
+    absent: choice("No database was found.", [
+      { guard: "isAbsenceConfirmed", target: "removingFinalizer" },
+      { guard: "isMassAbsence", target: "held" },
+      { target: "confirmingAbsence" },
+    ]),
+    confirmingAbsence: confirmingAbsence(doubtCondition),
+    held,
+    retaining: operation("retain", {
+      description: "Tags the database as retained, so that it can be adopted later.",
+      synced: () => no("Deleting", "Keeping the database and tagging it as retained."),
+    }),
+    removingFinalizer: operation("removeFinalizer", {
+      description: "Cleans up the connection Secret and removes the finalizer.",
+      synced: deleting,
+    }),
+    recordingId: operation("recordId", {
+      description: "Records the ID first, because only a recorded database is deleted or retained.",
+      synced: deleting,
+    }),
+    discovering: operation("lookup", {
+      description: "Looks up the UID tag until the candidates are gone or one is provably owned.",
+      dueAt: nextDiscoveryAt,
+      wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
+      synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(),
+    }),
+    notOwned: operation("confirm", {
+      description: "Waits until the database has the resource's tags again, is gone or is abandoned.",
+      dueAt: nextOwnerCheckAt,
+      synced: (ctx) =>
+        isAdoptionUnfinished(ctx) ? deleting() : no(
+          "Conflict",
+          `Cannot delete database ${quotedId(ctx)} because it does not have this resource's tags. ` +
+            `Restore its ${TAG.uid} tag, or annotate the resource with ` +
+            `${ANNOTATION.abandon}=${ctx.object.metadata.uid} to remove it and keep the database.`,
+        ),
+    }),
+    renamed,
+    refreshing: operation("confirm", {
+      description: "Reads the database because the cache is empty or stale.",
+      synced: deleting,
+    }),
+    suspended: operation("confirm", {
+      description:
+        "Changes nothing while the resource is paused, or its policy, class or account is unusable.",
+      dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? -Infinity : Infinity,
+      wakeAt: repointingSettlesAt,
+      synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(),
+      ready: (ctx, synced) => synced.reason === "Paused" ? polledReadiness(ctx, synced) : synced,
+    }),
+  },
+};
+
+function deleting(): ConditionValue {
+  return no("Deleting", "Deleting the database.");
+}
+
+function candidatesOf(ctx: Context): readonly ExternalState[] {
+  return candidates(ctx.object, taggedDatabases(ctx));
+}
+
+function isAmbiguous(ctx: Context): boolean {
+  return candidatesOf(ctx).length > 1 && candidatesOf(ctx).some((d) => d.state !== "Deleting");
+}
+
+function nextDiscoveryAt(ctx: Context): number {
+  const { cache: { lookedUpAt }, log, view } = ctx;
+  if (isAmbiguous(ctx)) return lookedUpAt + view.pollMs;
+  if (candidatesOf(ctx)[0]?.state === "Deleting") return nextPollAt(ctx, lookedUpAt);
+  return accountDoubt(view, log.account, lookedUpAt)?.recheckAt ?? -Infinity;
+}
+
+/** Polls omit a database without the operator's tags, so it is read by ID, ever less often. */
+function nextOwnerCheckAt(ctx: Context): number {
+  const { cache: { readAt, phaseSince }, backoff } = ctx;
+  if (isAdoptionUnfinished(ctx)) return Math.min(readAt + POLL_CAP_MS, consistentAt(ctx));
+  return readAt + clamp(readAt - Math.max(phaseSince, backoff.resetAt), POLL_CAP_MS, 300_000);
+}
+
+function busy(ctx: Context): ConditionValue {
+  const { state, unknownState, providerState } = databaseOf(ctx);
+  const problem = unknownState
+    ? `is in the unrecognized state ${quote(providerState)}. Waiting up to five minutes before deleting it.`
+    : `cannot be deleted during ${state === "Provisioning" ? "provisioning" : "an update"}. ` +
+      "Waiting for it to finish.";
+  return no("Deleting", `Database ${quotedId(ctx)} ${problem}`);
+}
+
+function protection(ctx: Context): ConditionValue {
+  const problem = `Cannot delete database ${quotedId(ctx)} because`;
+  return specOf(ctx.object).deletionProtection === true
+    ? no(
+      "DeletionProtected",
+      `${problem} spec.deletionProtection is true. Set it to false, or set spec.deletionPolicy to Retain.`,
+    )
+    : no(
+      "SnapshotUnsupported",
+      `${problem} the provider does not support final snapshots. Set spec.deletionPolicy to Delete or Retain.`,
+    );
+}
+
+function doubtCondition(ctx: Context): ConditionValue {
+  const { view } = ctx;
+  switch (doubtOf(ctx)?.kind) {
+    case "consistencyWindow":
+      return no(
+        "Deleting",
+        "The database was not found. Waiting until no earlier request can still take effect.",
+      );
+    case "gracePeriod":
+    case "poll":
+      return no(
+        "Deleting",
+        `Database ${quotedId(ctx)} is missing, but the operator did not delete it. ` +
+          "Waiting for the grace period in case it returns.",
+      );
+    case "account": {
+      if (isOtherAccount(view, expectedAccount(ctx))) return accountConflict(view, expectedAccount(ctx));
+      const error = view.providerError ??
+        (view.provider?.account === undefined ? "the response has no account ID" : undefined);
+      if (error !== undefined) {
+        return providerError(undefined, "Deletion is waiting for the provider to confirm the account", error);
+      }
+    }
+  }
+  return deleting();
+}

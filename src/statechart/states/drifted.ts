@@ -1,0 +1,302 @@
+/**
+ * Drifted: the database differs from the spec, is unhealthy or is missing.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { type ConditionValue, no } from "../conditions/condition.ts";
+import { failureCondition } from "../conditions/failure.ts";
+import { polledReadiness } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import { describeChange, type Drift, driftOf, isEmpty, quote, quoteAll } from "../model/drift.ts";
+import { asksToAdopt, mayReclaim, ownership, repointTarget } from "../model/ownership.ts";
+import { policiesOf } from "../model/policies.ts";
+import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
+import { isObserveOnly, specOf } from "../model/spec.ts";
+import { permitted } from "../model/update_attempts.ts";
+import { doubtOf } from "../queries/absence.ts";
+import {
+  clamp,
+  nextIdleReadAt,
+  nextPollAt,
+  POLL_CAP_MS,
+  repointingSettlesAt,
+  unreadAt,
+} from "../queries/deadlines.ts";
+import { blockingDatabases, databaseOf, quotedId } from "../queries/observation.ts";
+import { classLimit } from "../queries/suspension.ts";
+import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
+import {
+  confirmingAbsence,
+  held,
+  IDLE,
+  nextStatePollAt,
+  otherCluster,
+  refreshing,
+  renamed,
+  stillServing,
+  suspended,
+  syncingSecret,
+  unrecognizedState,
+} from "./shared.ts";
+
+const spec: StateConfig = {
+  description: "The version, size or deletion protection differs from the spec.",
+  initial: "detected",
+  states: {
+    detected: choice("Applies the drift policy.", [
+      { guard: "reportsDrift", target: "reported" },
+      { guard: "isUpdateOutcomeUnknown", target: "awaitingOutcome" },
+      { guard: "mayUpdate", target: "updating" },
+      { target: "unrepairable" },
+    ]),
+    updating: operation("modify", {
+      description:
+        "Sends the update. A refused update is reported and retried with backoff, and the database stays Ready.",
+      synced: updating,
+      ready: stillServing,
+      next: "#Drifted.spec.awaitingUpdate",
+    }),
+    awaitingUpdate: operation("observe", {
+      description: "Polls until the provider has applied the update.",
+      dueAt: nextPollAt,
+      synced: () => no("Updating", "The provider is updating the database."),
+      ready: stillServing,
+    }),
+    awaitingOutcome: operation("observe", {
+      description: "Polls until an update whose response was lost appears or can no longer take effect.",
+      dueAt: ({ cache, log }) =>
+        cache.readAt + clamp((cache.readAt - log.unknownUpdateAt) / 3, 500, POLL_CAP_MS),
+      synced: (ctx) =>
+        ctx.backoff.failures.modify ? failureCondition(ctx.backoff.failures.modify) : updating(ctx),
+      ready: stillServing,
+    }),
+    reported: operation("observe", {
+      ...IDLE,
+      description: "Reports the drift and changes nothing.",
+      synced: driftReported,
+      ready: stillServing,
+    }),
+    unrepairable: operation("observe", {
+      ...IDLE,
+      description: "Reports a downgrade, another engine, a class limit or an update that never takes effect.",
+      wakeAt: (ctx) =>
+        Math.min(
+          unreadAt(ctx),
+          ctx.view.now + (permitted(ctx, currentDrift(ctx).change).againMs ?? Infinity),
+        ),
+      synced: unrepairable,
+      ready: stillServing,
+    }),
+  },
+};
+
+const missing: StateConfig = {
+  description: "The provider does not return the recorded database.",
+  initial: "detected",
+  states: {
+    detected: choice("First confirms the absence, then applies the onMissing policy.", [
+      { guard: "hasCopies", target: "copyFound" },
+      { guard: "reportsLoss", target: "reported" },
+      { guard: "isMassAbsence", target: "held" },
+      { guard: "mayRecreate", target: "clearingId" },
+      { target: "confirming" },
+    ]),
+    confirming: confirmingAbsence(notFound),
+    held,
+    copyFound: operation("confirm", {
+      description: "Reports a copy with the resource's tags, and creates nothing.",
+      dueAt: (ctx) =>
+        Math.min(
+          ctx.cache.readAt + ctx.view.pollMs,
+          doubtOf(ctx)?.kind === "account" ? Infinity : doubtOf(ctx)?.recheckAt ?? Infinity,
+        ),
+      synced: copyFound,
+    }),
+    reported: operation("observe", {
+      description:
+        "Reports the loss and creates nothing, because onMissing is Report or the database is only observed.",
+      dueAt: (ctx) => isObserveOnly(ctx.object) ? nextIdleReadAt(ctx) : Infinity,
+      synced: notFound,
+    }),
+    clearingId: operation("clearId", {
+      description:
+        "With the absence confirmed and onMissing set to Recreate, warns and clears the recorded ID, so that Pending creates an empty replacement.",
+      synced: notFound,
+    }),
+  },
+};
+
+const notOwned: StateConfig = {
+  description: "The recorded database lacks the resource's tags.",
+  initial: "detected",
+  states: {
+    detected: choice("Checks whether the spec asks for an adoption.", [{
+      guard: "mayRetag",
+      target: "retagging",
+    }, { target: "reported" }]),
+    retagging: operation("adopt", {
+      description: "Authorizes the adoption and restores the tags.",
+      synced: conflict,
+    }),
+    reported: waiting({ description: "Reports the conflict and changes nothing.", synced: conflict }),
+  },
+};
+
+/** The Drifted state. */
+export const Drifted: StateConfig = {
+  id: "Drifted",
+  description: "Repairs or reports a database that differs from the spec, is unhealthy or is missing.",
+  initial: "checking",
+  on: {
+    "resource.deleting": "Deleting",
+    "resource.needsFinalizer": "Pending",
+    "resource.suspended": [{ guard: "hasNoId", target: "Pending" }, { target: ".suspended" }],
+    "resource.repointed": [{ guard: "isSwitchingOver", target: ".renamed" }, {
+      guard: "isReadDue",
+      target: ".refreshing",
+    }, { target: ".repointing" }],
+    "database.unrecorded": "Pending",
+    "database.provisioning": "Creating",
+    "database.provisioningFailed": "Creating",
+    "database.inSync": "Available",
+    "database.drifted": ".spec",
+    "database.modifying": ".spec.awaitingUpdate",
+    "database.notFound": ".missing",
+    "database.notOwned": ".notOwned",
+    "database.renamed": ".renamed",
+    "database.failed": ".unhealthy",
+    "database.deleting": ".unhealthy",
+    "database.unknownState": ".unhealthy",
+    "cache.*": ".refreshing",
+    "secret.outdated": [{ guard: "isRepointing" }, { target: ".syncingSecret" }],
+  },
+  states: {
+    checking: classifying(),
+    spec,
+    missing,
+    notOwned,
+    renamed,
+    unhealthy: operation("observe", {
+      description:
+        "Reports a database that is failed, stopped or being deleted. It may hold data, so it is not replaced.",
+      dueAt: (ctx) => databaseOf(ctx).state === "Failed" ? nextIdleReadAt(ctx) : nextStatePollAt(ctx),
+      synced: unhealthy,
+    }),
+    repointing: operation("repoint", {
+      description: "Retains the current database and adopts the one that spec.providerId names.",
+      dueAt: (ctx) =>
+        classLimit(ctx)
+          ? Infinity
+          : ctx.object.status?.repointingTo === repointTarget(ctx.object)
+          ? -Infinity
+          : repointingSettlesAt(ctx),
+      synced: (ctx) =>
+        classLimit(ctx) ??
+          no("Pending", "Repointing the resource to the database that spec.providerId names."),
+      ready: polledReadiness,
+    }),
+    refreshing,
+    syncingSecret,
+    suspended,
+  },
+};
+
+function currentDrift(ctx: Context): Drift {
+  return driftOf(ctx.object.spec, databaseOf(ctx));
+}
+
+function differences(ctx: Context): string {
+  const { change, irreparable } = currentDrift(ctx);
+  return [describeChange(change, databaseOf(ctx)), ...irreparable].filter((text) => text !== "").join("; ");
+}
+
+function updating(ctx: Context): ConditionValue {
+  return no("Updating", `Updating ${describeChange(currentDrift(ctx).change, databaseOf(ctx))}.`);
+}
+
+function driftReported(ctx: Context): ConditionValue {
+  const fix = isObserveOnly(ctx.object)
+    ? "change spec.managementPolicy from ObserveOnly to Full"
+    : "set spec.driftPolicy to Repair";
+  return no(
+    "DriftReported",
+    `The database differs from the spec: ${differences(ctx)}. Edit the spec, or ${fix} to apply it.`,
+  );
+}
+
+function unrepairable(ctx: Context): ConditionValue {
+  const { change, engine } = currentDrift(ctx);
+  if (isEmpty(change)) {
+    return no(
+      engine ? "ImmutableFieldChanged" : "DriftNotRepairable",
+      `The database differs from the spec: ${differences(ctx)}. Edit the spec to match the database.`,
+    );
+  }
+  return classLimit(ctx) ??
+    no(
+      "DriftNotRepairable",
+      `The provider accepted this update three times but did not apply it: ${differences(ctx)}. ` +
+        `The operator retries after 4 hours. To retry now, edit the spec or set the ${ANNOTATION.reconcile} annotation.`,
+    );
+}
+
+function notFound(ctx: Context): ConditionValue {
+  return no("ExternalMissing", `Database ${quotedId(ctx)} was not found at the provider. ${lossAdvice(ctx)}`);
+}
+
+function lossAdvice(ctx: Context): string {
+  const { object, view } = ctx;
+  if (isObserveOnly(object)) return "Restore it, or delete this resource.";
+  if (specOf(object).providerId !== undefined) {
+    return "Restore it from a backup. The operator never recreates a database named in spec.providerId.";
+  }
+  if (policiesOf(object).missing === "Report") {
+    return "Restore it from a backup, or set spec.onMissing to Recreate for a new, empty database.";
+  }
+  if (recreationWaitMs(ctx) === 0) {
+    return "An empty replacement is created after the grace period, unless you set spec.onMissing to Report.";
+  }
+  const losses = recentRecreateCount(object.status, view.wallNow);
+  return `Recreation is delayed after repeated losses (${losses} before this one). ` +
+    `Set the ${ANNOTATION.reconcile} annotation to recreate it now.`;
+}
+
+function copyFound(ctx: Context): ConditionValue {
+  const copies = blockingDatabases(ctx).map((d) => d.id).filter((id) => id !== ctx.object.status?.providerId);
+  return no(
+    "ExternalMissing",
+    `Database ${quotedId(ctx)} is missing. ` +
+      `Nothing is created because other databases carry this resource's tags: ${quoteAll(copies)}. ` +
+      "To adopt one, set spec.providerId to its ID. A copy needs an administrator's grant in the class's spec.adoption.",
+  );
+}
+
+function conflict(ctx: Context): ConditionValue {
+  const database = databaseOf(ctx);
+  if (ownership(ctx, database) === "otherCluster") return otherCluster(database);
+  const id = quote(database.id);
+  const reclaimable = mayReclaim(ctx.object, database);
+  const limit = reclaimable && asksToAdopt(ctx.object, database.id) ? classLimit(ctx) : undefined;
+  return limit ??
+    no(
+      "Conflict",
+      `Database ${id} does not carry this resource's UID, so the operator does not manage it.` +
+        (reclaimable ? ` To adopt it, set spec.providerId to ${id}.` : ""),
+    );
+}
+
+function unhealthy(ctx: Context): ConditionValue {
+  const id = quotedId(ctx);
+  switch (databaseOf(ctx).state) {
+    case "Failed":
+      return no(
+        "DatabaseFailed",
+        `Database ${id} has failed. It may hold data, so the operator does not replace it. Repair it at the provider.`,
+      );
+    case "Deleting":
+      return no("ExternalMissing", `Database ${id} is being deleted at the provider.`);
+    default:
+      return unrecognizedState(ctx);
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Pending: the resource has no database yet, or its actor has just started.
+ *
+ * @module
+ */
+import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
+import { failureCondition } from "../conditions/failure.ts";
+import { readiness } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import type { ExternalState } from "../model/database.ts";
+import { quote, quoteAll } from "../model/drift.ts";
+import { ownership } from "../model/ownership.ts";
+import { observedId } from "../model/spec.ts";
+import { accountConflict, isCreatedElsewhere } from "../queries/account.ts";
+import {
+  clamp,
+  consistentAt,
+  LOOKUP_MIN_MS,
+  nextLookupAt,
+  POLL_CAP_MS,
+  pollMs,
+} from "../queries/deadlines.ts";
+import {
+  adoptionTarget,
+  discoveredDatabase,
+  duplicateCreate,
+  predecessorsOf,
+  unprovenOwnership,
+} from "../queries/discovery.ts";
+import { blockingDatabases, needsAuthorization } from "../queries/observation.ts";
+import { classLimit } from "../queries/suspension.ts";
+import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
+import { otherCluster, suspended } from "./shared.ts";
+
+/** A restarted actor resumes in the state that the status names. */
+const resume = [
+  { guard: "wasCreating", target: "Creating" },
+  { guard: "wasDrifted", target: "Drifted" },
+  { guard: "wasAvailable", target: "Available" },
+] as const;
+
+/** The Pending state. */
+export const Pending: StateConfig = {
+  id: "Pending",
+  description:
+    "Adds the finalizer and checks whether the resource already has a database. After a restart, resumes the state that the status names.",
+  initial: "recovering",
+  on: {
+    "resource.deleting": "Deleting",
+    "resource.needsFinalizer": ".addingFinalizer",
+    "resource.suspended": [{ guard: "holdsUnrecordedId", target: "Creating" }, ...resume, {
+      target: ".suspended",
+    }],
+    "resource.repointed": "Drifted",
+    "database.unrecorded": [{ guard: "foundOwned", target: "Creating" }, {
+      guard: "mayCreate",
+      target: "Creating",
+    }, { target: ".discovering" }],
+    "database.*": resume,
+    "cache.*": resume,
+    "secret.outdated": IGNORE,
+  },
+  states: {
+    recovering: classifying("Derives the state from the resource and the stores, without any request."),
+    addingFinalizer: operation("addFinalizer", {
+      description: "Adds the finalizer, so that the resource cannot disappear before its database.",
+      synced: () => unknown("Pending", "Reconciliation is starting."),
+      ready: readiness,
+    }),
+    discovering: choice("Determines why no database can be created now.", [
+      { guard: "foundObserved", target: "recordingObserved" },
+      { guard: "observesOnly", target: "observing" },
+      { guard: "isTokenSpent", target: "renewingToken" },
+      { guard: "mayAdopt", target: "adopting" },
+      { guard: "foundTagged", target: "checkingTagged" },
+      { guard: "hasPredecessor", target: "databaseExists" },
+      { guard: "isNameTaken", target: "nameTaken" },
+      { guard: "isCreateOutcomeUnknown", target: "awaitingConsistency" },
+      { target: "blocked" },
+    ]),
+    awaitingConsistency: operation("lookup", {
+      description:
+        "Looks up the UID tag until the database of an earlier create appears (foundOwned) or the consistency window ends (mayCreate).",
+      dueAt: (ctx) => nextLookupAt(ctx, consistentAt(ctx)),
+      awaitsConsistency: () => true,
+      synced: ({ backoff: { failures } }) =>
+        failures.create
+          ? failureCondition(failures.create)
+          : unknown("Pending", "Checking whether an earlier request already created the database."),
+    }),
+    adopting: operation("adopt", {
+      description: "Authorizes the adoption of an existing database and tags it.",
+      synced: (ctx) => unknown("Pending", `Adopting database ${quote(adoptionTarget(ctx) ?? "")}.`),
+    }),
+    checkingTagged: operation("lookup", {
+      description: "Waits while a database with the resource's tags is being deleted or may be a copy.",
+      dueAt: (ctx) => ctx.cache.lookedUpAt + taggedIntervalMs(ctx),
+      synced: taggedCondition,
+    }),
+    nameTaken: operation("lookup", {
+      description: "The provider reported a duplicate. Looks up the UID tag until the database appears.",
+      dueAt: (ctx) =>
+        ctx.cache.lookedUpAt + (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : 60_000),
+      synced: (ctx) =>
+        no(
+          "CreateFailed",
+          `The create request returned ${quote(duplicateCreate(ctx)?.code ?? "exists")}, ` +
+            "but no database is tagged with this resource's UID. Waiting for the database to appear.",
+        ),
+    }),
+    renewingToken: operation("clearId", {
+      description: "Raises the incarnation to get a new idempotency token.",
+      synced: () => no("Pending", "The previous database is gone or being deleted. Preparing a new one."),
+    }),
+    databaseExists: waiting({
+      description: "Reports the database of an earlier resource with the same name.",
+      // Another actor can delete or adopt that database. The check makes no provider call.
+      wakeAt: ({ view }) => view.now + 5_000,
+      synced: databaseExists,
+    }),
+    blocked: waiting({
+      description: "Waits for the first poll, the right account or a spec that the class allows.",
+      synced: blockedCondition,
+    }),
+    observing: operation("observe", {
+      description: "Authorizes and reads the database that an ObserveOnly resource names.",
+      dueAt: (ctx) => isObservedMissing(ctx) ? ctx.cache.readAt + pollMs(ctx) : -Infinity,
+      synced: (ctx) => {
+        const id = quote(observedId(ctx.object) ?? "");
+        return isObservedMissing(ctx)
+          ? no("ExternalMissing", `Database ${id} was not found at the provider. Check spec.providerId.`)
+          : unknown("Pending", `Reading database ${id}.`);
+      },
+    }),
+    recordingObserved: operation("recordId", {
+      description: "Records the ID of the observed database.",
+      synced: () => no("Pending", "Found the database. The operator observes it without changing it."),
+    }),
+    suspended,
+  },
+};
+
+function isObservedMissing(ctx: Context): boolean {
+  const { observation, invalid } = ctx.cache;
+  return observation?.kind === "absent" && observation.id === observedId(ctx.object) && !invalid &&
+    !needsAuthorization(ctx);
+}
+
+/** Returns the tagged database that the resource waits for, or `undefined` if ownership is unproven. */
+function awaitedDatabase(ctx: Context): ExternalState | undefined {
+  const blocking = blockingDatabases(ctx);
+  return discoveredDatabase(ctx) ?? (blocking.every((d) => d.state === "Deleting") ? blocking[0] : undefined);
+}
+
+function taggedIntervalMs(ctx: Context): number {
+  const { cache, view } = ctx;
+  const database = awaitedDatabase(ctx);
+  if (database === undefined || ownership(ctx, database) === "otherCluster") return view.pollMs;
+  return clamp((cache.lookedUpAt - cache.phaseSince) / 3, LOOKUP_MIN_MS, POLL_CAP_MS);
+}
+
+function taggedCondition(ctx: Context): ConditionValue {
+  const database = awaitedDatabase(ctx);
+  if (database === undefined) return unprovenOwnership(blockingDatabases(ctx));
+  if (ownership(ctx, database) === "otherCluster") return otherCluster(database);
+  return database.state === "Deleting"
+    ? no("Pending", `Waiting for the provider to finish deleting database ${quote(database.id)}.`)
+    : no("Creating", `Found database ${quote(database.id)} by its tags.`);
+}
+
+function databaseExists(ctx: Context): ConditionValue {
+  const ids = predecessorsOf(ctx) ?? [];
+  const reuse = ids.length === 1
+    ? "Set spec.ifExists to Adopt to use it"
+    : "Set spec.providerId to adopt one";
+  return no(
+    "DatabaseExists",
+    `A database for this namespace and name already exists: ${quoteAll(ids)}. ` +
+      `${reuse}, or set spec.ifExists to Create for a new, empty database.`,
+  );
+}
+
+function blockedCondition(ctx: Context): ConditionValue {
+  const { log, view } = ctx;
+  if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
+  const message = "Waiting for the first list of the account's databases";
+  return classLimit(ctx) ??
+    (view.listError
+      ? providerError(view.listError.errorClass, message, view.listError.message)
+      : transient(unknown("Pending", message)));
+}

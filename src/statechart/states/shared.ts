@@ -1,0 +1,200 @@
+/**
+ * Nested states that several top-level states contain.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
+import { NO_ENDPOINT, polledReadiness, readiness } from "../conditions/readiness.ts";
+import type { Context } from "../context.ts";
+import type { ExternalState } from "../model/database.ts";
+import { quote } from "../model/drift.ts";
+import { recreationWaitMs } from "../model/recreation.ts";
+import { isTerminating } from "../model/resource.ts";
+import { doubtOf } from "../queries/absence.ts";
+import { isOtherAccount } from "../queries/account.ts";
+import { nextIdleReadAt, nextPollAt, POLL_CAP_MS, unreadAt } from "../queries/deadlines.ts";
+import { databaseOf, isReadDue, presentDatabase, quotedId, successorOf } from "../queries/observation.ts";
+import { suspensionOf } from "../queries/suspension.ts";
+import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
+import { ACCOUNT_WAIT_MS } from "../view.ts";
+
+/** Interval between checks while the credentials are for another account, in milliseconds. */
+export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
+
+/** Accepted deletes without effect after which the status reports a problem. */
+const MAX_SILENT_DELETES = 3;
+
+/** The options of a state that leaves reading to the account-wide poll, unless `spec.pollInterval` is shorter. */
+export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
+
+/** Returns `Ready` for a database that stays usable while `Synced` reports a problem. */
+export function stillServing(ctx: Context): ConditionValue {
+  return readiness(ctx, NO_ENDPOINT);
+}
+
+/** Changes nothing, but still reads a database that a poll missed, so that `Ready` stays accurate. */
+export const suspended: StateConfig = operation("observe", {
+  description:
+    "Changes nothing while the resource is paused or invalid, or its class or account is unavailable.",
+  dueAt: (ctx) =>
+    isReadDue(ctx) && ["Paused", "InvalidSpec", "NotAllowed"].includes(suspensionOf(ctx)!.reason)
+      ? -Infinity
+      : Infinity,
+  wakeAt: ({ log, view }) =>
+    isOtherAccount(view, log.account) ? view.now + ACCOUNT_CONFLICT_RECHECK_MS : Infinity,
+  synced: (ctx) => suspensionOf(ctx)!,
+  ready: polledReadiness,
+  on: { "secret.outdated": IGNORE },
+});
+
+/** Fills the cache. */
+export const refreshing: StateConfig = operation("observe", {
+  description: "Reads the database because the cache is empty or stale.",
+  synced: () => unknown("Pending", "Reading the database."),
+  ready: readiness,
+});
+
+/** Runs the Secret machine. Like any mutation, it finishes before a deletion starts. */
+export const syncingSecret: StateConfig = {
+  description: "Runs the connection Secret machine.",
+  tags: "mutating",
+  meta: {
+    synced: () => no("SecretPending", "Updating the connection Secret."),
+    ready: readiness,
+  } satisfies StateMeta,
+  invoke: {
+    src: "connectionSecret",
+    input: ({ context }) => context.host,
+    onDone: { target: "checking", actions: "readStores" },
+  },
+  on: { "*": IGNORE },
+};
+
+/** Waits while the circuit breaker is open. */
+export const held: StateConfig = waiting({
+  description:
+    "Many databases disappeared at once. Waits for them to return, or for a user to confirm the loss.",
+  synced: (ctx) =>
+    no(
+      "MassAbsence",
+      `Database ${quotedId(ctx)} and many others disappeared at once, so the operator takes no action. ` +
+        `Check the account, region and credentials. If it no longer exists, set the ${ANNOTATION.confirmAbsence} annotation.`,
+    ),
+});
+
+/** Returns the state that rereads a missing database until its absence is confirmed. */
+export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
+  return operation("confirm", {
+    description:
+      "Rereads by ID and by tag until the consistency window and any grace period end and the account is verified.",
+    dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
+    // Account checks and polls finish without changing this resource's stores.
+    wakeAt: (ctx) => doubtOf(ctx)?.recheckAt === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
+    awaitsConsistency: (ctx) => isTerminating(ctx.object) && doubtOf(ctx)?.kind === "consistencyWindow",
+    synced,
+  });
+}
+
+/** Returns the state that polls a database until the provider has deleted it. */
+export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
+  return operation("confirm", {
+    description: "Polls until the provider has deleted the database.",
+    dueAt: (ctx) =>
+      nextPollAt(
+        ctx,
+        Math.max(ctx.cache.readAt, ctx.cache.phaseSince),
+        isDeleteIgnored(ctx) ? 2_500 * 2 ** (ctx.backoff.acceptedDeletes - 1) : undefined,
+      ),
+    synced: (ctx) =>
+      ctx.backoff.acceptedDeletes >= MAX_SILENT_DELETES && presentDatabase(ctx)?.state !== "Deleting"
+        ? no(
+          "DeleteFailed",
+          `The provider accepted several requests to delete database ${
+            quotedId(ctx)
+          }, but it still exists. Check it at the provider.`,
+        )
+        : synced(ctx),
+  });
+}
+
+function isDeleteIgnored(ctx: Context): boolean {
+  return (presentDatabase(ctx)?.state ?? "Deleting") !== "Deleting";
+}
+
+/** Follows a rename or a blue/green switchover. */
+export const renamed: StateConfig = {
+  description: "The recorded identifier no longer names the recorded database.",
+  initial: "checking",
+  on: { "secret.outdated": IGNORE },
+  states: {
+    checking: choice("Determines which database has the identifier now.", [
+      { guard: "needsLookup", target: "searching" },
+      { guard: "mayFollowIdentifier", target: "recordingId" },
+      { target: "reported" },
+    ]),
+    searching: operation("lookup", {
+      description: "Looks for a successor with the resource's tags.",
+      synced: identifierChanged,
+    }),
+    recordingId: operation("recordId", {
+      description: "Records the new name or the successor.",
+      synced: () => no("Updating", "Recording the new identity of the database."),
+    }),
+    reported: operation("confirm", {
+      description: "Waits for an unfinished switchover, or for a user if the resource is being deleted.",
+      dueAt: ({ cache }) => cache.readAt + POLL_CAP_MS,
+      synced: switchoverConflict,
+    }),
+  },
+};
+
+function identifierChanged(ctx: Context): ConditionValue {
+  return no(
+    "Conflict",
+    `The identifier ${quote(ctx.object.status?.identifier ?? "")} no longer names database ${quotedId(ctx)}.`,
+  );
+}
+
+function switchoverConflict(ctx: Context): ConditionValue {
+  const { metadata, status } = ctx.object;
+  const successor = successorOf(ctx);
+  return no(
+    "Conflict",
+    successor === undefined
+      ? `Database ${quotedId(ctx)} was retired as ${quote(databaseOf(ctx).identifier ?? "")}. ` +
+        `Waiting for an instance named ${quote(status?.identifier ?? "")} with this resource's tags. ` +
+        "Finish the switchover, or rename the database back."
+      : `Deletion is blocked because the identifier of database ${quotedId(ctx)} ` +
+        `moved to ${quote(successor.id)}. ` +
+        `To keep both and remove the resource, annotate it with ${ANNOTATION.abandon}=${metadata.uid}.`,
+  );
+}
+
+/** Returns when to read a database that is changing. An unrecognized state can last months, so polls take over. */
+export function nextStatePollAt(ctx: Context): number {
+  const { cache, view } = ctx;
+  const intervalMs = databaseOf(ctx).unknownState ? (cache.readAt - cache.phaseSince) / 19 : 0;
+  return intervalMs >= view.pollMs
+    ? nextIdleReadAt(ctx)
+    : Math.max(nextPollAt(ctx), cache.readAt + intervalMs);
+}
+
+/** Returns the condition for a state that the operator does not recognize. */
+export function unrecognizedState(ctx: Context): ConditionValue {
+  const state = quote(databaseOf(ctx).providerState);
+  return unknown(
+    "ObserveFailed",
+    `Database ${quotedId(ctx)} is in the unrecognized state ${state}, ` +
+      "so updates are suspended. Check it at the provider.",
+  );
+}
+
+/** Returns the condition for a database that carries the resource's UID but another cluster's ID. */
+export function otherCluster({ id }: ExternalState): ConditionValue {
+  return no(
+    "Conflict",
+    `Database ${quote(id)} is tagged with another cluster's ID. ` +
+      "If it belongs to this cluster, start the operator with that ID as --cluster-id.",
+  );
+}

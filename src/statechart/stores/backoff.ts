@@ -1,0 +1,221 @@
+/**
+ * The backoff of each operation. It survives state changes, and a user's change to the resource resets it.
+ *
+ * @module
+ */
+import { backoffMs, type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
+import type { Random } from "../../util/random.ts";
+import type { View } from "../view.ts";
+import type { Operation } from "../vocabulary.ts";
+
+/**
+ * The category of an operation error.
+ *
+ * Adds four classes to the provider's: `taken` (the database or Secret has another owner), `conflict` (a
+ * Kubernetes write conflict), `kubernetes` (any other failed Kubernetes request) and `bug` (an unexpected
+ * exception).
+ */
+export type OperationErrorClass =
+  | "absent"
+  | "throttled"
+  | "busy"
+  | "exists"
+  | "unauthorized"
+  | "retryable"
+  | "unknown"
+  | "rejected"
+  | "taken"
+  | "conflict"
+  | "kubernetes"
+  | "bug";
+
+/** The error with which an operation fails. */
+export class OperationError extends Error {
+  override readonly name = "OperationError";
+  readonly code: string | undefined;
+  readonly retryAfterMs: number | undefined;
+
+  constructor(
+    readonly errorClass: OperationErrorClass,
+    message: string,
+    options: { code?: string | undefined; retryAfterMs?: number | undefined; cause?: unknown } = {},
+  ) {
+    super(message, { cause: options.cause });
+    this.code = options.code;
+    this.retryAfterMs = options.retryAfterMs;
+  }
+}
+
+/** The last failure of an operation. Times are monotonic milliseconds. */
+export interface Failure extends Pick<OperationError, "errorClass" | "code" | "message" | "retryAfterMs"> {
+  readonly operation: Operation;
+  /** Number of consecutive failures, starting at 1. */
+  readonly attempt: number;
+  readonly at: number;
+  /** When the operation can run again. */
+  readonly until: number;
+}
+
+/** Stops a loop of operations that succeed without making progress. A whole lifecycle needs fewer. */
+const MAX_OPERATIONS_PER_SECOND = 20;
+
+/** Determines when each operation of one resource can run. */
+export class Backoff {
+  /** The last failure of each operation that has not succeeded since. */
+  failures: { [O in Operation]?: Failure | undefined } = {};
+  /** Updates that the provider accepted since the last reset. */
+  acceptedUpdates = 0;
+  /** Deletes of the current database that the provider accepted since the last reset. */
+  acceptedDeletes = 0;
+  #resetSinceStart = false;
+  #secondStartedAt = -Infinity;
+  #started = 0;
+
+  /** `resetAt` is the time of the last reset. */
+  constructor(public resetAt: number) {}
+
+  /** Returns the earliest time at which the operation can run. */
+  retryAt(operation: Operation, view: View): number {
+    const failure = this.failures[operation];
+    return Math.max(
+      failure === undefined || mayBeResolved(failure, view) ? -Infinity : failure.until,
+      this.#started < MAX_OPERATIONS_PER_SECOND ? -Infinity : this.#secondStartedAt + SECOND,
+    );
+  }
+
+  /** Records the start of an operation. */
+  start(now: number): void {
+    if (now >= this.#secondStartedAt + SECOND) {
+      this.#secondStartedAt = now;
+      this.#started = 0;
+    }
+    this.#started++;
+    this.#resetSinceStart = false;
+  }
+
+  /** Ends the backoff of one operation. */
+  clear(operation: Operation): void {
+    this.failures[operation] &&= undefined;
+  }
+
+  /** Records a failure. If the user changed the resource while the operation ran, it is retried at once. */
+  fail(
+    operation: Operation,
+    { errorClass, code, message, retryAfterMs }: OperationError,
+    at: number,
+    random: Random,
+  ): void {
+    const attempt = (this.failures[operation]?.attempt ?? 0) + 1;
+    const delayMs = this.#resetSinceStart
+      ? 0
+      : retryDelayMs(operation, errorClass, attempt, retryAfterMs, random);
+    this.failures[operation] = {
+      operation,
+      errorClass,
+      code,
+      message,
+      retryAfterMs,
+      attempt,
+      at,
+      until: at + delayMs,
+    };
+  }
+
+  /** Ends the backoff of all operations. */
+  reset(now: number): void {
+    this.failures = {};
+    this.acceptedUpdates = this.acceptedDeletes = 0;
+    this.resetAt = now;
+    this.#resetSinceStart = true;
+  }
+}
+
+/** Returns whether the class changed since a failure in a way that may resolve it: new credentials or new access rules. */
+function mayBeResolved(
+  { at, errorClass, code }: Failure,
+  view: View,
+): boolean {
+  const { credentialsAt = Number.NEGATIVE_INFINITY, changedAt = Number.NEGATIVE_INFINITY } = view.class ?? {};
+  if (errorClass === "unauthorized") return credentialsAt >= at;
+  return (errorClass === "taken" || code === "NotAllowed") && changedAt > at;
+}
+
+const SECOND = 1_000;
+
+/** Backoff for reads and deletes. */
+const READ: BackoffPolicy = { baseMs: SECOND, capMs: 30 * SECOND };
+
+/** Backoff for creates and updates. */
+const WRITE: BackoffPolicy = { baseMs: SECOND, capMs: 60 * SECOND };
+
+/** Backoff for an update blocked by other work on the database, which can take hours. */
+const BUSY: BackoffPolicy = { baseMs: SECOND, capMs: 240 * SECOND };
+
+/** Backoff for errors that usually need user action. */
+const REJECTED: BackoffPolicy = { baseMs: 15 * SECOND, capMs: 600 * SECOND };
+
+/** Backoff for write conflicts, where the next attempt usually succeeds. */
+const CONFLICT: BackoffPolicy = { baseMs: 50, capMs: 30 * SECOND };
+
+/** Maximum `Retry-After` delay that the operator honors. */
+export const RETRY_AFTER_CAP_MS = 300 * SECOND;
+
+/**
+ * Consecutive failures after which backoff applies as well, so that a short `Retry-After` cannot cause a hot
+ * loop.
+ */
+const RETRY_AFTER_ATTEMPTS = 4;
+
+/** Returns the delay before the next retry, in milliseconds. `attempt` starts at 1. */
+export function retryDelayMs(
+  operation: Operation,
+  errorClass: OperationErrorClass,
+  attempt: number,
+  retryAfterMs: number | undefined,
+  random: Random,
+): number {
+  if (retryAfterMs !== undefined) {
+    const asked = Math.min(Math.max(retryAfterMs, 0), RETRY_AFTER_CAP_MS);
+    const jittered = asked + random.next() * Math.max(250, asked / 10);
+    return attempt <= RETRY_AFTER_ATTEMPTS
+      ? jittered
+      : Math.max(jittered, backoffMs(policy(operation, errorClass), attempt - RETRY_AFTER_ATTEMPTS, random));
+  }
+  return backoffMs(policy(operation, errorClass), attempt - 1, random);
+}
+
+/** The attempt from which the status reports the maximum backoff and stops changing. */
+export const LAST_STEP = 9;
+
+/**
+ * Returns the upper bound of the retry delay in milliseconds, or `undefined` if the server can set the delay.
+ */
+export function longestDelayMs(
+  operation: Operation,
+  errorClass: string,
+  attempt: number,
+): number | undefined {
+  if (errorClass === "throttled" || errorClass === "kubernetes" || errorClass === "conflict") {
+    return undefined;
+  }
+  const { baseMs, capMs } = policy(operation, errorClass as OperationErrorClass);
+  return attempt >= LAST_STEP ? capMs : exponentialMs({ baseMs, capMs }, attempt - 1);
+}
+
+function policy(operation: Operation, errorClass: OperationErrorClass): BackoffPolicy {
+  switch (errorClass) {
+    case "rejected":
+    case "taken":
+      return REJECTED;
+    case "conflict":
+      return CONFLICT;
+    case "bug":
+      return WRITE;
+    case "busy":
+      if (operation === "modify") return BUSY;
+  }
+  return operation === "create" || operation === "modify" || operation === "adopt" ||
+      operation === "setPassword"
+    ? WRITE
+    : READ;
+}

@@ -1,0 +1,108 @@
+/**
+ * The per-actor cache of what the provider last reported.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { Lookup, Observation } from "../model/database.ts";
+
+/**
+ * Filled by reads, by account-wide polls and by the responses to mutations. Times are monotonic milliseconds.
+ *
+ * An error is stored next to the data and never replaces it, so an outage cannot look like a missing database.
+ */
+export class ExternalStateCache {
+  /** The last read by ID. */
+  observation: Observation | undefined;
+  /** The last lookup by UID tag. */
+  lookup: Lookup | undefined;
+  /** Why the last poll failed. The next successful read clears it. */
+  error: { readonly errorClass: string; readonly message: string } | undefined;
+  /** When the database entered its current phase, such as missing or changing. Polling slows as a phase ages. */
+  phaseSince: number;
+  /** When the provider last responded. */
+  lastReadAt: number;
+  /** When a poll last omitted the database. Only a read by ID shows whether it is missing. */
+  unlistedAt = -Infinity;
+  #invalidatedAt = -Infinity;
+  #mutatedAt = -Infinity;
+
+  /** `copies` holds the IDs of other databases that carry the resource's tags. */
+  constructor(now: number, public copies: readonly string[] = []) {
+    this.phaseSince = this.lastReadAt = now;
+  }
+
+  /** When the cached read was sent, or -Infinity if there is none. */
+  get readAt(): number {
+    return this.observation?.sentAt ?? -Infinity;
+  }
+
+  /** When the cached lookup was sent, or -Infinity if there is none. */
+  get lookedUpAt(): number {
+    return this.lookup?.sentAt ?? -Infinity;
+  }
+
+  /** Whether no read was sent since the cache was last invalidated. */
+  get invalid(): boolean {
+    return this.readAt < this.#invalidatedAt;
+  }
+
+  /** Returns whether the cached read was older than the TTL at the time `at`. */
+  isExpired(at: number, ttlMs: number): boolean {
+    return at - this.readAt > ttlMs;
+  }
+
+  /** Stores a read, unless it was sent before the cached read or before the last mutation finished. */
+  put(observation: Observation, now: number): void {
+    if (observation.sentAt < Math.max(this.readAt, this.#mutatedAt)) return;
+    if (this.observation === undefined || phaseOf(observation) !== phaseOf(this.observation)) {
+      this.phaseSince = observation.sentAt;
+    }
+    if (observation.kind === "present") this.unlistedAt = -Infinity;
+    this.observation = observation;
+    this.lastReadAt = now;
+    this.error = undefined;
+  }
+
+  /** Stores a lookup, unless a newer one is cached. */
+  putLookup(lookup: Lookup, now: number): void {
+    if (lookup.sentAt < this.lookedUpAt) return;
+    if (this.observation === undefined && !this.lookup?.found.length) this.phaseSince = lookup.sentAt;
+    this.lookup = lookup;
+    this.lastReadAt = now;
+  }
+
+  /** Stores the response to a mutation. It replaces any read that was sent while the mutation was in flight. */
+  writeThrough(observation: Observation, now: number): void {
+    this.observation = observation;
+    this.phaseSince = this.lastReadAt = this.#mutatedAt = now;
+    this.unlistedAt = -Infinity;
+    this.error = undefined;
+  }
+
+  /** Records that a complete poll omitted the database. */
+  markUnlisted(sentAt: number): void {
+    this.unlistedAt = sentAt;
+    this.error = undefined;
+  }
+
+  /** Requires a new read. Keeps the old one, which may hold the only copy of the database's ID. */
+  invalidate(now: number): void {
+    this.#invalidatedAt = now;
+  }
+
+  /** Drops all data after the database was deleted or replaced. */
+  clear(now: number): void {
+    this.observation = this.lookup = undefined;
+    this.phaseSince = this.#mutatedAt = now;
+    this.unlistedAt = -Infinity;
+  }
+}
+
+function phaseOf(observation: Observation): string {
+  if (observation.kind === "absent") return observation.id;
+  const { id, state, endpoint, pending, tags } = observation.database;
+  const stable = state === "Failed" ||
+    (state === "Available" && endpoint !== undefined && pending === undefined);
+  return `${id} ${tags[TAG.uid]} ${stable}`;
+}

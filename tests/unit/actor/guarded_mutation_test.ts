@@ -1,0 +1,73 @@
+import { assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { databaseOf, fleet, MINUTE, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+/** Provisions `orders`, and then occupies the only slot with a create that takes nine seconds. */
+async function occupySlot(world: World): Promise<void> {
+  world.start({ concurrency: 1 });
+  await provision(world);
+  await world.run(MINUTE);
+  world.cloud.faults.add({ verbs: ["create"], fault: { delayMs: 9_000 } });
+  world.cluster.create("default", "slow");
+  await world.waitFor(() => world.cloud.pendingEffects() === 1);
+}
+
+Deno.test("a mutation reads the resource and the database only after it has a slot", () =>
+  inWorld({}, async (world) => {
+    await occupySlot(world);
+    const since = world.cloud.ledger.mark();
+    let reads = 0;
+    world.cluster.fault = ({ verb, key, phase }) => {
+      if (verb === "get" && key?.name === "orders" && phase === "before") reads++;
+    };
+    const { uid } = world.cluster.edit("default", "orders", { sizeGb: 50 }).metadata;
+    const calls = () => world.cloud.ledger.calls({ uid, since }).map((call) => call.verb);
+    await world.run(8_000);
+    assertEquals([reads, calls()], [0, []]);
+    await world.waitFor(() => calls().includes("modify"));
+    assertEquals([reads, calls()], [1, ["get", "modify"]]);
+  }));
+
+Deno.test("a queued delete is not sent to a database that changed owner", () =>
+  inWorld({}, async (world) => {
+    await occupySlot(world);
+    world.cluster.delete("default", "orders");
+    await world.run(1_000);
+    const { id, tags } = databaseOf(world, "orders");
+    world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: "other" } });
+    await world.reaches("orders", "Synced", "False/Conflict");
+    assertEquals(world.cloud.ledger.calls({ verb: "delete" }), []);
+  }));
+
+Deno.test("a delete that waits for the rate limit is canceled if the CRD is deleted meanwhile", () =>
+  inWorld({}, async (world) => {
+    world.start({ ratePerSecond: 0.2 });
+    await provision(world);
+    await world.run(MINUTE);
+    const since = world.cloud.ledger.mark();
+    world.cluster.delete("default", "orders");
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "get", since }).length > 0);
+    world.cluster.crd = "terminating";
+    await world.gone("orders");
+    assertEquals(world.cloud.ledger.calls({ verb: "delete" }), []);
+  }));
+
+Deno.test("mutations that make several calls do not deadlock at concurrency 1", () =>
+  inWorld({}, async (world) => {
+    world.start({ concurrency: 1, allowAdoption: true, missingGraceMs: 0, pollIntervalMs: 10_000 });
+    const { cluster, cloud } = world;
+    // A repeated create looks up the UID tag and checks the account while it holds the slot.
+    cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
+    const names = await fleet(world, 3);
+    const [first, second] = [cloud.insert().id, cloud.insert().id];
+    await provision(world, "adopter", { providerId: first });
+    cluster.edit("default", "adopter", { providerId: second });
+    cloud.remove(databaseOf(world, names[0]!).id);
+    for (const name of names) cluster.edit("default", name, { sizeGb: 50 });
+    await world.waitFor(() => cloud.databases().filter((d) => d.sizeGb === 50).length === 3);
+    assertEquals(databaseOf(world, "adopter").id, second);
+    for (const name of [...names, "adopter"]) cluster.delete("default", name);
+    await world.waitFor(() => cluster.all().length === 0);
+    assertEquals(cloud.databases().map((d) => d.id), [first, second]);
+  }));

@@ -1,0 +1,17 @@
+/**
+ * Lists the states of the machine.
+ *
+ * @module
+ */
+import type { AnyStateNode } from "xstate";
+import { databaseMachine } from "../../../src/statechart/machine.ts";
+
+const subtree = (
+  state: AnyStateNode,
+): AnyStateNode[] => [state, ...Object.values(state.states).flatMap(subtree)];
+
+/** All states, including the root. */
+export const STATES = subtree(databaseMachine.root);
+
+/** Returns the dotted path of a state, or `*` for the root. */
+export const nameOf = (state: AnyStateNode): string => state.path.join(".") || "*";

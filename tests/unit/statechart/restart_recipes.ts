@@ -1,0 +1,167 @@
+/**
+ * Recipes that drive the resource `orders` into each nested state.
+ *
+ * @module
+ */
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import type { ConsoleEdit } from "../../../src/providers/simulated/cloud.ts";
+import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
+import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
+import { fleet } from "../../support/fleet.ts";
+import type { RestartWorld } from "./restart_world.ts";
+
+type Step = (world: RestartWorld) => unknown;
+type Spec = Partial<ExternalDatabaseSpec>;
+
+/** How to reach a state, and the expected outcome. */
+export interface Recipe {
+  /** The last step leads to the state. */
+  readonly steps: readonly Step[];
+  /** Removes the obstacle, if clearing the injected faults is not enough. */
+  readonly fix?: readonly Step[];
+  /** Number of databases that the operator creates. @default 1 */
+  readonly creates?: number;
+  /** Number of databases that remain without a resource. @default 0 */
+  readonly retains?: number;
+}
+
+const first = (w: RestartWorld) => w.cloud.databases()[0]!;
+
+const create = (spec: Spec = {}): Step => (w) => w.cluster.create("default", "orders", spec);
+const edit = (spec: Spec): Step => (w) => w.cluster.edit("default", "orders", spec);
+const deleteResource: Step = (w) => w.cluster.delete("default", "orders");
+const annotate = (key: string): Step => (w) =>
+  w.cluster.all().map((o) => w.cluster.annotate("default", o.metadata.name, { [key]: "1" }));
+const wipeStatus: Step = (w) => w.cluster.setStatus("default", "orders", {});
+const useExisting = (spec: Spec = {}): Step => (w) => create({ ...spec, providerId: w.cloud.insert().id })(w);
+const selectFirst: Step = (w) => edit({ providerId: first(w).id })(w);
+const [pause, resume] = [edit({ paused: true }), edit({ paused: false })];
+const resize = edit({ sizeGb: 50 });
+
+const configure = (settings: Partial<CloudSettings>): Step => (w) => w.cloud.configure(settings);
+const failOnce = (verb: "create" | "modify", fault: Fault): Step => (w) =>
+  w.cloud.faults.add({ verbs: [verb], times: 1, fault });
+const duplicate = (code: string) => failOnce("create", { response: { status: 409, code, message: code } });
+const failLists: Step = (w) =>
+  w.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
+const change = (fields: ConsoleEdit): Step => (w) => w.cloud.edit(first(w).id, fields);
+const copy: Step = (w) => w.cloud.copy(first(w).id);
+const removeFirst: Step = (w) => w.cloud.remove(first(w).id);
+const removeAll: Step = (w) => w.cloud.databases().map((d) => w.cloud.remove(d.id));
+const rename = (suffix: string): Step => (w) => w.identifierSuffix = suffix;
+const untag: Step = (w) => {
+  const { [TAG.uid]: _uid, ...tags } = first(w).tags;
+  change({ tags })(w);
+};
+const retag: Step = (w) =>
+  change({ tags: { ...first(w).tags, [TAG.uid]: w.get("orders")!.metadata.uid } })(w);
+const restart: Step = (w) => w.restartProcess();
+
+const provisioning: Step[] = [
+  create(),
+  (w) => w.waitFor(() => w.get("orders")?.status?.providerId !== undefined),
+];
+const available: Step[] = [create(), (w) => w.available("orders")];
+const drifted: Step[] = [
+  ...available,
+  edit({ driftPolicy: "Report", sizeGb: 50 }),
+  (w) => w.reaches("orders", "Synced", "False/DriftReported"),
+];
+const massAbsence: Step[] = [...available, (w) => fleet(w, 3), removeAll];
+const repair = edit({ driftPolicy: "Repair" });
+const LOST: Fault = { response: "lost", effect: "late" };
+const SECRET: Spec = { connectionSecretRef: { name: "orders" } };
+
+/** The recipes by top-level state. A key lists the nested states that its recipe passes through. */
+export const RECIPES: Record<string, Record<string, Recipe>> = {
+  Pending: {
+    addingFinalizer: { steps: [create()] },
+    awaitingConsistency: { steps: [failOnce("create", LOST), create()] },
+    adopting: { steps: [useExisting()], creates: 0 },
+    checkingTagged: { steps: [...available, copy, wipeStatus, restart], fix: [removeFirst] },
+    nameTaken: { steps: [duplicate("AlreadyExists"), create()], fix: [resize] },
+    renewingToken: { steps: [duplicate("TokenUsed"), create()] },
+    databaseExists: {
+      steps: [...available, edit({ deletionPolicy: "Retain" }), (w) => w.delete("orders"), create()],
+      fix: [edit({ ifExists: "Adopt" })],
+    },
+    blocked: { steps: [failLists, restart, create()] },
+    "observing recordingObserved": { steps: [useExisting({ managementPolicy: "ObserveOnly" })], creates: 0 },
+    suspended: { steps: [create({ paused: true })], fix: [resume] },
+  },
+  Creating: {
+    "storingPassword requesting recordingId provisioning": { steps: [create(SECRET)] },
+    "failed.recordingIntent failed.deleting failed.awaitingDeletion failed.confirmingAbsence failed.clearingId":
+      { steps: [...provisioning, change({ state: "Failed" })], creates: 2 },
+    "failed.exhausted": {
+      steps: [configure({ provisionFailures: 1 }), create()],
+      fix: [configure({ provisionFailures: 0 }), resize],
+      creates: 4,
+    },
+    refreshing: { steps: [...provisioning, annotate(ANNOTATION.reconcile)] },
+    syncingSecret: { steps: [create(SECRET)] },
+    suspended: { steps: [...provisioning, pause], fix: [resume] },
+  },
+  Available: {
+    inSync: { steps: [create()] },
+    awaitingPoll: { steps: [...available, failLists, restart] },
+    maintenance: {
+      steps: [...available, change({ state: "Modifying" })],
+      fix: [change({ state: "Available" })],
+    },
+    unreachable: { steps: [...available, failLists] },
+    refreshing: { steps: [...available, annotate(ANNOTATION.reconcile)] },
+    syncingSecret: { steps: [...available, edit(SECRET)] },
+    suspended: { steps: [...available, pause], fix: [resume] },
+  },
+  Drifted: {
+    "spec.updating spec.awaitingUpdate": { steps: [...available, resize] },
+    "spec.awaitingOutcome": { steps: [...available, failOnce("modify", LOST), resize] },
+    "spec.reported": { steps: drifted, fix: [repair] },
+    "spec.unrepairable": {
+      steps: [...available, change({ version: "16.1" })],
+      fix: [edit({ version: "16.1" })],
+    },
+    "missing.confirming missing.clearingId": { steps: [...available, removeFirst], creates: 2 },
+    "missing.held": { steps: massAbsence, fix: [annotate(ANNOTATION.confirmAbsence)], creates: 8 },
+    "missing.copyFound": { steps: [...available, copy, removeFirst], fix: [selectFirst] },
+    "missing.reported": {
+      steps: [...available, edit({ onMissing: "Report" }), removeFirst],
+      fix: [edit({ onMissing: "Recreate" })],
+      creates: 2,
+    },
+    "notOwned.retagging": { steps: [...available, untag, selectFirst] },
+    "notOwned.reported": { steps: [...available, untag], fix: [retag] },
+    "renamed.searching renamed.recordingId": { steps: [...available, rename("-new")] },
+    "renamed.reported": { steps: [...available, rename("-old1")], fix: [rename("")] },
+    unhealthy: { steps: [...available, change({ state: "Failed" })], fix: [change({ state: "Available" })] },
+    repointing: { steps: [...available, (w) => edit({ providerId: w.cloud.insert().id })(w)], retains: 1 },
+    refreshing: { steps: [...drifted, annotate(ANNOTATION.reconcile)], fix: [repair] },
+    syncingSecret: { steps: [...drifted, edit(SECRET)], fix: [repair] },
+    suspended: { steps: [...drifted, pause], fix: [resume, repair] },
+  },
+  Deleting: {
+    "recordingIntent requesting awaitingDeletion confirmingAbsence removingFinalizer": {
+      steps: [...available, deleteResource],
+    },
+    awaitingStableState: { steps: [...provisioning, deleteResource] },
+    blocked: {
+      steps: [...available, edit({ deletionProtection: true }), deleteResource],
+      fix: [edit({ deletionProtection: false })],
+    },
+    held: {
+      steps: [...massAbsence, (w) => w.reaches("orders", "Synced", "False/MassAbsence"), deleteResource],
+      fix: [annotate(ANNOTATION.confirmAbsence)],
+      creates: 7,
+    },
+    retaining: { steps: [...available, edit({ deletionPolicy: "Retain" }), deleteResource], retains: 1 },
+    recordingId: { steps: [...available, wipeStatus, deleteResource] },
+    discovering: { steps: [...available, copy, wipeStatus, deleteResource, restart], fix: [removeFirst] },
+    notOwned: { steps: [...available, untag, deleteResource], fix: [retag] },
+    "renamed.searching renamed.recordingId": { steps: [...available, rename("-new"), deleteResource] },
+    "renamed.reported": { steps: [...available, rename("-old1"), deleteResource], fix: [rename("")] },
+    refreshing: { steps: [...available, deleteResource, restart] },
+    suspended: { steps: [...available, pause, deleteResource], fix: [resume] },
+  },
+};

@@ -1,0 +1,74 @@
+/**
+ * A restart in any state converges, without a duplicate or leaked database.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { databaseOf, MINUTE } from "../../support/fleet.ts";
+import { guardFinalizers } from "../../support/lifecycle.ts";
+import { nameOf, STATES } from "./graph.ts";
+import { type Recipe, RECIPES } from "./restart_recipes.ts";
+import { RestartWorld } from "./restart_world.ts";
+
+const CASES = Object.entries(RECIPES).flatMap(([top, recipes]) =>
+  Object.entries(recipes).flatMap(([states, recipe]) =>
+    states.split(" ").map((state) => ({ state: `${top}.${state}`, recipe }))
+  )
+);
+
+Deno.test("every state in which an actor can rest has a recipe", () => {
+  const resting = STATES.filter((state) => state.meta !== undefined && state.type !== "final");
+  assertEquals(CASES.map(({ state }) => state).sort(), resting.map(nameOf).sort());
+});
+
+for (const { state, recipe } of CASES) {
+  for (const what of ["process", "actor"]) {
+    Deno.test(`restarting the ${what} in ${state} converges`, async () => {
+      const world = new RestartWorld();
+      for (const step of recipe.steps.slice(0, -1)) await step(world);
+      const finalizers = guardFinalizers(world);
+      let restarted = false;
+      world.onceIn(state, () => {
+        if (what === "process") world.restartProcess();
+        else world.restartActor();
+        restarted = true;
+      });
+      await recipe.steps.at(-1)!(world);
+      await world.until(state, () => restarted, 10 * MINUTE, 5_000);
+      await world.run(MINUTE / 2);
+      world.cloud.faults.clear();
+      for (const step of recipe.fix ?? []) await step(world);
+      await assertConverges(world, recipe);
+      if (!recipe.retains) finalizers.assertKept();
+      world.end();
+    });
+  }
+}
+
+async function assertConverges(world: RestartWorld, { creates = 1, retains = 0 }: Recipe): Promise<void> {
+  const { cluster, cloud } = world;
+  const converged = () =>
+    cluster.all().every(({ metadata, status }) =>
+      metadata.deletionTimestamp === undefined && status?.observedGeneration === metadata.generation &&
+      status.state === "Available" && status.conditions?.every((c) => c.status === "True")
+    );
+  await world.until("convergence", converged, 5 * MINUTE, 5_000);
+  await world.run(MINUTE / 2);
+  assert(converged(), world.describe());
+  assertEquals(world.logged("ActorCrashed"), []);
+  assertEquals(cloud.ledger.createEffects().length, creates, "creates");
+
+  const recorded = cluster.all().map(({ metadata, spec }) => {
+    const { id, sizeGb } = databaseOf(world, metadata.name);
+    assertEquals(sizeGb, spec.sizeGb);
+    if (spec.connectionSecretRef) assert(cloud.loginWorks(id, world.secrets.read("orders")!["password"]!));
+    return id;
+  });
+  const others = cloud.databases().filter(({ id }) => !recorded.includes(id));
+  assertEquals(
+    others.map(({ tags }) => TAG.retained in tags),
+    Array(retains).fill(true),
+    "remaining databases",
+  );
+}

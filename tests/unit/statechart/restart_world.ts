@@ -1,0 +1,66 @@
+/**
+ * A test world that can restart the operator or one actor in a given state.
+ *
+ * @module
+ */
+import type { Database } from "../../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { pathOf } from "../../../src/statechart/path.ts";
+import { type Process, World } from "../../support/world.ts";
+
+/** Its cloud has read lag and no client tokens, so only the statechart prevents duplicates. */
+export class RestartWorld extends World {
+  /** Setting this renames every database. */
+  identifierSuffix = "";
+  #process: Process | undefined;
+  #afterStep: (() => void) | undefined;
+
+  constructor() {
+    super({ clientTokens: false, readLagMs: 5_000 });
+    this.cluster.latencyMs = 10;
+    this.restartProcess();
+  }
+
+  get #runner() {
+    return [...this.#process!.operator.supervisor.runners].find((r) => r.object.metadata.name === "orders");
+  }
+
+  /** Kills the operator and starts a new one. */
+  restartProcess(): void {
+    const provider = createSimulatedProvider(this.cloud, { clock: this.clock });
+    const named = (database: Database) => ({ ...database, identifier: database.id + this.identifierSuffix });
+    this.#process?.crash();
+    this.#process = this.start({
+      allowAdoption: true,
+      pollIntervalMs: 20_000,
+      missingGraceMs: 10_000,
+      inspect: ({ type }) => {
+        if (type === "@xstate.snapshot" && this.#afterStep) {
+          this.clock.setTimeout(() => this.#afterStep?.(), 1);
+        }
+      },
+      provider: {
+        ...provider,
+        get: (...args) => provider.get(...args).then(named),
+        create: (...args) => provider.create(...args).then(named),
+        modify: (...args) => provider.modify(...args).then(named),
+        list: (...args) => provider.list(...args).then((page) => ({ ...page, items: page.items.map(named) })),
+      },
+    });
+  }
+
+  /** Restarts the actor of `orders`. The runner first waits for any mutation in flight. */
+  restartActor(): void {
+    this.#runner!.stores.resource.discontinuity = "crashed";
+    this.#runner!.resync();
+  }
+
+  /** Calls `action` once, a millisecond after `orders` enters `state`. The state's first request is then in flight. */
+  onceIn(state: string, action: () => void): void {
+    this.#afterStep = () => {
+      if (pathOf(this.#runner?.snapshot?.value ?? "") !== state) return;
+      this.#afterStep = undefined;
+      action();
+    };
+  }
+}
