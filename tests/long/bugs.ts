@@ -49,7 +49,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "an actor restart does not reopen the consistency window": {
     file: "src/actor/stores.ts",
     edit: ["log.reopenWindow(now);", ""],
-    test: ["tests/scenarios/failures/status_edits_test.ts", "duplicate"],
+    test: ["tests/scenarios/failures/status_edits_test.ts", "restored without a create"],
   },
   "the finalizer is removed before the absence is confirmed": {
     file: "src/statechart/states/deleting.ts",
@@ -62,7 +62,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "any read error counts as a missing database": {
     file: "src/actor/requests.ts",
     edit: ['error.errorClass === "absent"', "true"],
-    test: ["tests/scenarios/failures/provider_outage_test.ts", "missing"],
+    test: ["tests/scenarios/failures/provider_outage_test.ts", "a failed read by ID"],
   },
   "the circuit breaker is ignored": {
     file: "src/statechart/queries/absence.ts",
@@ -82,7 +82,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a response is trusted without account checks around it": {
     file: "src/statechart/queries/account.ts",
     edit: ["return account === undefined ||", "return true ||"],
-    test: ["tests/scenarios/failures/account_change_test.ts", "between two identity checks"],
+    test: ["tests/scenarios/failures/account_change_test.ts", "account cannot be verified"],
   },
   "the cluster tag is ignored": {
     file: "src/statechart/model/ownership.ts",
@@ -97,7 +97,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a former leader keeps calling the provider": {
     file: "src/account/client.ts",
     edit: ["this.#o.fence();", ""],
-    test: ["tests/simulation/scenarios/leader_election.ts", "expired Lease"],
+    test: ["tests/simulation/scenarios/leader_election.ts", "create that takes effect at once"],
   },
   "spec.paused is ignored": {
     file: "src/statechart/queries/suspension.ts",
@@ -117,7 +117,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "the final snapshot is skipped": {
     file: "src/statechart/model/snapshot.ts",
     edit: ['database.state === "Failed" && !used', "true"],
-    test: ["tests/simulation/scenarios/final_snapshot.ts", "only one snapshot"],
+    test: ["tests/simulation/scenarios/final_snapshot.ts", "A failed snapshot"],
   },
   "an adopted database is deleted by default": {
     file: "src/statechart/model/policies.ts",

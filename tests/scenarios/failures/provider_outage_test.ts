@@ -300,3 +300,14 @@ Deno.test("a 429 without Retry-After causes increasing backoff", () =>
     await world.available(...Array.from({ length: 50 }, (_, i) => `db-${i}`));
     world.assertSafe();
   }));
+
+Deno.test("a failed read by ID is not treated as a missing database", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.unavailable } });
+    world.cluster.edit("default", "orders", { sizeGb: 50 });
+    await world.run(MINUTE);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertEquals(world.events.filter((event) => event.reason === "ExternalMissing"), []);
+  }));
