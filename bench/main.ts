@@ -18,7 +18,7 @@ const POLL_INTERVAL_MS = 10_000;
 const IDLE_POLLS = 3;
 const TIMEOUT_MS = 1_200_000;
 
-/** Returns a minimal client for `count` resources in a new namespace. */
+/** Creates a namespace and returns a client that writes the benchmark's `count` resources in it. */
 async function resourceClient(kube: Kube, count: number) {
   const namespace = await freshNamespace(kube, "bench");
   const names = Array.from({ length: count }, (_, i) => `db-${i}`);
@@ -72,7 +72,10 @@ function sampleStatus(state: string, ready: string) {
   };
 }
 
-/** Times the operator's three writes per resource and the provisioning delay, without the operator. */
+/**
+ * Times a run without the operator, which only makes the same three writes per resource and waits as long as
+ * provisioning takes.
+ */
 async function measureBaseline(kube: Kube, count: number): Promise<number> {
   const resources = await resourceClient(kube, count);
   const seconds = await measureSeconds(async () => {

@@ -35,7 +35,7 @@ export async function buildDashboard(target: URL = TARGET): Promise<BuiltFile[]>
     Deno.readTextFile(new URL("icon.svg", SOURCE)),
     Deno.readTextFile(new URL("index.html", SOURCE)),
   ]);
-  // A dynamic import keeps the up-to-date check from loading the machine.
+  // Import the diagrams here, so that the statechart is not loaded when the build is already up to date.
   const { allDiagrams } = await import("../src/dashboard/chart/layout.ts");
   styles.push(diagramCss((light, dark) => `light-dark(${light}, ${dark})`));
   const assets = [

@@ -3,7 +3,8 @@ import { stringify } from "yaml";
 import { CLASS_CRD_NAME, CRD_NAME } from "../src/api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../src/api/crd.ts";
 
-// Helm cannot read files outside the chart, and a symbolic link would break in Windows checkouts.
+// The chart gets its own copy of the CRDs. Helm cannot read files outside the chart, and a symbolic link
+// would break in Windows checkouts.
 const FOLDERS = ["crds", "deploy/helm/externaldatabase-operator/files/crds"];
 const DEFINITIONS = { [CRD_NAME]: customResourceDefinition, [CLASS_CRD_NAME]: classResourceDefinition };
 const HEADER = "# Generated from src/api/ by `deno task generate`. Do not edit.\n";

@@ -4,7 +4,9 @@ import { fileURLToPath } from "node:url";
 
 const CHART = fileURLToPath(new URL("../deploy/helm/externaldatabase-operator", import.meta.url));
 const HEADER = "# Generated from the Helm chart by `deno task generate`. Do not edit.";
-/** Helm's own labels and comments, and blank lines, which vary between Helm versions. */
+/**
+ * The lines to drop from Helm's output: its own labels and comments, and blank lines, which vary by version.
+ */
 const OMITTED =
   /^\s*($|# Source:|# Generated|helm\.sh\/chart:|app\.kubernetes\.io\/(managed-by|instance|version):)/;
 

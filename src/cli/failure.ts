@@ -6,7 +6,7 @@
 import { maskUrls } from "../telemetry/mask.ts";
 
 const MAX_CAUSES = 4;
-/** The minimum number of characters that count as text repeated between a message and its cause. */
+/** If a message ends with at least this many of the first characters of its cause, they are printed once. */
 const MIN_OVERLAP = 16;
 
 /** Formats an error and its causes on one line. Only programming errors include a stack trace. */

@@ -8,7 +8,7 @@ import type { Clock } from "../util/clock.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-/** Also includes SIGHUP, so that interactive commands clean up when their terminal closes. */
+/** The stop signals of interactive commands. SIGHUP lets them clean up when their terminal closes. */
 export const INTERACTIVE_SIGNALS = [...SIGNALS, "SIGHUP"] as const;
 
 /**

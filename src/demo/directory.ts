@@ -45,7 +45,7 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
   const written = new Set<string>();
   const write = async (name: string, text: string) => {
     const file = `${path}/${name}`;
-    await removeFile(file); // A leftover file may have looser permissions.
+    await removeFile(file); // Overwriting would keep an old file's looser permissions.
     await Deno.writeTextFile(file, text, { mode: 0o600, createNew: true });
     written.add(file);
     return file;
@@ -58,7 +58,7 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
       const earlier = await Deno.readTextFile(pointer).catch(() => undefined);
       if (earlier !== undefined) await removeLocalFolder(earlier.trim(), tools);
       const real = await Deno.realPath(path);
-      await Deno.chmod(real, 0o711); // The files inside remain private.
+      await Deno.chmod(real, 0o711); // Let the PostgreSQL user pass through. The files stay private.
       const reachable = await findInaccessibleFolder(real) === undefined;
       const folder = reachable ? `${real}/${name}` : await Deno.makeTempDir({ dir: "/tmp", prefix: "demo-" });
       await write(`${name}.path`, `${folder}\n`);
@@ -70,7 +70,7 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
       for (const file of written) await removeFile(file);
       await removeFile(lockPath);
       lock.close();
-      for await (const _ of Deno.readDir(path)) return; // Keep files that the user added.
+      for await (const _ of Deno.readDir(path)) return; // Keep the directory if it has other files.
       await Deno.remove(path);
     },
   };

@@ -17,7 +17,7 @@ export interface DemoEndpoints {
 }
 
 const MAX_ROWS = 20;
-/** Runs the demo task even if Deno is not installed. */
+/** The demo command shown to users. It uses npx, so it works even if Deno is not installed. */
 const DEMO = `npx --yes deno@${Deno.version.deno} task -q demo`;
 
 /** Returns the welcome text, which lists the endpoints and some commands to try. */

@@ -12,7 +12,7 @@ import type { DemoClient } from "./tools/tool.ts";
 /** The PostgreSQL version of all local samples, so that only one version is downloaded. */
 export const LOCAL_VERSION = "16";
 
-// These names must differ from those in the documentation, whose manifests users apply to the demo.
+// Avoid names that the documentation uses, so that applying its examples does not overwrite a sample.
 const SAMPLES = [
   { name: "inventory", engine: "postgres", version: "16", sizeGb: 20 },
   { name: "catalog", engine: "mysql", version: "8.0", sizeGb: 50 },

@@ -35,15 +35,15 @@ export interface FailedCall {
 }
 
 /**
- * Classifies an error response.
+ * Maps an HTTP error response to an error class.
  *
- * A 404 or 410 means `absent` only if the call named an id and the body has an API error code. A proxy's
- * error page must never be mistaken for a deleted database.
+ * A 404 or 410 means `absent` only if the call named a database ID and the body has an API error code. A
+ * proxy's error page must never be mistaken for a deleted database.
  *
- * A 403 with a specific code, such as a quota error, concerns the request and not the credentials.
+ * A 403 with a specific code, such as a quota error, does not mean that the credentials are invalid.
  *
- * An unrecognized 409 on a create is `unknown`, because `exists` would make the operator search forever for a
- * database that may not exist.
+ * An unrecognized 409 on a create is `unknown`. Reporting `exists` would make the operator search forever for
+ * a database that may not exist.
  */
 export function classifyHttpError({ verb, status, code }: FailedCall): ProviderErrorClass {
   if (status === 429) return "throttled";
@@ -130,7 +130,7 @@ export function httpError(
   const text = `${ACTIONS[verb]}: ${what}${message ? `: ${printable(message)}` : ""}`;
   return new ProviderError(errorClass, text, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
-    // Without the header, the rate limiter uses its own backoff.
+    // Pass on Retry-After only if the server sent it. Otherwise the rate limiter chooses its own delay.
     ...((errorClass === "throttled" || status === 503) && retryAfter?.trim()
       ? { retryAfterMs: retryAfterMs(retryAfter, now) }
       : {}),

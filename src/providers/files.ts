@@ -7,7 +7,7 @@ import type { Clock } from "../util/clock.ts";
 import { messageOf } from "../util/text.ts";
 import { DeadlineError, withDeadline } from "../util/wait.ts";
 
-/** A file may be on a network volume that hangs. */
+/** The timeout for reading a configuration file, which may be on a network volume that hangs. */
 const READ_TIMEOUT_MS = 5_000;
 
 /** The suffix of a file or folder that is still being written. */

@@ -24,7 +24,7 @@ export type Credentials = () => Promise<Readonly<Record<string, string>>>;
 export interface ClassRequest {
   readonly provider: ClassProvider;
   readonly parameters: Readonly<Record<string, string>>;
-  /** Undefined if the class references no Secret. */
+  /** Reads the class's credentials Secret. Undefined if the class references none. */
   readonly credentials: Credentials | undefined;
 }
 
@@ -34,13 +34,19 @@ export interface ClassProviderOptions {
   readonly random: Random;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** For `http` and `aws-rds`. @default `createTransport()` */
+  /**
+   * Sends the HTTP requests of the `http` and `aws-rds` providers.
+   * @default `createTransport()`
+   */
   readonly fetch?: Fetch | undefined;
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /** For `local`: reads the folder without locking it and rejects all changes. @default false */
+  /**
+   * Makes the `local` provider read its data folder without locking it, and reject all changes.
+   * @default false
+   */
   readonly readOnly?: boolean | undefined;
-  /** For `local`. @default none */
+  /** The logger of the `local` provider. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
 

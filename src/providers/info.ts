@@ -26,12 +26,12 @@ export const UNKNOWN_ACCOUNT: ProviderInfo = {
   unreported: INFO_FIELDS,
 };
 
-/** Returns true if the account reported no field at all. */
+/** Returns true if the provider reported neither an account ID nor any capability, so all are defaults. */
 export function reportsNothing({ unreported = [] }: ProviderInfo): boolean {
   return INFO_FIELDS.every((field) => unreported.includes(field));
 }
 
-/** Fills in unreported fields from the previous response, if both responses come from the same account. */
+/** Fills the gaps in the current account information from the previous one, if the account is the same. */
 export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): ProviderInfo {
   const { unreported = [] } = current;
   if (unreported.length === 0 || current.account !== previous.account) return current;
@@ -43,7 +43,10 @@ export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): Provid
   };
 }
 
-/** Returns the account's password support, or `unknown` if the response may have come from a proxy. */
+/**
+ * Returns whether the provider can set passwords. The result is `unknown` while the account information is
+ * only a guess, based on a 404 that a proxy may have sent.
+ */
 export function passwordSupport(
   { unverified, passwords }: ProviderInfo,
 ): ProviderInfo["passwords"] | "unknown" {

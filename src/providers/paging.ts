@@ -1,16 +1,16 @@
 /**
- * Pagination that detects lists that never end.
+ * Reads paginated lists, and fails instead of looping if the pages never end.
  *
  * @module
  */
 import { type DatabasePage, ProviderError } from "./provider.ts";
 
-/** Enough for a million databases at 100 per page. */
+/** The maximum number of pages in one list. It allows a million databases at 100 per page. */
 const MAX_PAGES = 10_000;
 
 /**
- * Throws a retryable error if the page has an unreadable record, which could be the database that the caller
- * is searching for.
+ * Throws a retryable error if an item on the page could not be parsed. That item could be the database that
+ * the caller is searching for.
  */
 export function throwIfUnreadable({ unreadable = [] }: DatabasePage): void {
   const [first] = unreadable;

@@ -1,8 +1,8 @@
 /**
  * The interface that every provider implements, and the errors that it returns.
  *
- * A provider only translates calls. Its caller handles rate limits, retries, caching, timeouts and fencing.
- * Every provider must pass the contract suite in `tests/contract/provider/`.
+ * A provider only translates calls. Its caller handles rate limits, retries, caching, timeouts and leadership
+ * checks. Every provider must pass the contract suite in `tests/contract/provider/`.
  *
  * @module
  */
@@ -13,16 +13,16 @@ export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Deleti
 
 /** An external database, as read from its provider. */
 export interface Database {
-  /** Assigned by the cloud, opaque, never reused. */
+  /** The opaque ID that the provider assigned. It is never reused for another database. */
   readonly id: string;
   /** A unique name that, unlike `id`, can move to another database. On RDS, the DB instance identifier. */
   readonly identifier?: string | undefined;
   /**
-   * Whether the create request described by the tags made this database, as proved by a derived identifier or a client
-   * token. False for a copy that inherited the tags. Absent if the provider offers no proof.
+   * True if the operator created this database. False for a copy that only inherited its tags, such as a
+   * restored snapshot. Absent if the provider cannot distinguish the two.
    */
   readonly original?: boolean | undefined;
-  /** The database may hold data even if it has no endpoint: the provider does not show that its creation failed. */
+  /** Set if the database may have finished provisioning. It may then hold data, even without an endpoint. */
   readonly mayHoldData?: true | undefined;
   readonly name: string;
   readonly engine: string;
@@ -32,14 +32,16 @@ export interface Database {
   /** Space used, in GiB rounded up. Reported only by providers for which `sizeGb` is an unenforced quota. */
   readonly usedGb?: number | undefined;
   readonly state: DatabaseState;
-  /** The provider's own status value, shown as `status.providerState`. Equals `state` if it has none. */
+  /**
+   * The provider's raw status, such as `backing-up`, shown as `status.providerState`. Defaults to `state`.
+   */
   readonly providerState: string;
   /** Set if `providerState` is not recognized, so the database may or may not accept connections. */
   readonly unknownState?: true | undefined;
-  /** `host:port`; absent until the first `Available`. */
+  /** The address as `host:port`. It is absent until the database first becomes `Available`. */
   readonly endpoint?: string | undefined;
   readonly tags: Readonly<Record<string, string>>;
-  /** RFC 3339. */
+  /** The creation time, in RFC 3339 format. */
   readonly createdAt: string;
   /**
    * Connection details other than the endpoint and password. Absent if the provider does not manage logins.
@@ -48,13 +50,16 @@ export interface Database {
   readonly access?:
     | { readonly type: string; readonly database?: string | undefined; readonly username: string }
     | undefined;
-  /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
+  /**
+   * Whether the provider manages this database's password itself, as RDS can with Secrets Manager. If set, it
+   * takes precedence over the account-wide {@linkcode ProviderInfo.passwords}.
+   */
   readonly managedPassword?: boolean | undefined;
   /**
    * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
    */
   readonly deletionProtection?: boolean | undefined;
-  /** A change accepted but not yet visible in the values above (RDS: PendingModifiedValues). */
+  /** A version or size change that the provider has accepted but not yet applied. */
   readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
 }
 
@@ -79,13 +84,15 @@ export interface ProviderInfo {
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
-  /** The fields that the account did not report. They hold assumed values. */
+  /** The fields of this object that the provider did not report, and that hold default values instead. */
   readonly unreported?: readonly InfoField[] | undefined;
-  /** Set if the response may have come from a proxy or gateway instead of the provider. */
+  /**
+   * Set if these values are defaults assumed after a 404 that may have come from a proxy, not the provider.
+   */
   readonly unverified?: true | undefined;
 }
 
-/** A field that an account can report. */
+/** The name of a {@linkcode ProviderInfo} field whose value comes from the provider. */
 export type InfoField = Exclude<keyof ProviderInfo, "unreported" | "unverified">;
 
 /** A request for a new database. */
@@ -95,7 +102,10 @@ export interface CreateRequest {
   readonly version: string;
   readonly sizeGb: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** Idempotency key, derived from the resource's UID and incarnation. */
+  /**
+   * The idempotency key. It is derived from the resource's UID and a counter (the incarnation) that increases
+   * when the database is replaced.
+   */
   readonly clientToken: string;
   /**
    * Password for the user in {@linkcode Database.access}, if the provider supports passwords. Never logged.
@@ -119,12 +129,12 @@ export interface CallOptions {
   /** Aborts the call. An aborted mutation fails as `unknown`, and an aborted read as `retryable`. */
   readonly signal: AbortSignal;
   /**
-   * Fencing hook, which stops a replica that has lost leadership from changing anything. A mutating method
-   * calls it in the same tick in which it sends the request. If the hook throws, nothing is sent and the
-   * error is rethrown.
+   * A last check that stops a replica from changing anything after it loses leadership. Mutating methods call
+   * it just before sending, with no await in between. If it throws, nothing is sent and the error is
+   * rethrown.
    */
   readonly beforeSend?: (() => void) | undefined;
-  /** Precondition of a modify or delete: the call fails as `busy` if the database no longer has this identifier. */
+  /** The expected {@linkcode Database.identifier}. A modify or delete fails as `busy` after a rename. */
   readonly identifier?: string | undefined;
 }
 
@@ -137,9 +147,9 @@ export interface ListOptions extends CallOptions {
   readonly limit?: number;
 }
 
-/** A listed database whose record could not be parsed. */
+/** A database that appears in a list response but could not be parsed. */
 export interface UnreadableDatabase {
-  /** Absent if the id is also invalid. */
+  /** The database ID, unless it could not be parsed either. */
   readonly id?: string;
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
@@ -148,9 +158,7 @@ export interface UnreadableDatabase {
 /** One page of a list. */
 export interface DatabasePage {
   readonly items: readonly Database[];
-  /**
-   * Records that could not be parsed. These databases exist and must not be treated as deleted.
-   */
+  /** List items that could not be parsed. These databases exist and must not be treated as deleted. */
   readonly unreadable?: readonly UnreadableDatabase[];
   readonly nextPageToken?: string | undefined;
 }

@@ -37,7 +37,7 @@ export interface ProviderOptions extends ClassProviderOptions {
   /** `--local-folder`, for `local`. */
   readonly localFolder?: string | undefined;
 
-  /** For `simulated`. @default a new cloud with its default settings */
+  /** The cloud behind the `simulated` provider. Defaults to a new cloud with default settings. */
   readonly cloud?: SimulatedCloud | undefined;
 }
 

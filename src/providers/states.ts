@@ -7,7 +7,8 @@ import type { Database, DatabaseState } from "./provider.ts";
 
 const STATUS_PATTERNS: readonly (readonly [RegExp, DatabaseState])[] = [
   [/^(provisioning|creating|pending|requested|building|starting-first-time)$/, "Provisioning"],
-  // A full database counts as available, because the operator only resizes available databases.
+  // Treat `storage-full` as Available. The operator resizes only Available databases, so it could otherwise
+  // never add space.
   [/^(available|ready|running|active|online|storage-?full|storage-?optimi[sz]ation)$/, "Available"],
   // Databases usually keep accepting connections during these operations.
   [
@@ -21,8 +22,9 @@ const STATUS_PATTERNS: readonly (readonly [RegExp, DatabaseState])[] = [
 ];
 
 /**
- * Maps a status, ignoring case. An unrecognized status becomes `Modifying` with `unknownState`, so the
- * operator waits. Mapping it to `Failed` could get the database replaced.
+ * Maps a provider's status to a database state, ignoring case. An unrecognized status becomes `Modifying`
+ * with `unknownState` set, so the operator waits. `Failed` would be unsafe, because the operator may replace
+ * a failed database.
  */
 export function toState(status: string): Pick<Database, "state" | "unknownState"> {
   const normalized = status.trim().toLowerCase().replace(/[\s_]+/g, "-");

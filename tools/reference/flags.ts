@@ -53,7 +53,7 @@ export async function flagsPage(): Promise<string> {
 function row(flag: Flag): string[] {
   const value = flag.value === undefined ? "" : ` ${flag.choices?.join("|") ?? flag.value.toUpperCase()}`;
   const short = flag.short === undefined ? "" : `${code(`-${flag.short}`)}, `;
-  // Computed defaults appear at the end of the description.
+  // If the description ends in "(default: ...)", move that part to the table's default column.
   const [, meaning = flag.description, computedDefault] =
     /^(.*) \(default: ([^()]*)\)$/.exec(flag.description) ?? [];
   return [

@@ -11,7 +11,7 @@ import { STATECHART_DIAGRAMS, statechartPage } from "./statechart.ts";
 
 /** A generated page. */
 export interface GeneratedPage {
-  /** Relative to the repository root. */
+  /** The output file, relative to the repository root. */
   readonly path: string;
   readonly make: () => string | Promise<string>;
 }

@@ -16,7 +16,7 @@ interface AlertRule {
   readonly annotations: { readonly summary: string };
 }
 
-/** Returns the page with both tables updated. */
+/** Returns docs/observability.md with its metric and alert tables regenerated. */
 export async function observabilityPage(): Promise<string> {
   const withMetrics = replaceSection(await Deno.readTextFile(PAGE), "metrics", metricsTable());
   return replaceSection(withMetrics, "alerts", await alertsTable());
@@ -44,7 +44,7 @@ async function alertsTable(): Promise<string> {
   return table(["Alert", "Severity", "Summary"], rows);
 }
 
-/** Names the value that a Prometheus template expression produces. */
+/** Returns a readable placeholder, such as DURATION, for a template expression in an alert's text. */
 function placeholder(expression: string): string {
   if (expression.includes("Duration")) return "DURATION";
   if (expression.includes("Percentage")) return "N%";

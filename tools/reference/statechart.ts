@@ -12,7 +12,7 @@ import { code, generatedFrom, page, table } from "./markdown.ts";
 
 const SOURCE = new URL("../../src/statechart/", import.meta.url);
 
-/** The SVG files. */
+/** The path and generator of each statechart diagram's SVG file. */
 export const STATECHART_DIAGRAMS = allDiagrams().map((diagram) => ({
   path: `docs/${fileOf(diagram.path)}`,
   make: () => toSvg(diagram),

@@ -9,7 +9,7 @@ export const USES_NPM_STD = import.meta.resolve("@std/async").startsWith("file:"
 export interface NpmPackage {
   readonly name: string;
   readonly version: string;
-  /** Lock file keys, such as `pg-pool@3.14.0_pg@8.23.1`. */
+  /** The package's dependencies, named as in deno.lock, such as `pg-pool@3.14.0_pg@8.23.1`. */
   readonly dependencies: readonly string[];
   readonly localPath: string;
 }

@@ -22,7 +22,7 @@ export interface CloudEnvironment {
   /** Stops the server. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
-  /** Used unless a seed is given. */
+  /** The simulation's source of randomness. It is ignored if `--seed` is set. */
   readonly random: Random;
   /** Called with the base URL once the server is listening. */
   readonly onListen?: (url: string, cloud: SimulatedCloud) => void;
@@ -78,7 +78,7 @@ async function runRealCloud(
   const { state, tokens, listen } = options;
   const { openLocalProvider } = await import("../../providers/local/provider.ts");
   const folder = state ?? await Deno.makeTempDir({ prefix: "externaldatabase-cloud-" });
-  if (state === undefined) await Deno.chmod(folder, 0o711); // PostgreSQL may run as another user.
+  if (state === undefined) await Deno.chmod(folder, 0o711); // Let PostgreSQL enter as another user.
   const opening = openLocalProvider({ clock, random, log, folder, keep: state !== undefined });
   const provider = await opening.catch(async (error: unknown) => {
     if (state === undefined) await Deno.remove(folder, { recursive: true });

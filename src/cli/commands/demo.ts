@@ -145,13 +145,14 @@ async function waitForSamples(
   while (!signal.aborted) {
     const rows = fleetRows(operator, clock);
     const elapsedMs = clock.monotonic() - startedAt;
-    // The endpoint comes from the status, so its presence means that kubectl also shows the resource as Ready.
+    // A row can be Ready before the status is written. Also wait for the endpoint, which is read from the
+    // status, so that kubectl shows the same result.
     const ready = rows.filter((row) => row.ready === "True" && row.endpoint !== undefined).length;
     if (ready >= count || elapsedMs > READY_TIMEOUT_MS) {
       const amount = ready >= count ? "All" : `${ready} of`;
       return resourceTable(rows, `${amount} ${count} are Ready after ${(elapsedMs / 1_000).toFixed(1)} s:`);
     }
-    await sleep(clock, READY_POLL_MS, signal).catch(() => {}); // Rejects only on abort.
+    await sleep(clock, READY_POLL_MS, signal).catch(() => {}); // The sleep rejects only on shutdown.
   }
   return "";
 }

@@ -23,7 +23,7 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
   const identity = `${Deno.env.get("POD_NAME") || OPERATOR_NAME}_${crypto.randomUUID()}`;
   const podNamespace = Deno.env.get("POD_NAMESPACE") || (config.inCluster ? config.namespace : undefined);
   const ownNamespace = options.operatorNamespace ?? podNamespace ?? "default";
-  // The caller name lets the cloud's request log distinguish the current leader from a previous one.
+  // `caller` names this replica in the cloud's request log, which then shows which leader sent each request.
   const providerOptions = { clock, random, log, timeoutMs: options.callTimeoutMs, caller: identity };
   await hostOperator({
     ...options,
@@ -37,7 +37,10 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
   }, environment);
 }
 
-/** Reads the provider's files once, so that a mistake fails at startup instead of looking like an outage. */
+/**
+ * Reads the provider's credential and parameter files at startup. A bad file would otherwise look like a
+ * provider outage later.
+ */
 async function checkProviderSettings(options: StartOptions, clock: Clock): Promise<void> {
   const { cloudTokenFile, postgresUrlFile, awsCredentialsFile } = options;
   const invalid = (flag: string) => (cause: unknown) =>

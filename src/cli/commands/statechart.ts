@@ -22,7 +22,7 @@ export function drawStatechart({ format, state = "" }: StatechartOptions): strin
   const root = states.find(({ path }) => path === state);
   if (root === undefined) {
     const names = states.flatMap(({ path }) => path || []).join(", ");
-    throw new Error(`Cannot open "${state}". Set --state to one of: ${names}`);
+    throw new Error(`State "${state}" has no diagram. Set --state to one of: ${names}`);
   }
   switch (format) {
     case "mermaid":

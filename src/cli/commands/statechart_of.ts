@@ -121,7 +121,9 @@ function connectionHint(cause: unknown): string {
     : "Set --url to its address";
 }
 
-/** Returns the error message for an access or overload status code, or undefined for other codes. */
+/**
+ * Explains an HTTP status that means "access denied" or "overloaded". Returns undefined for other statuses.
+ */
 function statusMessage(
   status: number,
   { url, tokenFile }: StatechartOfOptions,

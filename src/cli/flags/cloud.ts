@@ -20,7 +20,7 @@ export interface CloudOptions {
   readonly state?: string | undefined;
   /** A file with one accepted bearer token per line. Without it, requests are not authenticated. */
   readonly tokenFile?: string | undefined;
-  /** Whether `/admin/` is served. */
+  /** Whether to serve the `/admin/` API, which injects faults and edits databases directly. */
   readonly admin: boolean;
 }
 

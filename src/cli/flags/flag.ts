@@ -14,7 +14,7 @@ export interface Flag {
   readonly name: string;
   /** A one-letter alias. */
   readonly short?: string;
-  /** The placeholder in `--help`, such as `duration`. A flag without one is a boolean. */
+  /** The name that `--help` shows for the flag's value, such as `duration`. Boolean flags omit it. */
   readonly value?: string;
   /** One line for `--help`. */
   readonly description: string;

@@ -10,7 +10,7 @@ import { httpUrl, resourceName } from "./values.ts";
 /** Parsed options of the `statechart` command. */
 export interface StatechartOptions {
   readonly format: "mermaid" | "svg" | "json";
-  /** The path of the state to open. By default, the top-level states are shown. */
+  /** The state whose nested states to draw, such as `Drifted.missing`. Defaults to the top-level states. */
   readonly state?: string | undefined;
   /** If set, prints this resource's state and history instead of the whole chart. */
   readonly of?: StatechartOfOptions | undefined;

@@ -36,8 +36,8 @@ export interface Account {
   readonly info: ProviderInfo | undefined;
   readonly error: ProviderError | undefined;
   /**
-   * The number of databases that should exist. The circuit breaker compares it with the number that are
-   * missing.
+   * The number of databases that should exist in this account. If too large a share of them is missing, the
+   * circuit breaker blocks their replacement.
    */
   expectedCount: number;
   /** Closes the underlying provider. */
@@ -69,7 +69,7 @@ const NO_CLASS: ClassView = {
     "the resource has no class. Run plan with the same --provider flags as the operator, or set spec.className.",
 };
 
-/** Resolves resources to accounts, opening each account on first use. */
+/** Finds the provider account that each resource uses, and opens each account on first use. */
 export class Accounts {
   readonly #options: AccountsOptions;
   readonly #classes = new Map<string, ExternalDatabaseClass>();
@@ -147,7 +147,7 @@ export class Accounts {
     };
   }
 
-  /** Returns the account configured by flags. */
+  /** Returns the account that `--provider` and its related flags configure. */
   async flagAccount(): Promise<Account> {
     const opened = await this.#account("", () => this.#options.provider);
     if (typeof opened === "string") throw new Error(opened);

@@ -1,9 +1,9 @@
 /**
- * Predicts what the operator would do by running its real actor against a cluster and providers that record
- * writes instead of sending them.
+ * Predicts what the operator would do. It runs the real state machine, but records writes to the cluster and
+ * the provider instead of sending them.
  *
- * The forecast assumes that no consistency window is open and that every write succeeds. It stops where the
- * operator would wait for the provider, such as during provisioning.
+ * The forecast assumes that every write succeeds and that no earlier request is still taking effect. It stops
+ * where the operator would wait for the provider, such as during provisioning.
  *
  * @module
  */
@@ -48,15 +48,21 @@ export interface ForecastOptions {
 /** A resource to plan. */
 export interface PlanInput {
   readonly object: ExternalDatabase;
-  /** See {@linkcode PlannedResource.from}. */
+  /** Where the spec came from: `cluster` or a file name. */
   readonly from: string;
   /** Whether the resource exists in the cluster. */
   readonly live: boolean;
 }
 
-/** Ends a plan whose operations fail so slowly that a retry is always due. A complete lifecycle needs fewer. */
+/**
+ * The maximum number of operations to plan for one resource. Without a limit, an operation that keeps failing
+ * could be retried forever.
+ */
 const MAX_OPERATIONS = 60;
-/** How long the account's identity is assumed to have been verified before the plan started. */
+/**
+ * The operator trusts "not found" only after checking that its credentials still belong to the same account.
+ * A plan pretends that those checks have been passing for this long.
+ */
 const ACCOUNT_VERIFIED_MS = 60_000;
 
 /** Condition reasons that indicate progress and need no user action. */
@@ -68,7 +74,7 @@ const IN_PROGRESS: ReadonlySet<string> = new Set([
   "SecretPending",
 ]);
 
-/** The read that stands in for the operator's first poll. */
+/** The result of reading a resource's database before planning. Undefined if no read was possible. */
 type FirstRead = Observation | ProviderError | undefined;
 
 interface ResolvedClass {
@@ -103,7 +109,8 @@ export class Forecast {
       classes.set(each, resolved);
       if (isExpected(each.object)) resolved.account.expectedCount++;
     }
-    // Read every database first, so that the circuit breaker can detect many going missing at once.
+    // Read all databases before planning any resource. The circuit breaker needs the total number of missing
+    // databases to decide whether replacing them is safe.
     for (const each of inputs) {
       observations.set(each, await this.#observe(each.object, classes.get(each) as ResolvedClass));
     }
@@ -202,7 +209,6 @@ export class Forecast {
       wallNow: clock.now(),
       provider: info && {
         account: info.account,
-        clientTokens: info.clientTokens,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
         name: client.name,
@@ -211,7 +217,7 @@ export class Forecast {
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
-      // A plan takes only moments, so assume that the account does not change.
+      // Report the provider account as just verified. It is unlikely to change during a short plan.
       accountAt: now,
       accountCheckTimes: Array.from(
         { length: ACCOUNT_VERIFIED_MS / 1_000 },

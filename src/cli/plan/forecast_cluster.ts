@@ -16,7 +16,7 @@ export interface ForecastClusterOptions {
   /** Undefined when planning without a cluster. */
   readonly cluster?: Cluster | undefined;
   readonly secrets?: Secrets | undefined;
-  /** Overrides the ID that would be read from the cluster. */
+  /** The value of `--cluster-id`. If it is unset, the ID is read from the cluster. */
   readonly clusterId?: string | undefined;
   readonly record: (action: PlannedAction) => void;
 }
@@ -85,7 +85,7 @@ export class ForecastCluster {
     this.secrets = this.#secretsPort();
   }
 
-  /** Adds a resource to the view. */
+  /** Stores a resource in memory, so that later reads return it instead of the cluster's copy. */
   put(object: ExternalDatabase): void {
     this.#objects.set(keyText(object.metadata), object);
   }

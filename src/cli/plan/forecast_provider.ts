@@ -77,7 +77,7 @@ export class ForecastProvider implements DatabaseProvider {
     if (response === undefined) {
       response = this.#real.get(id, options);
       this.#responses.set(id, response);
-      response.catch(() => {}); // The error is thrown by the await below.
+      response.catch(() => {}); // Not ignored: the await below still throws the error.
     }
     return await response;
   }

@@ -28,10 +28,10 @@ export interface Manifest {
   readonly document: Readonly<JsonObject>;
 }
 
-/** The contents of one or more files. */
+/** The ExternalDatabase manifests found in the input files. */
 export interface Manifests {
   readonly manifests: readonly Manifest[];
-  /** The number of documents of other kinds. */
+  /** The number of documents that were skipped because they are not ExternalDatabases. */
   readonly skipped: number;
 }
 

@@ -14,8 +14,8 @@ import type { Transport } from "../../kube/transport/transport.ts";
 const INSTALL_NAMESPACE = "externaldatabase-system";
 
 /**
- * Returns the namespace of the operator's most recently renewed Lease, or else the standard install namespace.
- * If that does not exist either, the operator must run outside the cluster, where it uses `default`.
+ * Returns the namespace of the operator's most recently renewed Lease. Without a Lease, returns the standard
+ * install namespace if it exists. Otherwise returns `default`, which an operator outside the cluster uses.
  */
 export async function findOperatorNamespace(transport: Transport, signal: AbortSignal): Promise<string> {
   const api = new CoordinationV1Api(apiConfiguration(transport));
@@ -35,7 +35,7 @@ export async function findOperatorNamespace(transport: Transport, signal: AbortS
   return INSTALL_NAMESPACE;
 }
 
-/** The Lease name is configurable, so the field manager is checked too. */
+/** Recognizes the operator's Lease by its default name or, if it has a custom name, by its field manager. */
 function isOperatorLease({ metadata }: V1Lease): boolean {
   return metadata?.name === OPERATOR_NAME ||
     (metadata?.managedFields ?? []).some(({ manager }) => manager === OPERATOR_NAME);

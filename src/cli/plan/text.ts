@@ -58,7 +58,7 @@ function safe(text: string): string {
 function linesOf({ outcome, actions, reason, message }: PlannedResource): Line[] {
   switch (outcome) {
     case "change": {
-      // Deleting or retaining a database already implies that the finalizer is removed.
+      // Show the finalizer removal (`release`) only if it is the sole action. A delete or retain implies it.
       const shown = actions.filter((a) => a.action !== "release" || actions.length === 1);
       return shown.map(lineOf);
     }

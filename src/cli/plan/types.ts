@@ -67,7 +67,7 @@ export interface PlannedResource {
 /** The plan for all resources. */
 export interface Plan {
   readonly formatVersion: 1;
-  /** The account configured by flags. */
+  /** The provider account that `--provider` selects. Resources without a class use it. */
   readonly provider: {
     readonly name: string;
     readonly account: string | null;

@@ -42,7 +42,10 @@ import { checkLiveness, checkReadiness } from "./probes.ts";
 export interface HostOptions {
   readonly config: ClusterConfig;
   readonly provider: DatabaseProvider;
-  /** Enables ExternalDatabaseClass support. @default not at all */
+  /**
+   * The dependencies for ExternalDatabaseClass support. Without them, classes are disabled. @default not at
+   * all
+   */
   readonly classes?: Omit<ClassesDeps, "port"> | undefined;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;

@@ -30,7 +30,7 @@ export function readOperator(
     leading,
     actors: readActors(operator.supervisor.runners, clock.now()),
     accounts,
-    // A standby replica does not watch resources, so it has no contact time.
+    // Only the leader watches resources, so only the leader reports its last API server contact.
     lastKubeContactAt: leading ? wall(lastContact) : undefined,
     synced,
   };

@@ -17,7 +17,9 @@ export interface ProbeState {
       "synced" | "reason" | "lastContact" | "lastAttempt" | "size"
     >;
     readonly identity: Pick<Operator["identity"], "error">;
-    /** Throws until the cluster ID has been read. The watch starts only after that. */
+    /**
+     * The cluster ID. The getter throws until the operator has read the ID, which it does before watching.
+     */
     readonly clusterId: string;
     /** The last error from reading the cluster ID. */
     readonly identityError: string | undefined;
@@ -31,13 +33,15 @@ export interface ProbeState {
 }
 
 /**
- * A working operator contacts the API server more often than this: a watch lasts 290 s and a backoff at most
- * 30 s.
+ * Liveness fails after this long without an attempt to reach the API server. A healthy operator tries sooner,
+ * because a watch lasts 290 s and a retry waits at most 30 s.
  */
 const ATTEMPT_LIMIT_MS = 600_000;
 /** The event loop is considered stuck when it lags by this much. */
 const LAG_LIMIT_MS = 30_000;
-/** An idle watch receives a bookmark every minute, so this corresponds to three missed bookmarks. */
+/**
+ * Readiness fails if the API server is silent for this long. Even an idle watch gets a bookmark every minute.
+ */
 const CONTACT_LIMIT_MS = 180_000;
 
 /**
@@ -67,7 +71,8 @@ export function checkReadiness(
     const error = leaseError();
     const reasons = [leader ? `Standing by: the leader is ${leader}` : "Waiting for leader election"];
     if (error !== undefined) reasons.push(`Cannot acquire the Lease: ${error}`);
-    // A replica that has never read the Lease may lack permission, in which case it could not take over.
+    // A standby that has only ever failed to read the Lease is not ready. It may lack RBAC permission, and
+    // could then never become the leader.
     return { ready: leader !== undefined || error === undefined, reasons };
   }
   if (!isIdentified(operator)) {

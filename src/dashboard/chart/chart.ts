@@ -7,7 +7,7 @@ import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xst
 import { databaseMachine } from "../../statechart/machine.ts";
 import { secretMachine } from "../../statechart/secret_machine.ts";
 
-/** A state. The internal states of an operation are collapsed into their parent. */
+/** A state as the diagrams show it. A state that runs an operation is one box, without its substates. */
 export interface ChartState {
   readonly key: string;
   /** The dotted path, such as `Drifted.spec.updating`. It is empty for the root. */
@@ -24,12 +24,14 @@ export interface ChartState {
 
 /** The transitions for one event, in evaluation order. */
 export interface Handler {
-  /** An event type, `done` or `error` for an operation's result, or `""` in a choice. */
+  /**
+   * The event type. It is `done` or `error` for an operation's result, and `""` for eventless transitions.
+   */
   readonly event: string;
   readonly branches: readonly Branch[];
 }
 
-/** A transition. One with neither a target nor actions ignores the event. */
+/** One possible transition for an event. If it has no target and no actions, the event is ignored. */
 export interface Branch {
   /** A guard's name, or `else` for the fallback after guarded transitions. */
   readonly guard: string | undefined;
@@ -62,7 +64,8 @@ function toState(node: AnyStateNode): ChartState {
   const tag = (["choice", "mutating", "reading"] as const).find((tag) => running.tags.includes(tag));
   const path = pathOf(node);
   const events = [...node.transitions].filter(([event]) => event !== "*" && !event.startsWith("xstate."));
-  // A result that only causes a resync is not drawn, because every operation has one.
+  // Draw an operation's `done` or `error` transition only if it leads to another state. The others just
+  // reevaluate the resource, which the legend explains once for all operations.
   const results = [...running.transitions]
     .filter(([event]) => input && event.startsWith("xstate."))
     .map(([event, transitions]) => toHandler(event.split(".")[1]!, transitions))

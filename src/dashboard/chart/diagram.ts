@@ -10,9 +10,9 @@ export const WIDTH = 900;
 /** The height of a line of text. */
 export const LINE = 16;
 
-/** The overview or an opened state. */
+/** One diagram: either the overview of the top-level states, or the inside of one state. */
 export interface Diagram {
-  /** The path of the opened state. It is empty for the overview. */
+  /** The path of the state whose children are shown, such as `Drifted.spec`. Empty for the overview. */
   readonly path: string;
   readonly description: string;
   readonly height: number;
@@ -42,7 +42,7 @@ export interface Box extends Rect {
 export interface Arrow {
   /** The paths of the source states. The initial arrow has none. */
   readonly from: readonly string[];
-  /** The path of the target. A line that only leads to other arrows has none. */
+  /** The path of the target state. Unset for a shared line segment that forks into several arrows. */
   readonly to?: string;
   readonly points: readonly (readonly [x: number, y: number])[];
   readonly label?: {

@@ -1,5 +1,5 @@
 /**
- * Lays out an opened state as a tree with three columns: event, guard and target.
+ * Lays out the diagram of one state's children as a tree with three columns: event, guard and target.
  *
  * Each transition has its own row, so guards read from top to bottom in evaluation order.
  *
@@ -26,7 +26,7 @@ export function allDiagrams(): Diagram[] {
   return diagramStates().map(layOut);
 }
 
-/** Returns the diagram of the root or of an opened state. */
+/** Returns the diagram of a state's children. For the root state, this is the overview. */
 export function layOut(state: ChartState): Diagram {
   return state.path === "" ? layOutOverview(state) : new TreeLayout(state).diagram();
 }
@@ -36,9 +36,12 @@ class TreeLayout {
   readonly #arrows: Arrow[] = [];
   readonly #placed = new Map<string, Box>();
   readonly #entry: ChartState;
-  /** The entry's handlers. Events with the same transitions share a row. */
+  /** The transitions out of the initial state, as diagram rows. Events with equal transitions share a row. */
   readonly #rows: { events: string[]; branches: readonly Branch[] }[];
-  /** Branches drawn as references, because a database event shows their target in its usual context. */
+  /**
+   * Transitions on `resource.*` events whose target a `database.*` event also reaches. The target is drawn in
+   * full next to the database event, so these transitions point to a small "see below" or "see above" box.
+   */
   readonly #deferred: Branch[];
   readonly #targetX: number;
   #y = 12;
@@ -95,7 +98,7 @@ class TreeLayout {
     this.#y = Math.max(this.#y, y + notes.length * LINE + GAP);
   }
 
-  /** Lists the events that a wildcard matches, or gives the meaning of a single event. */
+  /** Returns the note under an event label: the event's description, or the events that a wildcard covers. */
   #explain(events: string[]): string {
     if (!events.includes("database.*")) return events.length > 1 ? "" : EVENTS[events[0] as EventType] ?? "";
     return Object.keys(EVENTS)
@@ -134,7 +137,10 @@ class TreeLayout {
     this.#addBranches(state.path, state.handlers[0]!.branches, stem);
   }
 
-  /** Draws the state that follows an operation directly below it, unless a branch leads there too. */
+  /**
+   * Draws the state that follows `state`'s operation directly below `state`. Skips it if a choice also leads
+   * there, because it is then drawn next to that choice.
+   */
   #addSuccessor(state: ChartState): void {
     const { states } = this.parent;
     const next = states.find(({ path }) => path === resultsOf(state)[0]?.to);
@@ -174,7 +180,10 @@ class TreeLayout {
     return box;
   }
 
-  /** Draws the transitions that follow an operation on the right, with one lane per target. */
+  /**
+   * Draws the `done` and `error` arrows to the right of the boxes. Arrows to one target share a vertical
+   * line.
+   */
   #addResults(): void {
     const results = this.parent.states.flatMap(resultsOf);
     const lanes = this.parent.states.map(({ path }) => path).filter((path) =>
@@ -183,7 +192,8 @@ class TreeLayout {
     const x = this.#targetX + BOX_WIDTH;
     const labelWidth = Math.max(...results.map(({ text }) => text.length)) * 6 + 18;
     const yOf = (path: string) => this.#placed.get(path)!.y;
-    // In a chain that runs upward, the ports are swapped so that its arrows do not cross.
+    // Arrows normally enter a box near its top and leave lower down. If all of a box's arrows point upward,
+    // swap those two points so that the arrows do not cross.
     const rises = (path: string) =>
       results.every(({ from, to }) => (from !== path && to !== path) || yOf(to) < yOf(from));
     for (const { from, to, text, index } of results) {

@@ -6,7 +6,7 @@
 import type { ChartState } from "./chart.ts";
 import { activityLabel, entryOf, eventLabel, exitLabels, guardLabel, LEGEND } from "./labels.ts";
 
-/** Returns the Mermaid diagram of the root or of an opened state. */
+/** Returns a Mermaid diagram of a state's children. For the root state, this is the overview. */
 export function toMermaid(state: ChartState): string {
   const lines = [
     ...state.path === "" ? overview(state) : opened(state),

@@ -8,7 +8,7 @@ import type { ChartState, Handler } from "./chart.ts";
 import { type Arrow, type Box, type Diagram, LINE, type Rect, wrap } from "./diagram.ts";
 import { exitLabels } from "./labels.ts";
 
-/** Connected states face each other, so all arrows are straight and none cross. */
+/** The position of each top-level state, chosen so that all arrows are straight and none cross. */
 const POSITIONS: Record<TopState, Rect> = {
   Pending: { x: 44, y: 32, width: 456, height: 92 },
   Creating: { x: 166, y: 222, width: 334, height: 92 },
@@ -18,10 +18,10 @@ const POSITIONS: Record<TopState, Rect> = {
   Finalized: { x: 606, y: 556, width: 268, height: 92 },
 };
 
-/** The frame around the states of a live resource. Transitions that they all share start at the frame. */
+/** The dashed frame around the states before deletion. An arrow from the frame applies to all of them. */
 const FRAME: Rect = { x: 12, y: 12, width: 876, height: 478 };
 
-/** Returns the diagram of the root. */
+/** Returns the overview diagram, which shows the top-level states. */
 export function layOutOverview(root: ChartState): Diagram {
   const rectOf = (path: string) => POSITIONS[path as TopState];
   const live = root.states.filter(({ path }) => rectOf(path).y < FRAME.height);
@@ -55,7 +55,7 @@ export function layOutOverview(root: ChartState): Diagram {
   };
 }
 
-/** Draws a straight arrow between facing sides, leaving room for one in the opposite direction. */
+/** Draws a straight arrow from box `a` to box `b`, leaving room for an arrow in the opposite direction. */
 function connect(a: Rect, b: Rect, lines: string[]): Pick<Arrow, "points" | "label"> {
   const left = Math.max(a.x, b.x);
   const right = Math.min(a.x + a.width, b.x + b.width);

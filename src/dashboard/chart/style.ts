@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Returns the CSS. `color` chooses between, or combines, the values for the light and dark themes. */
+/** Returns the diagram CSS. `color` turns a light-theme color and a dark-theme color into one CSS value. */
 export function diagramCss(color: (light: string, dark: string) => string): string {
   const paper = color("#ffffff", "#161c25");
   const muted = color("#566272", "#9aa7b8");

@@ -14,7 +14,7 @@ import { messageOf } from "../../util/text.ts";
 import type { Reviews } from "../../kube/client/reviews.ts";
 import { type CachedReview, type Caller, CallerCache, ReviewLimit } from "./caller_cache.ts";
 
-/** How long a successful review is cached, in milliseconds. */
+/** How long a successful TokenReview or SubjectAccessReview is cached, in milliseconds. */
 export const ALLOW_TTL_MS = 60_000;
 /**
  * How long a denial is cached. This is short because permissions are often granted after a first failed
@@ -23,13 +23,19 @@ export const ALLOW_TTL_MS = 60_000;
 export const DENY_TTL_MS = 10_000;
 /** Maximum lifetime of an event stream. The client then reconnects and is authorized again. */
 export const STREAM_LIFETIME_MS = 300_000;
-/** Maximum number of requests waiting for a review, per rate limit. */
+/**
+ * How many requests may wait for an access review. Each recently authorized caller gets this many, and all
+ * other callers share one such allowance.
+ */
 const MAX_WAITING = 64;
-/** Review rate shared by all untrusted callers. A first request needs two reviews. */
+/**
+ * The rate limit on access reviews, shared by all callers that were not recently authorized. A caller's first
+ * request costs two: a TokenReview and a SubjectAccessReview.
+ */
 const UNTRUSTED_RATE = { ratePerSecond: 10, burst: 40 };
-/** Longer tokens are rejected without a review. */
+/** A token longer than this is rejected without asking the API server. */
 const MAX_TOKEN_LENGTH = 16_384;
-/** Longer paths are denied without a review, because paths are stored as cache keys. */
+/** A URL path longer than this is denied outright. Paths become cache keys, so this limits memory use. */
 const MAX_PATH_LENGTH = 512;
 
 /** The prefix of the non-resource URLs in RBAC rules. See {@linkcode reviewedPath}. */
@@ -51,13 +57,13 @@ export interface AccessOptions {
   readonly reviews: Reviews;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Cancels reviews in progress. */
+  /** Cancels the TokenReview and SubjectAccessReview requests in flight. */
   readonly signal: AbortSignal;
   /** Receives the outcome of every request except probes. */
   readonly onAccess?: ((access: AccessOutcome) => void) | undefined;
 }
 
-/** The caller exceeded its review rate. */
+/** Thrown when a caller's requests need more access reviews than its rate limit allows. */
 class RateLimitedError extends Error {
   override readonly name = "RateLimitedError";
 }
@@ -68,7 +74,7 @@ export class AccessGate {
   readonly #callers: CallerCache;
   readonly #untrustedLimit: ReviewLimit;
   #waiting = 0;
-  /** The last review error, so that an outage is logged only once. */
+  /** The error of the last failed access review. It is kept so that an outage is logged only once. */
   #lastError: string | undefined;
 
   constructor(options: AccessOptions) {
@@ -77,7 +83,7 @@ export class AccessGate {
     this.#untrustedLimit = new ReviewLimit(options.clock, UNTRUSTED_RATE);
   }
 
-  /** Number of requests waiting for a review. */
+  /** The number of HTTP requests that are waiting for the API server to review their access. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -147,7 +153,9 @@ export class AccessGate {
     }
   }
 
-  /** Whether both reviews are complete and cached, so that the request does not have to wait. */
+  /**
+   * Whether the caller's identity and its permission for `path` are both cached, so no API call is needed.
+   */
   #isCached({ identity, permissions }: Caller, path: string): boolean {
     const now = this.#options.clock.monotonic();
     return [identity, permissions.get(path)].every((review) =>
@@ -155,7 +163,7 @@ export class AccessGate {
     );
   }
 
-  /** Returns a cached or pending review, or starts a new one. Errors are not cached. */
+  /** Reuses a cached or pending access review, or requests a new one. Errors are not cached. */
   #review<T>(
     cached: CachedReview<T> | undefined,
     store: (review: CachedReview<T> | undefined) => void,
@@ -266,7 +274,7 @@ function withLifetime(
     },
     async pull(controller) {
       const { done, value } = await reader.read().catch((error: unknown) => {
-        end(); // Stop the timer, because closing an errored stream throws.
+        end(); // Cancel the timer, which would throw when it tried to close the failed stream.
         throw error;
       });
       if (ended) return;

@@ -89,7 +89,7 @@ async function readFolder(folder: string, prefix: string, files: Map<string, Ass
     if (isDirectory) await readFolder(folder, path, files);
     const extension = name.slice(name.lastIndexOf(".") + 1).toLowerCase();
     const type = CONTENT_TYPES[extension];
-    if (!isFile || type === undefined) continue; // This also skips symbolic links.
+    if (!isFile || type === undefined) continue; // `isFile` is also false for symbolic links.
     const bytes = await Deno.readFile(`${folder}${path}`);
     if (bytes.length > MAX_BYTES || files.size >= MAX_FILES) {
       throw new Error(`Cannot serve ${path}: the dashboard folder exceeds the file size or file count limit`);

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Shorter bodies fit in one packet and are not compressed. */
+/** The minimum body length for gzip. A shorter body fits in one packet anyway. */
 const MIN_GZIP = 1_400;
 
 /** A response body and its encoding headers. */

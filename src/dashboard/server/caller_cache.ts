@@ -1,8 +1,8 @@
 /**
- * Caches access reviews per token.
+ * Caches the TokenReview and SubjectAccessReview results of each bearer token.
  *
- * A caller is trusted for a while after an authorized request. Trusted callers have a separate cache and their own
- * rate limits, so that other tokens can neither evict them nor use up their reviews.
+ * A caller counts as trusted for a while after an authorized request. Trusted callers have a separate cache
+ * and their own rate limits, so a flood of invalid tokens cannot lock them out.
  *
  * @module
  */
@@ -17,25 +17,25 @@ const MAX_UNTRUSTED_PATHS = 4;
 const TRUSTED_RATE: Rate = { ratePerSecond: 5, burst: 100 };
 const TRUST_TTL_MS = 600_000;
 
-/** A pending or completed review. */
+/** A pending or completed TokenReview or SubjectAccessReview. */
 export interface CachedReview<T> {
   readonly result: Promise<T>;
   /** Expiry in monotonic milliseconds. It is infinite while the review is pending. */
   until: number;
 }
 
-/** The cached reviews of one token. */
+/** The cached identity and permissions of one bearer token. */
 export interface Caller {
   identity?: CachedReview<Identity | undefined> | undefined;
   /** Authorization results by path. */
   permissions: LRUCache<string, CachedReview<boolean>>;
-  /** Set once the caller is trusted. */
+  /** The caller's own rate limit for access reviews. It is set after the first authorized request. */
   limit?: ReviewLimit;
 }
 
-/** Limits how quickly one caller, or a group of callers, can start reviews. */
+/** Limits how many access reviews a caller, or a group of callers, can trigger at the API server. */
 export class ReviewLimit {
-  /** Number of requests waiting for a review. */
+  /** The number of HTTP requests that are waiting for an access review under this limit. */
   waiting = 0;
   readonly #bucket: TokenBucket;
 
@@ -43,7 +43,7 @@ export class ReviewLimit {
     this.#bucket = new TokenBucket(rate, () => clock.monotonic());
   }
 
-  /** Reserves one review. Returns false if the rate is exceeded. */
+  /** Counts one access review against the rate limit. Returns false if the limit is exceeded. */
   take(): boolean {
     return this.#bucket.take() === undefined;
   }
@@ -60,12 +60,12 @@ export class CallerCache {
     this.#trusted = new LRUCache({
       max: MAX_CALLERS,
       ttl: TRUST_TTL_MS,
-      ttlResolution: 0, // A higher value uses real timers instead of the injected clock.
+      ttlResolution: 0, // Above 0, lru-cache would use real timers and bypass the injected clock.
       perf: { now: () => clock.monotonic() },
     });
   }
 
-  /** Returns a caller, adding an untrusted one if none is cached. */
+  /** Returns the cache entry for a token hash. An unknown token gets a new, untrusted entry. */
   get(key: string): Caller {
     let caller = this.#trusted.get(key) ?? this.#untrusted.get(key);
     if (caller === undefined) {
@@ -75,7 +75,7 @@ export class CallerCache {
     return caller;
   }
 
-  /** Starts or renews a caller's trust after an authorized request. */
+  /** Marks a caller as trusted after an authorized request, which gives the caller its own rate limit. */
   trust(key: string, caller: Caller): void {
     if (caller.limit === undefined) {
       caller.limit = new ReviewLimit(this.#clock, TRUSTED_RATE);

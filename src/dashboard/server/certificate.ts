@@ -43,9 +43,10 @@ export async function readKeyPair(files: KeyPairFiles): Promise<KeyPair> {
   throw new KeyPairError(`Certificate "${files.certFile}" does not match key "${files.keyFile}"`);
 }
 
-/** Returns undefined if the key does not match the certificate. */
+/** Reads and parses both files. Returns undefined if the key does not match the certificate. */
 async function readOnce({ certFile, keyFile }: KeyPairFiles): Promise<KeyPair | undefined> {
-  // If both reads fail, always report the certificate, so that repeated errors can be deduplicated.
+  // If both reads fail, throw the certificate's error, not whichever came first. The message then stays the
+  // same on each retry and is logged only once.
   const [cert, key] = (await Promise.allSettled([
     readFile("--tls-cert-file", certFile),
     readFile("--tls-key-file", keyFile),
@@ -101,7 +102,7 @@ export async function watchKeyPair(options: WatchKeyPairOptions, signal: AbortSi
   let { current } = options;
   let lastError: string | undefined;
   while (!signal.aborted) {
-    await sleep(clock, RELOAD_INTERVAL_MS, signal).catch(() => {}); // Rejects only on abort.
+    await sleep(clock, RELOAD_INTERVAL_MS, signal).catch(() => {}); // Rejects only on shutdown.
     if (signal.aborted) return;
     try {
       const pair = await readKeyPair(options);

@@ -66,7 +66,7 @@ export class Connections {
     };
     this.#all.set(connection.key, connection);
     this.#setTimeout(connection, IDLE_TIMEOUT_MS);
-    socket.on("error", () => {}); // A close event follows every socket error.
+    socket.on("error", () => {}); // Ignore the error. The close event that follows does the cleanup.
     socket.once("close", () => this.#remove(connection));
   }
 
@@ -115,7 +115,9 @@ export class Connections {
     await Promise.all(all.map(({ closed }) => closed.promise));
   }
 
-  /** Evicts an idle connection, or else the oldest request. Event streams are evicted last. */
+  /**
+   * Closes one connection to make room. Prefers an idle one, then the oldest request, then an event stream.
+   */
   #evict(): void {
     const all = [...this.#all.values()];
     const victim = all.find(({ open }) => open === 0) ?? all.find(({ stream }) => !stream) ?? all[0];

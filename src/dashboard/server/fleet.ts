@@ -1,5 +1,5 @@
 /**
- * Row types for resources and orphans, and the filtering and paging of `/api/databases`.
+ * The dashboard's row types, and the filtering and paging of `/api/databases`.
  *
  * @module
  */
@@ -18,7 +18,7 @@ export interface FleetRow {
   readonly state: string;
   /** Full state value, such as `Available.inSync`. */
   readonly detail?: string | undefined;
-  /** `spec.className`. */
+  /** The name of the resource's ExternalDatabaseClass. */
   readonly className?: string | undefined;
   /** Whether the resource needs manual intervention. */
   readonly attention?: boolean | undefined;
@@ -36,7 +36,7 @@ export interface FleetRow {
   readonly providerId?: string | undefined;
   /** The last database that went missing and was replaced by an empty one. */
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
-  /** `metadata.creationTimestamp`. */
+  /** When the resource was created. */
   readonly createdAt?: string | undefined;
   /** Time of the actor's next scheduled action, if any. */
   readonly nextTryAt?: string | undefined;
@@ -66,7 +66,7 @@ export interface FleetQuery {
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
   readonly ready?: string | undefined;
-  /** Matches the reason of {@linkcode rowCondition}. */
+  /** Selects the rows whose displayed condition has this reason. See {@linkcode rowCondition}. */
   readonly reason?: string | undefined;
   /** The class name. `""` matches resources without a class. */
   readonly className?: string | undefined;

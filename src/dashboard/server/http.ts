@@ -24,7 +24,10 @@ export const SHUTDOWN_GRACE_MS = 2_000;
 /** Maximum number of dashboard and API responses in progress. Event streams have a separate limit. */
 export const MAX_CONCURRENT_RESPONSES = 32;
 
-/** The source addresses of `kubectl port-forward`. Service mesh proxies use other loopback addresses. */
+/**
+ * The source addresses that count as local, as used by `kubectl port-forward`. Other loopback addresses are
+ * excluded, because service mesh proxies forward remote traffic from them.
+ */
 const LOCAL_PEERS: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
 
 const SECURITY_HEADERS = {
@@ -130,7 +133,8 @@ function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
     return text(405, "Method not allowed", { allow: "GET, HEAD" });
   });
 
-  // Only local peers get the reasons, because probes are unauthenticated and reasons can contain endpoints.
+  // Probes need no authentication, and their details can reveal internal addresses. Remote clients therefore
+  // get only the result.
   app.get("/healthz", (c) => {
     const { healthy, reasons } = options.health();
     return probeResponse(healthy, c.env.local ? reasons : []);
@@ -145,7 +149,7 @@ function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
     return c.body(await scrapes.run(() => metrics.render()), 200, { "content-type": metrics.contentType });
   });
 
-  // Middleware applies only to the routes registered after it.
+  // This check protects only the routes below. Probes and metrics, registered above, stay reachable.
   app.use(async (c, next) => {
     if (c.env.local || options.gate !== undefined) return await next();
     return text(
@@ -181,15 +185,16 @@ function limitLoad(clock: Clock): MiddlewareHandler {
         signal.addEventListener("abort", () => active--, { once: true });
       }
     }
-    // Wrapping the promise throttles only the handler's synchronous work, not the time it spends waiting.
+    // Return the promise inside an object so that the throttle does not await it. The throttle then measures
+    // only the handler's synchronous CPU time.
     const { done } = await throttle.run(() => ({ done: next() }));
     return await done;
   };
 }
 
 /**
- * Protects against DNS rebinding, where a malicious site points its own name at the user's machine. Such a request
- * reaches a loopback listener or arrives through `kubectl port-forward`, and only its Host header gives it away.
+ * Checks the Host header to prevent DNS rebinding. In that attack, a malicious site resolves its own name to
+ * 127.0.0.1, so the browser's request looks local except for its Host header.
  */
 export function isHostAllowed(
   hostname: string,

@@ -84,7 +84,7 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
     });
   });
   await bind(server, listen);
-  server.on("error", (error) => void handleError(error)); // A connection could not be accepted.
+  server.on("error", (error) => void handleError(error)); // Emitted if accepting a connection fails.
   const { address, port } = server.address() as { address: string; port: number };
   return {
     address: { hostname: address, port },
@@ -104,7 +104,8 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
 
 /** Validates a key pair now. The server would otherwise fail only at the first handshake. */
 function secureContext({ cert, key }: KeyPair): { cert: string; key: string; minVersion: "TLSv1.2" } {
-  // A client validates the pair like a server does, but needs no permission to listen on another port.
+  // Creating an HTTP client throws if the key pair is invalid. A trial server would too, but it would need
+  // permission to listen on another port.
   Deno.createHttpClient({ cert, key }).close();
   return { cert, key, minVersion: "TLSv1.2" };
 }

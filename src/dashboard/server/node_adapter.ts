@@ -30,7 +30,7 @@ export function toRequest(
     }
     return new Request(`${scheme}://${host}${target}`, { method, headers: requestHeaders, signal });
   } catch {
-    return undefined; // For example, a TRACE request or a port above 65535.
+    return undefined; // `Request` rejects some input, such as the TRACE method or a port above 65535.
   }
 }
 
@@ -42,8 +42,8 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 }
 
 /**
- * Writes a response and resolves when `closed` aborts, meaning that it was delivered or abandoned. Rejects if
- * the headers are invalid.
+ * Writes a response. Resolves when the `closed` signal reports that the response was delivered or the client
+ * disconnected. Rejects if the headers are invalid.
  */
 export async function writeResponse(
   response: Response,
@@ -64,7 +64,8 @@ export async function writeResponse(
     outgoing.end();
     return await whenClosed;
   }
-  // A stalled client never drains, so also stop waiting when the body fails or the connection closes.
+  // Writing waits for the `drain` event, which never fires if the client stops reading. End that wait also
+  // when the body stream fails or the connection closes.
   let ended = false;
   let wake = () => {};
   const end = () => {

@@ -30,7 +30,9 @@ export function CopyButton({ text, label }: CopyButtonProps): JSX.Element {
   );
 }
 
-/** Falls back to `execCommand`, because the Clipboard API requires HTTPS or localhost. */
+/**
+ * Copies text to the clipboard. Falls back to `execCommand`, as the Clipboard API needs HTTPS or localhost.
+ */
 async function copy(text: string): Promise<boolean> {
   try {
     await navigator.clipboard.writeText(text);

@@ -27,7 +27,7 @@ export function Link({ href, class: className = "", label, current, children }: 
   );
 }
 
-/** Handles a plain click with client-side navigation, and leaves modified clicks to the browser. */
+/** Navigates without a reload on a plain click. Ctrl-click and similar clicks are left to the browser. */
 export function follow(event: MouseEvent, href: string): void {
   if (event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
   event.preventDefault();

@@ -32,7 +32,9 @@ export function startGarbageCollector(registry: Registry, signal: AbortSignal): 
   });
 }
 
-/** Writes each object at most once. Those writes schedule the next pass. */
+/**
+ * Runs one pass of garbage collection. Any write triggers another pass, so deletions cascade step by step.
+ */
 function collect(registry: Registry): void {
   const resources = registry.resources.filter((resource) => resource.collection === undefined);
   const entries = resources.flatMap((resource) =>
@@ -74,7 +76,7 @@ function isWaitingOn(entry: Entry | undefined, finalizer: string): boolean {
     entry.metadata.finalizers?.includes(finalizer) === true;
 }
 
-/** Returns whether an object belongs to a namespace or a CRD. */
+/** Returns whether an object is in the namespace `container`, or is an instance of the CRD `container`. */
 function contains(container: Entry, { resource, metadata }: Entry): boolean {
   return container.metadata.name ===
     (container.resource === NAMESPACES ? metadata.namespace : qualifiedName(resource));

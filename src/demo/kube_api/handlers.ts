@@ -114,7 +114,8 @@ function patchFunction(
   if (contentType === APPLY_PATCH) return applyManifest;
   if (contentType === "application/json-patch+json") return jsonPatch;
   if (contentType === "application/merge-patch+json") return mergePatch;
-  // A strategic merge differs only in how it merges lists, which the built-in types here rarely contain.
+  // Treat a strategic merge patch as a plain merge patch. They differ only for lists, which the demo's
+  // built-in types rarely contain.
   if (contentType === "application/strategic-merge-patch+json" && !resource.custom) return mergePatch;
   throw new ApiError(
     415,

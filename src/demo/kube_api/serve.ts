@@ -9,11 +9,16 @@ import { createEmbeddedApi, type EmbeddedApi, type EmbeddedApiOptions } from "./
 
 /** Options of {@linkcode serveEmbeddedApi}. */
 export interface ServeOptions extends Partial<EmbeddedApiOptions> {
-  /** @default "127.0.0.1" */
+  /**
+   * The address to listen on.
+   * @default "127.0.0.1"
+   */
   readonly hostname?: string;
-  /** @default 0, which selects a free port */
+  /** The port to listen on. The default, 0, selects a free port. */
   readonly port?: number;
-  /** A path prefix that clients must use. It replaces a bearer token, which kubectl does not send over plain HTTP. */
+  /**
+   * A secret URL prefix that authenticates clients, because kubectl sends no bearer token over plain HTTP.
+   */
   readonly secretPath?: string | undefined;
 }
 

@@ -11,7 +11,7 @@ import { readDemoFile, type ToolEnvironment } from "./tool.ts";
 const USAGE =
   "Usage: deno task demo console show | snapshots | create NAME FIELD=VALUE... | edit NAME FIELD=VALUE... | delete NAME";
 
-/** Runs the subcommand. */
+/** Runs `demo console` with the given arguments. */
 export async function runTool(args: readonly string[], { directory, print }: ToolEnvironment): Promise<void> {
   const [verb, name = "", ...fields] = args;
   const list = async () => (await request<{ items: Database[] }>(directory, "GET", "/v1/databases")).items;

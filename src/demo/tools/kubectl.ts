@@ -42,7 +42,7 @@ interface Table {
   readonly rows: { cells: unknown[]; object: KubeObject }[];
 }
 
-/** Runs the subcommand. */
+/** Runs `demo kubectl` with the given arguments. */
 export async function runTool(args: readonly string[], environment: ToolEnvironment): Promise<void> {
   const { values, positionals: [verb, ...operands] } = parseFlags(args);
   const command = COMMANDS.find((name) => name === verb);
@@ -212,7 +212,7 @@ class Kubectl {
     });
   }
 
-  /** Sets `KEY=VALUE` operands and removes `KEY-` operands. */
+  /** Implements `label` and `annotate`: `KEY=VALUE` sets a key, and `KEY-` removes it. */
   async #editMetadata(operands: string[], field: string, verb: string): Promise<void> {
     const { edits = [], target = [] } = Object.groupBy(
       operands,

@@ -10,7 +10,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { alignColumns } from "../columns.ts";
 import { DemoClient, type ToolEnvironment } from "./tool.ts";
 
-/** Runs the subcommand. */
+/** Runs `demo psql` with the given arguments. */
 export async function runTool(args: readonly string[], { directory, print }: ToolEnvironment): Promise<void> {
   const [name, sql = "SELECT version()"] = args;
   if (name === undefined) throw new Error('Usage: deno task demo psql NAME ["SQL"]');

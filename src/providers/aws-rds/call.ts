@@ -13,7 +13,10 @@ export interface AwsKeys {
   readonly expiration?: Date;
 }
 
-/** Thrown through the SDK in place of the error from `beforeSend`, because the SDK modifies errors. */
+/**
+ * Aborts an SDK request when the caller's `beforeSend` check throws. The check's own error is kept aside and
+ * rethrown later, because the SDK modifies errors that pass through it.
+ */
 class FenceSignal extends Error {
   override readonly name = "FenceSignal";
 }
@@ -36,12 +39,15 @@ export class Call {
     readonly secrets: readonly string[] = [],
   ) {}
 
-  /** Whether a mutation was sent and not explicitly rejected. */
+  /** Whether this call may have changed something: it sent a mutation that AWS did not explicitly reject. */
   get mayHaveEffect(): boolean {
     return this.#mayHaveEffect;
   }
 
-  /** Must be called in the tick that sends a request. Runs `beforeSend` before every mutation. */
+  /**
+   * Records that a request is about to be sent. For a mutation, first runs the caller's `beforeSend` check.
+   * Do not await between this call and the send, or the check could be outdated.
+   */
   send(mutates: boolean): void {
     this.signal.throwIfAborted();
     this.retryAfter = undefined;
@@ -61,7 +67,7 @@ export class Call {
     this.#mayHaveEffect = this.#before;
   }
 
-  /** The error thrown by `beforeSend`, if any. */
+  /** The error with which the caller's `beforeSend` check blocked a request, such as lost leadership. */
   get fence(): { readonly error: unknown } | undefined {
     return this.#fence;
   }

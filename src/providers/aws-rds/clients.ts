@@ -57,7 +57,10 @@ export class AwsClients {
     return clients;
   }
 
-  /** Emulators serve both APIs at one URL, but an RDS endpoint on AWS does not serve STS. */
+  /**
+   * Returns the custom STS URL, if any. An RDS URL outside AWS is assumed to be an emulator that serves STS
+   * too.
+   */
   #stsEndpoint(): string | undefined {
     const { endpointUrl, stsEndpointUrl } = this.options.parameters;
     const isEmulator = endpointUrl && !/\.amazonaws\.com(\.cn)?$/.test(new URL(endpointUrl).hostname);
@@ -73,7 +76,8 @@ export class AwsClients {
       region: this.region,
       maxAttempts: 1,
       requestHandler: createHandler(transport, onRequest, call) as never,
-      // The SDK would look up the settings below in files and system information that the image cannot read.
+      // Set these options explicitly. Otherwise the SDK reads them from config files and system information,
+      // which the operator's container has no permission to access.
       retryMode: "standard",
       useDualstackEndpoint: false,
       useFipsEndpoint: false,

@@ -1,8 +1,9 @@
 /**
  * Creates RDS instances.
  *
- * `CreateDBInstance` has no client token, so the instance identifier is derived from the token. A repeated
- * create fails with `DBInstanceAlreadyExists`, and the existing instance is returned if its tags match.
+ * `CreateDBInstance` accepts no idempotency key, so the instance identifier is derived from the operator's
+ * key (the client token). A repeated create then fails with `DBInstanceAlreadyExists`, and the existing
+ * instance is returned if its tags match.
  *
  * @module
  */
@@ -30,7 +31,7 @@ export async function create(
   parameters: RdsParameters,
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
-  // RDS requires a password even if the request has none. Oracle allows at most 30 characters.
+  // RDS requires a password, so generate a fallback. Cut it to 30 characters, the limit of the Oracle engine.
   const input = inputOf(request, parameters, newPassword(entropy).slice(0, 30));
   const identifier = input.DBInstanceIdentifier!;
   try {

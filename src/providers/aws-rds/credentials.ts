@@ -2,8 +2,8 @@
  * Selects and caches AWS credentials.
  *
  * Only the first configured source is used: the class's Secret, the credentials file, environment variables,
- * web identity (IRSA) or EKS Pod Identity. The SDK's default chain is avoided because it falls through on
- * errors, so a class with broken keys would act as the pod or the node.
+ * web identity (IRSA) or EKS Pod Identity. The SDK's default chain would try the next source after an error,
+ * so a class with broken keys would get the IAM role of the pod or node.
  *
  * @module
  */
@@ -110,7 +110,7 @@ export class CredentialCache {
       maxRetries: 0,
       timeout: 5_000,
     })().catch((error: unknown) => {
-      // A JSON parser error quotes the response, which may contain a key.
+      // Omit the text of JSON syntax errors. It quotes the response, which may contain a secret key.
       throw new Error(
         `EKS Pod Identity: ${error instanceof SyntaxError ? "invalid JSON" : messageOf(error)}`,
       );
@@ -133,7 +133,7 @@ export class CredentialCache {
     })().catch((error: unknown) => this.#stsFailed(call, RoleArn, error));
   }
 
-  /** Any request that STS rejects is a credentials problem. Throttling and network errors keep their class. */
+  /** Throws the error for a failure to assume a role. A request that STS rejected becomes `unauthorized`. */
   #stsFailed(call: Call, role: string, error: unknown): never {
     const cause = asProviderError(call, error, this.options.clock.now());
     if (!(cause instanceof ProviderError)) throw cause;
@@ -146,7 +146,7 @@ export class CredentialCache {
   }
 }
 
-/** Reads keys from the standard AWS variable names. Errors never include a value. */
+/** Reads `AWS_ACCESS_KEY_ID` and the related variables through `get`. Errors never include their values. */
 function staticKeys(source: string, get: (name: string) => string | undefined): AwsKeys {
   const read = (name: string, required = true) => {
     const value = get(name)?.trim() ?? "";

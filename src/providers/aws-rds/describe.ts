@@ -19,13 +19,13 @@ export interface DescribedInstance {
   readonly arn: string;
 }
 
-/** The error for an id that the account does not have. */
+/** Returns the "not found" error for an instance ID that does not exist in this account and region. */
 export function absent(call: Call, id: string): ProviderError {
   const text = `${ACTIONS[call.verb]}: the account has no instance "${printable(id, 253)}" in this region`;
   return new ProviderError("absent", text, { code: "NotFound" });
 }
 
-/** Reads an instance by resource id. Fails as `absent` if it does not exist. */
+/** Reads an instance by its permanent `DbiResourceId`. Throws an `absent` error if it does not exist. */
 export async function byId(clients: AwsClients, call: Call, id: string): Promise<DescribedInstance> {
   if (!isResourceId(id)) throw absent(call, id);
   const command = new DescribeDBInstancesCommand({ Filters: [{ Name: "dbi-resource-id", Values: [id] }] });
@@ -42,8 +42,9 @@ export async function byId(clients: AwsClients, call: Call, id: string): Promise
 }
 
 /**
- * Reads an instance just before a mutation. RDS mutates by identifier, so this fails as `busy` while a rename is in
- * progress, and if the identifier is not the one that the caller based its decision on.
+ * Reads an instance just before changing it. RDS addresses changes by identifier, so a rename could redirect
+ * the change to another instance. Throws a `busy` error during a rename, or if the identifier is no longer
+ * `expected`.
  */
 export async function forMutation(
   clients: AwsClients,

@@ -17,7 +17,7 @@ import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
 import type { Call } from "./call.ts";
 
-/** AWS error codes, without the `Fault` or `Exception` suffix. */
+/** Maps AWS error codes, without their `Fault` or `Exception` suffix, to provider error classes. */
 const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^DBInstanceAlreadyExists$/, "exists"],
   [/^InvalidDBInstanceState$/, "busy"],
@@ -56,7 +56,7 @@ function awsErrorOf(error: unknown): AwsError | undefined {
   const status = statusOf(error);
   if (status === undefined || status < 300) return undefined;
   const code = (error as { Code?: unknown }).Code;
-  // Without a code, the SDK's message is only an XML parser error.
+  // Use the SDK's message only if AWS returned an error code. Otherwise it is just an XML parser error.
   return typeof code === "string" && code !== ""
     ? { code: code.replace(/(Fault|Exception)$/, ""), message: error.message, status }
     : { code: undefined, message: "", status };
@@ -78,7 +78,8 @@ function classOf(verb: CallVerb, { code, message, status }: AwsError): ProviderE
   }
   const known = CODES.find(([pattern]) => pattern.test(code))?.[1];
   if (known !== undefined) return known;
-  // Any other "not found" code refers to something in the request, such as a subnet group.
+  // A missing instance was handled above. Any other 404 means that the request refers to something that does
+  // not exist, such as a subnet group.
   return status === 404 || status === 410 ? "rejected" : classifyHttpError({ verb, status, code });
 }
 
@@ -109,7 +110,7 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
 function fromAwsError(call: Call, awsError: AwsError, now: number): ProviderError {
   const { code, message, status } = awsError;
   const errorClass = classOf(call.verb, awsError);
-  // Signature errors echo the request headers, including the session token.
+  // Replace the text of signature errors, because AWS echoes the session token in it.
   const detail = code !== undefined && /Signature/.test(code)
     ? "the request signature is invalid. Check the secret access key"
     : mask(call, message);

@@ -27,7 +27,7 @@ export interface SendOptions {
   readonly call: Call;
 }
 
-/** A test hook, called in the tick that sends each request. */
+/** A test hook, called synchronously as each request is sent. */
 export type OnRequest = (verb: Call["verb"], action: string, mutates: boolean) => void;
 
 function isRead(action: string): boolean {
@@ -35,8 +35,8 @@ function isRead(action: string): boolean {
 }
 
 /**
- * Creates the `requestHandler` for an SDK client. `boundCall` applies to requests that the SDK sends by
- * itself.
+ * Creates the `requestHandler` for an SDK client. Requests that the SDK starts itself, such as AssumeRole,
+ * are tracked as part of `boundCall`.
  */
 export function createHandler(transport: Transport, onRequest?: OnRequest, boundCall?: Call) {
   return {
@@ -63,7 +63,7 @@ export function createHandler(transport: Transport, onRequest?: OnRequest, bound
         body: request.body,
         signal: call.signal,
       };
-      call.send(mutates); // Do not await before the fetch: leadership could be lost meanwhile.
+      call.send(mutates); // Checks leadership. An await before the fetch would make the check stale.
       onRequest?.(call.verb, action, mutates);
       const sent = (mutates ? transport.mutate : transport.read)(url, init);
       const response = await sent.catch((error: unknown) => {

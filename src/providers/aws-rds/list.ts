@@ -17,8 +17,8 @@ import { databaseOf, tagsOf } from "./record.ts";
 const PAGE = { min: 20, max: 100 } as const;
 
 /**
- * A list position: an RDS marker and, if that RDS page was only partly returned, the last identifier
- * returned.
+ * Where a listing resumes. `marker` selects the RDS page. If part of that page was already returned, `after`
+ * is the identifier of the last returned instance.
  */
 interface Cursor {
   readonly marker?: string | undefined;
@@ -74,7 +74,7 @@ function unreadableField(unreadable: readonly UnreadableDatabase[]): Pick<Databa
   return unreadable.length === 0 ? {} : { unreadable };
 }
 
-/** Converts an instance, or returns `undefined` if its tags do not match. */
+/** Converts an RDS instance to a list item. Returns `undefined` if the instance lacks a wanted tag. */
 function readItem(
   instance: DBInstance,
   wanted: readonly (readonly [string, string])[],

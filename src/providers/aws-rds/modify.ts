@@ -83,14 +83,16 @@ function inputOf(
   ) return undefined;
   return {
     DBInstanceIdentifier: identifier,
-    // Set only when needed, because it also starts changes that are queued for the maintenance window.
+    // Set ApplyImmediately only for version and size changes, because it also starts any other changes that
+    // are queued for the maintenance window.
     ApplyImmediately: version !== undefined || sizeGb !== undefined ? true : undefined,
     MasterUserPassword: password,
     DeletionProtection: deletionProtection,
     ...(version === undefined ? {} : versionInput(instance, version, parameters)),
     ...(sizeGb === undefined ? {} : {
       AllocatedStorage: sizeGb,
-      // The autoscaling limit must be 10% above the size. Setting it equal to the size disables autoscaling.
+      // RDS requires the storage autoscaling limit to be 10% above the size. If the new size breaks that
+      // rule, disable autoscaling by setting the limit to the size.
       ...((instance.MaxAllocatedStorage ?? Infinity) < Math.ceil(sizeGb * 1.1)
         ? { MaxAllocatedStorage: sizeGb }
         : {}),
@@ -98,7 +100,10 @@ function inputOf(
   };
 }
 
-/** A major upgrade also switches parameter and option groups whose names contain `{major}`. */
+/**
+ * Builds the request fields for a version change. A major upgrade also switches to the new version's
+ * parameter and option groups, if their configured names contain `{major}`.
+ */
 function versionInput(
   { Engine = "", EngineVersion = "" }: DBInstance,
   version: string,

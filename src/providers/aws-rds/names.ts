@@ -13,27 +13,35 @@ import { clientTokenOf, TAG } from "../../api/constants.ts";
 export const IDENTIFIER_PREFIX = "edb-";
 
 /**
- * Derives an instance identifier from a client token. It has at most 33 of the 63 characters that RDS allows, which
- * leaves room for blue/green suffixes. It starts with the first characters of the UID so that people can recognize it.
+ * Derives an instance identifier from a create request's idempotency key (client token).
+ *
+ * The identifier includes the start of the resource's UID, so that people can recognize it. It uses at most
+ * 33 of the 63 allowed characters, because RDS blue/green deployments append suffixes.
  */
 export function instanceIdentifier(clientToken: string, tags: Readonly<Record<string, string>>): string {
   const hint = /^[a-z0-9]{1,8}/.exec(clientToken)?.[0] ?? "db";
   return `${IDENTIFIER_PREFIX}${hint}-${digest(clientToken, tags).slice(0, 20)}`;
 }
 
-/** Returns whether `identifier` was derived from these tags, in the current format or the earlier, longer format. */
+/**
+ * Returns whether the operator would have chosen `identifier` for an instance with these tags. The longer
+ * format of earlier operator versions also counts.
+ */
 export function isDerivedIdentifier(identifier: string, tags: Readonly<Record<string, string>>): boolean {
   const token = clientTokenOf(tags);
   return identifier === instanceIdentifier(token, tags) ||
     identifier === `${IDENTIFIER_PREFIX}${token}-${digest(token, tags).slice(0, 8)}`;
 }
 
-/** Includes the cluster ID, because a cluster restored from an etcd backup has the same UIDs. */
+/**
+ * Hashes the client token with the cluster ID. The token alone is not unique: it comes from the resource's
+ * UID, which is the same in a cluster restored from an etcd backup.
+ */
 function digest(clientToken: string, tags: Readonly<Record<string, string>>): string {
   return createHash("sha256").update(JSON.stringify([clientToken, tags[TAG.cluster] ?? ""])).digest("hex");
 }
 
-/** Returns true if `id` has the format of a resource id. */
+/** Returns true if `id` has the format of an RDS `DbiResourceId`. */
 export function isResourceId(id: string): boolean {
   return /^db-[0-9A-Za-z]{2,250}$/.test(id);
 }

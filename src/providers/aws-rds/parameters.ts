@@ -133,9 +133,9 @@ export function groupName(
 
 /** The flags that supply RDS parameters. */
 export interface RdsParameterSources {
-  /** `--aws-region`. */
+  /** The value of `--aws-region`. */
   readonly awsRegion?: string | undefined;
-  /** `--aws-endpoint-url`. */
+  /** The value of `--aws-endpoint-url`. */
   readonly awsEndpointUrl?: string | undefined;
   /** `--aws-parameters-file`: path of a JSON object. */
   readonly awsParametersFile?: string | undefined;

@@ -1,9 +1,9 @@
 /**
  * The Amazon RDS provider. Each database is one DB instance.
  *
- * RDS does not guarantee consistent lists, so `readLagSeconds` defaults to a generous 30. AWS rejects
- * signatures older than five minutes, which limits how late a delayed request can take effect
- * (`effectBoundSeconds`).
+ * A new instance can be missing from RDS lists for a while, so the operator allows 30 seconds for it to
+ * appear (`readLagSeconds`). A delayed request can take effect for up to five minutes, until its signature
+ * expires (`effectBoundSeconds`).
  *
  * @module
  */
@@ -30,7 +30,10 @@ export interface RdsProviderOptions extends Omit<AwsClientsOptions, "env" | "tra
   readonly timeoutMs?: number | undefined;
   /** Sends requests. It must never retry. @default `createTransport()` */
   readonly fetch?: Fetch | undefined;
-  /** @default Deno.env.get */
+  /**
+   * Reads an environment variable.
+   * @default Deno.env.get
+   */
   readonly env?: ((name: string) => string | undefined) | undefined;
 
   /** Generates the password if a create request has none. @default systemEntropy */

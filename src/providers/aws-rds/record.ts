@@ -17,8 +17,8 @@ const BROKEN =
   /^(failed|stopped|incompatible-.+|restore-error|insufficient-capacity|inaccessible-encryption-credentials(-recoverable)?)$/;
 
 /**
- * Maps an RDS status. Transitions such as `starting`, `rebooting` and `renaming` count as unknown, so the
- * operator waits.
+ * Maps an RDS status to a database state. Temporary statuses such as `starting`, `rebooting` and `renaming`
+ * are marked as `unknownState`, which makes the operator wait.
  */
 function stateOf(status: string, instance: DBInstance): Pick<Database, "state" | "unknownState"> {
   if (BROKEN.test(status)) return { state: "Failed" };
@@ -28,11 +28,14 @@ function stateOf(status: string, instance: DBInstance): Pick<Database, "state" |
   return changing ? { state: "Modifying" } : toState(status);
 }
 
-/** Statuses that an instance can have after its creation failed. An instance with data can have them too. */
+/**
+ * Statuses that can follow a failed create. They do not prove one, because an instance that once worked can
+ * reach them too.
+ */
 const AFTER_FAILED_CREATE =
   /^(failed|incompatible-(create|network|parameters)|insufficient-capacity|delet.+)$/;
 
-/** Returns whether RDS shows that the creation of the instance has not completed. */
+/** Returns whether the instance is still being created or its creation failed, so it cannot hold data. */
 function neverCompleted(status: string, instance: DBInstance): boolean {
   if (instance.Endpoint?.Address) return false;
   return status === "creating" ||
@@ -50,7 +53,7 @@ export function tagsOf({ TagList }: DBInstance): Record<string, string> {
   return Object.fromEntries(entries);
 }
 
-/** Converts an instance. Throws {@linkcode InvalidResponseError} if a field is invalid. */
+/** Converts an RDS instance to a database. Throws {@linkcode InvalidResponseError} if a field is invalid. */
 export function databaseOf(instance: DBInstance, now: number): Database {
   const id = instance.DbiResourceId ?? "";
   if (!isResourceId(id)) throw new InvalidResponseError(`DbiResourceId is "${printable(id, 60)}"`);
@@ -63,7 +66,7 @@ export function databaseOf(instance: DBInstance, now: number): Database {
   };
   const sizeGb = instance.AllocatedStorage;
   if (sizeGb === undefined || !Number.isInteger(sizeGb) || sizeGb < 0) {
-    throw new InvalidResponseError(`${id}: AllocatedStorage is not a size`);
+    throw new InvalidResponseError(`${id}: AllocatedStorage is missing or invalid`);
   }
   const tags = tagsOf(instance);
   const identifier = need("DBInstanceIdentifier");

@@ -46,7 +46,8 @@ export async function remove(
         const { state, providerState } = databaseOf(again.instance, now());
         if (state === "Deleting") return; // A concurrent request already started the deletion.
         if (codeOf(error) === "DBSnapshotAlreadyExists") {
-          // The instance is still running, so even its own snapshot can lack the latest writes.
+          // Do not accept the existing snapshot as the final one. The instance is still running, so it may
+          // have received writes since the snapshot was taken.
           throw rejected(
             `the snapshot "${snapshot}" already exists and may not hold the latest data`,
             "SnapshotExists",
@@ -90,7 +91,9 @@ async function send(
   const deleted = DBInstance?.DbiResourceId;
   if (deleted !== undefined && deleted !== instance.DbiResourceId) {
     throw new InvalidResponseError(
-      `the identifier ${identifier} moved, and RDS is deleting "${printable(deleted, 60)}"`,
+      `the identifier ${identifier} moved to another instance, "${
+        printable(deleted, 60)
+      }", which RDS is now deleting`,
     );
   }
 }

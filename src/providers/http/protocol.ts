@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Body of a create. `sizeGb` is in GiB. */
+/** The body of a request to create a database. `sizeGb` is in GiB. */
 export interface CreateBody {
   readonly name: string;
   readonly engine: string;
@@ -17,7 +17,7 @@ export interface CreateBody {
   readonly deletionProtection?: boolean | undefined;
 }
 
-/** Body of a modify; `null` removes a tag. */
+/** The body of a request to change a database. A tag set to `null` is removed. */
 export interface ModifyBody {
   readonly sizeGb?: number | undefined;
   readonly version?: string | undefined;
@@ -53,7 +53,9 @@ export interface DatabaseView {
   readonly tags: Readonly<Record<string, string>>;
   readonly createdAt: string;
   readonly updatedAt: string;
-  /** Null if the database was created without a token. Absent if the cloud does not support tokens. */
+  /**
+   * The idempotency key of the create request. Null if it had none, and absent if the cloud supports none.
+   */
   readonly clientToken?: string | null;
   readonly pending?: { readonly version?: string; readonly sizeGb?: number };
   readonly deletionProtection?: boolean;
@@ -65,7 +67,7 @@ export interface PageView {
   readonly nextPageToken?: string;
 }
 
-/** Body of `GET /v1`. */
+/** The response of `GET /v1`, which describes the account and its capabilities. */
 export interface InfoView {
   readonly account: string;
   readonly clientTokens: boolean;

@@ -44,7 +44,10 @@ export interface HttpProviderOptions extends TokenOptions {
  * /v1`.
  */
 const BARE_404S = 3;
-/** How long that assumption is marked unverified, because a misconfigured proxy also returns such 404s. */
+/**
+ * For this long after `GET /v1` starts returning 404 without an API error body, the account information is
+ * marked as unverified. The 404s could come from a misconfigured proxy instead of the cloud.
+ */
 const UNVERIFIED_MS = 600_000;
 
 interface RawResponse {
@@ -107,7 +110,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     };
     const exchange = mutates(verb) ? transport.mutate : transport.read;
-    if (mutates(verb)) beforeSend?.(); // Do not await before the fetch: leadership could be lost meanwhile.
+    if (mutates(verb)) beforeSend?.(); // Checks leadership, so do not await between here and the fetch.
     let received: RawResponse & { readonly retryAfter: string | null; readonly date: string | null };
     try {
       received = await withDeadline(
@@ -124,7 +127,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     }
     const { status, retryAfter, date } = received;
     const { secret } = apiRequest;
-    // Redact before truncating, which could split the password. A short password could match ordinary text.
+    // Redact the password now, because later truncation could leave part of it unmatched. Skip short
+    // passwords, which could match ordinary text in the response.
     const text = secret !== undefined && secret.length >= 12 ? redact(received.text, secret) : received.text;
     if (status >= 200 && status < 300) {
       if (verb === "info") bare404s = 0;
@@ -135,7 +139,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     if (verb === "info") {
       bare404s = status === 404 && rawCode === undefined ? bare404s + 1 : 0;
       if (bare404s === 1) firstBare404At = clock.monotonic();
-      // A single 404 without an error code may come from a proxy, so wait until it repeats.
+      // A 404 means that the cloud does not implement `GET /v1`. Without an API error code it may come from a
+      // proxy, so accept it only after several in a row.
       if (status === 404 && (rawCode !== undefined || bare404s >= BARE_404S)) return { status, text };
     }
     const code = rawCode === undefined ? undefined : redact(rawCode, secret);
@@ -155,7 +160,9 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     });
   }
 
-  /** Sends a request and parses the response. An invalid 2xx response is treated like a lost one. */
+  /**
+   * Sends a request and parses the response. An invalid 2xx body is classified as if no response had arrived.
+   */
   async function sendAndParse<T>(
     apiRequest: ApiRequest,
     call: CallOptions,

@@ -49,7 +49,8 @@ async function execute(provider: DatabaseProvider, call: CloudCall): Promise<Clo
       });
       const { items, unreadable = [], nextPageToken } = page;
       const body: { items: unknown[] } & Omit<PageView, "items"> = {
-        // Include unreadable databases, so that the client does not treat them as deleted.
+        // List the IDs of databases that could not be parsed, so that the client does not treat them as
+        // deleted.
         items: [...items.map(toView), ...unreadable.map(({ id }) => ({ id }))],
         ...(nextPageToken === undefined ? {} : { nextPageToken }),
       };
@@ -74,7 +75,7 @@ async function execute(provider: DatabaseProvider, call: CloudCall): Promise<Clo
   }
 }
 
-/** As in a real cloud, a call continues even if the client disconnects. */
+/** A signal that never aborts. As in a real cloud, a call continues even if the client disconnects. */
 const NEVER = new AbortController().signal;
 
 /** Converts a database to its API representation. An unrecognized state is passed through. */
@@ -99,7 +100,7 @@ const STATUS: Readonly<Record<ProviderErrorClass, readonly [number, string]>> = 
   rejected: [400, "InvalidParameter"],
 };
 
-/** API error codes that are more specific than the error class and must be preserved. */
+/** Provider error codes that are passed on to the client. Other errors get a generic code. */
 const CODES = ["IdempotencyMismatch", "TokenUsed", "DeletionProtected", "SnapshotExists", "SnapshotFailed"];
 
 function toErrorResponse({ errorClass, code, message, retryAfterMs }: ProviderError): ErrorResponse {

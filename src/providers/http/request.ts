@@ -13,7 +13,7 @@ const key = z.string().min(1).max(128);
 const version = z.string().regex(/^[0-9A-Za-z][0-9A-Za-z._+-]{0,62}$/);
 const sizeGb = z.int32().min(1).max(65_536);
 
-/** Body of a create. */
+/** The schema of a request to create a database. */
 export const createBody = z.object({
   name: z.string().min(1).max(255),
   engine: z.string().regex(/^[A-Za-z][A-Za-z0-9-]{0,62}$/),
@@ -26,7 +26,7 @@ export const createBody = z.object({
   deletionProtection: z.boolean().optional(),
 });
 
-/** Body of a modify. */
+/** The schema of a request to change a database. */
 export const modifyBody = z.object({
   sizeGb: sizeGb.optional(),
   version: version.optional(),

@@ -74,7 +74,8 @@ const optionalText = (max: number) =>
   z.string().max(max).nullish().transform((v) => v === "" || v === null ? undefined : v);
 
 /**
- * Replaces a missing or invalid creation time. The time only orders duplicates, so it is not worth an error.
+ * The fallback for a missing or invalid creation time. The operator uses that time only to sort duplicate
+ * databases, so a bad value does not fail the read.
  */
 const UNKNOWN_TIME = "1970-01-01T00:00:00Z";
 
@@ -152,10 +153,10 @@ const pageBody = z.object({ items: pageItems, nextPageToken: pageToken });
 const tagsOf = z.object({ tags: z.record(z.string(), z.string()).nullish() });
 
 /**
- * Parses a page and filters it by `tags`, in case the cloud ignored the filter.
+ * Parses a page of databases and filters it by `tags`, in case the cloud ignored the filter.
  *
- * An invalid record that may have the tags is reported as unreadable. Dropping it would make the database
- * look deleted.
+ * An invalid item is returned in `unreadable` unless its tags rule it out. Dropping it would make its
+ * database look deleted.
  */
 export function parsePage(
   value: unknown,

@@ -26,7 +26,9 @@ export type CloudBackend = (
 export interface ApiHandlerOptions {
   /** Returns the accepted bearer tokens for each request, or `undefined` to disable authentication. */
   readonly tokens?: (() => readonly string[] | undefined) | undefined;
-  /** Runs before authentication. Handles extra routes, and returns `undefined` for API requests. */
+  /**
+   * Serves extra routes, such as `/admin/`, before authentication. Returns `undefined` for other requests.
+   */
   readonly intercept?: ((request: Request, url: URL) => Promise<Response> | undefined) | undefined;
   /**
    * Saves state before each response, so that acknowledged changes survive a crash. A failure returns 500.
@@ -137,9 +139,12 @@ export function createCloudFetch(
 
 /** Options for {@linkcode serveHandler}. */
 export interface ServeHandlerOptions {
-  /** @default "127.0.0.1" */
+  /**
+   * The address to listen on.
+   * @default "127.0.0.1"
+   */
   readonly hostname?: string;
-  /** 0 lets the system choose. @default 0 */
+  /** The port to listen on. The default, 0, selects a free port. */
   readonly port?: number;
   /** Receives unexpected errors, but not injected faults. */
   readonly onError?: (error: unknown) => void;

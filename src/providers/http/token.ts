@@ -15,9 +15,12 @@ export interface TokenOptions {
   readonly token?: string | undefined;
   /** Path of a file that contains the token. Surrounding whitespace is ignored. */
   readonly tokenFile?: string | undefined;
-  /** Called before every request. Takes precedence over `token` and `tokenFile`. */
+  /** Returns the token for each request. Takes precedence over `token` and `tokenFile`. */
   readonly currentToken?: (() => Promise<string>) | undefined;
-  /** @default Deno.readTextFile */
+  /**
+   * Reads the token file.
+   * @default Deno.readTextFile
+   */
   readonly readFile?: ((path: string) => Promise<string>) | undefined;
 }
 

@@ -70,12 +70,13 @@ export class LocalFolder {
   }
 
   /**
-   * Returns all records. Rejects if one is invalid, because skipping it would make its database look deleted.
+   * Reads the JSON record of every database. Rejects if one is invalid, because skipping it would make its
+   * database look deleted.
    */
   async records(): Promise<LocalRecord[]> {
     const folder = `${this.path}/records`;
     for (const name of await namesIn(folder)) {
-      if (name.endsWith(TEMP_SUFFIX)) await Deno.remove(`${folder}/${name}`); // Left by a crash.
+      if (name.endsWith(TEMP_SUFFIX)) await Deno.remove(`${folder}/${name}`); // A crash left it half written.
     }
     return await recordsIn(folder);
   }
@@ -85,12 +86,12 @@ export class LocalFolder {
     return namesIn(`${this.path}/servers`);
   }
 
-  /** Writes a record atomically and durably. */
+  /** Writes a database's JSON record atomically and flushes it to disk. */
   async save(record: LocalRecord): Promise<void> {
     await replaceFile(this.#recordFile(record.id), JSON.stringify(record));
   }
 
-  /** Removes a record and marks its id as used. */
+  /** Removes a deleted database's JSON record, and leaves a marker so that its ID is never reused. */
   async forget(id: string): Promise<void> {
     await Deno.writeTextFile(`${this.path}/gone/${id}`, "", { mode: 0o600 });
     await Deno.remove(this.#recordFile(id));
@@ -120,7 +121,7 @@ export class LocalFolder {
   }
 }
 
-/** Reads a folder without locking or changing it. */
+/** Reads the account ID and database records from a data folder, without locking or changing it. */
 export async function readFolder(
   path: string,
 ): Promise<{ readonly account: string | undefined; readonly records: readonly LocalRecord[] }> {
@@ -140,10 +141,10 @@ async function accountOf(path: string): Promise<string | undefined> {
 async function recordsIn(folder: string): Promise<LocalRecord[]> {
   const records: LocalRecord[] = [];
   for (const name of await namesIn(folder)) {
-    if (name.endsWith(TEMP_SUFFIX)) continue; // Still being written.
+    if (name.endsWith(TEMP_SUFFIX)) continue; // Skip files that are still being written.
     const path = `${folder}/${name}`;
     const text = await Deno.readTextFile(path).catch(ignoreNotFound);
-    if (text === undefined) continue; // Deleted since the folder was listed.
+    if (text === undefined) continue; // The file was deleted after the folder was listed.
     try {
       records.push(parseRecord(text));
     } catch (cause) {
@@ -164,7 +165,7 @@ async function namesIn(path: string): Promise<string[]> {
   return names;
 }
 
-/** Returns the closest folder in `path` that the server user cannot enter, if any. */
+/** Returns the closest folder along `path` that the user who runs PostgreSQL cannot enter, if any. */
 export async function findInaccessibleFolder(path: string): Promise<string | undefined> {
   if (serverUser() === undefined) return undefined;
   for (let at = path; at !== "" && at !== "/"; at = at.slice(0, at.lastIndexOf("/"))) {

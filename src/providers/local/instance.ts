@@ -1,5 +1,5 @@
 /**
- * Reconciles one local PostgreSQL server with its record.
+ * Keeps one local PostgreSQL server in the state that its record, a JSON file, describes.
  *
  * Provider calls only update the record. A background loop does the work in idempotent steps, so it can
  * resume after any failure or crash.
@@ -40,12 +40,12 @@ export interface InstanceOptions {
   readonly ports: () => ReadonlySet<number>;
 }
 
-/** A local database and its background loop. */
+/** A local database, with the background loop that creates, runs and deletes its PostgreSQL server. */
 export class Instance {
   #record: LocalRecord;
   #running: RunningServer | undefined;
   #failures = 0;
-  /** Wakes the loop. */
+  /** Wakes the background loop when the database's record changes or the provider closes. */
   #wake: () => void = () => {};
   #awake = false;
   #writing: Promise<unknown> = Promise.resolve();
@@ -53,7 +53,7 @@ export class Instance {
   readonly #server: LocalServer;
   readonly #loop: Promise<void>;
 
-  /** Starts the loop for a saved record. Calls `onGone` once the database is deleted. */
+  /** Starts managing the database that `record` describes. Calls `onGone` once the database is deleted. */
   constructor(record: LocalRecord, private readonly options: InstanceOptions, onGone: () => void) {
     this.#record = record;
     const { clock, random, folder, binaries } = options;
@@ -68,7 +68,7 @@ export class Instance {
     });
   }
 
-  /** The record as last saved. */
+  /** The database's settings and lifecycle phase, as last saved to disk. */
   get record(): LocalRecord {
     return this.#record;
   }
@@ -102,8 +102,8 @@ export class Instance {
   }
 
   /**
-   * Saves the record that `change` returns, if any, and wakes the loop. `change` runs in the tick that starts
-   * the write.
+   * Updates the database's record on disk and wakes the background loop to apply it. `change` runs
+   * immediately before the write, and returns the new record or `undefined` to skip the write.
    */
   async update(change: (record: LocalRecord) => LocalRecord | undefined): Promise<void> {
     await this.#save(change);
@@ -118,11 +118,11 @@ export class Instance {
       await this.options.folder.save(next);
       this.#record = next;
     });
-    this.#writing = write.catch(() => {}); // The caller handles the error.
+    this.#writing = write.catch(() => {}); // A failed write must not block the next. The caller gets the error.
     return write;
   }
 
-  /** Stops the loop and the server. */
+  /** Stops the background loop and the PostgreSQL server. */
   async close(): Promise<void> {
     this.#closing.abort(new Error("The provider is closing"));
     this.#wake();
@@ -131,7 +131,7 @@ export class Instance {
     this.#running = undefined;
   }
 
-  /** Returns true once the database is deleted, or false if the provider closes first. */
+  /** Runs the background loop. Returns true once the database is deleted, or false if the provider closes. */
   async #run(): Promise<boolean> {
     const { signal } = this.#closing;
     const { random, log } = this.options;
@@ -153,7 +153,9 @@ export class Instance {
     return false;
   }
 
-  /** Runs the step for the current phase. Returns true once the database is deleted. */
+  /**
+   * Does the work of the current lifecycle phase, such as initdb. Returns true once the database is deleted.
+   */
   async #step(): Promise<boolean> {
     const { folder, limited, log } = this.options;
     const { id, phase, superuserPassword, username, verifier, database } = this.#record;
@@ -233,7 +235,7 @@ export class Instance {
     await this.#save(({ stale: _done, ...record }) => record);
   }
 
-  /** Waits until the record changes or the provider closes. Rejects if the server exits. */
+  /** Waits until the database is modified or deleted, or the provider closes. Rejects if the server exits. */
   async #waitForChange(running: RunningServer): Promise<void> {
     const ended = running.ended.then(() => true);
     const awake = this.#waiting().then(() => false);
@@ -241,7 +243,7 @@ export class Instance {
     throw new Error(`the server (pid ${running.pid}) exited unexpectedly`);
   }
 
-  /** Resolves when the record has changed since the current step began, or the provider closes. */
+  /** Resolves when the background loop has a new change to apply, or the provider closes. */
   #waiting(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#awake || this.#closing.signal.aborted) return resolve();
@@ -253,7 +255,7 @@ export class Instance {
     const over = new AbortController();
     const signal = AbortSignal.any([this.#closing.signal, over.signal]);
     try {
-      // A change to the record ends the backoff early.
+      // Retry early if a provider call changes the database in the meantime.
       await Promise.race([sleep(this.options.clock, ms, signal).catch(() => {}), this.#waiting()]);
     } finally {
       over.abort();

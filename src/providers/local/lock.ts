@@ -7,15 +7,15 @@ import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
 
 /**
- * How long to wait for a held lock. A forked child shares the lock until it calls exec, so the lock can
- * briefly outlive a killed holder.
+ * How long to wait for another process to release the lock. Even a killed process can hold it briefly,
+ * through a forked child that has not called exec yet.
  */
 const GRACE_MS = 3_000;
 const POLL_MS = 50;
 
 /**
- * Locks `path` until the returned file is closed. Returns `undefined` if another process keeps or removes the
- * file.
+ * Locks `path` until the returned file is closed. Returns `undefined` if another process still holds the lock
+ * after a short wait, or has deleted the lock file.
  */
 export async function takeLock(path: string, clock: Clock): Promise<Deno.FsFile | undefined> {
   const end = clock.monotonic() + GRACE_MS;

@@ -8,7 +8,7 @@ import process from "node:process";
 import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
 
-/** `nobody`: initdb and postgres refuse root. */
+/** The ID of the user `nobody`. It is used instead of root, because PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
 const POLL_MS = 200;
 const POLLS_PER_VERIFICATION = 10;
@@ -18,13 +18,13 @@ export function serverUser(): { readonly uid: number; readonly gid: number } | u
   return Deno.uid() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
 }
 
-/** Returns the command options for running as the server user. */
+/** Returns the options that run a command as the same user as PostgreSQL. */
 export function asServer(): Pick<Deno.CommandOptions, "uid" | "gid" | "cwd" | "env" | "stdin"> {
   const user = serverUser();
   return { ...user, ...(user === undefined ? {} : { cwd: "/" }), env: { LC_ALL: "C" }, stdin: "null" };
 }
 
-/** Makes the server user the owner of a file or folder. */
+/** Gives a file or folder to the user who runs PostgreSQL. */
 export async function chownToServer(path: string): Promise<void> {
   const user = serverUser();
   if (user !== undefined) await Deno.chown(path, user.uid, user.gid);
@@ -89,7 +89,8 @@ export async function waitForExit(
   signal?: AbortSignal,
 ): Promise<void> {
   for (let polls = 0; exists(pid); polls++) {
-    // The pid may have been reused, or the process may be a zombie.
+    // Occasionally check that the PID is still this server. It could be a zombie, or reused by another
+    // process.
     if (polls % POLLS_PER_VERIFICATION === 0 && !await usesDataFolder(pid, data)) return;
     await sleep(clock, POLL_MS, signal);
   }

@@ -2,8 +2,9 @@
  * The local provider, for demos, development and tests. Each database is a real PostgreSQL server on
  * loopback.
  *
- * Ids are derived from client tokens and never reused. A call writes at most one record, which lists show
- * immediately. Only one process can use a data folder at a time.
+ * A database's ID is derived from the idempotency key of its create request, and is never reused. Each change
+ * is one write to the database's record (a JSON file), and appears in lists immediately. Only one process can
+ * use a data folder at a time.
  *
  * @module
  */
@@ -43,11 +44,11 @@ export interface LocalProviderOptions {
   readonly log?: Logger | undefined;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** Builds that may be used. @default those for this platform */
+  /** The PostgreSQL builds that databases can use. Defaults to all builds for this platform. */
   readonly builds?: readonly Build[] | undefined;
   /** A test hook, awaited before each call returns. */
   readonly beforeReturn?: ((verb: CallVerb, signal: AbortSignal) => Promise<void>) | undefined;
-  /** A test hook, called in the tick that starts each write. */
+  /** A test hook, called synchronously just before a provider call writes to disk. */
   readonly onWrite?: (() => void) | undefined;
 }
 
@@ -103,11 +104,16 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     const known = new Set(records.map(({ id }) => id));
     for (const id of await folder.servers()) {
       if (known.has(id)) continue;
-      // A delete removes the data before the record, so this data was not meant to be deleted.
-      log.log("warn", "Found local database files without a record. Leaving them in place", {
-        code: "LocalRecordMissing",
-        id,
-      });
+      // This server folder has no JSON record. An interrupted delete cannot cause that, because it removes
+      // the record last. The data may still be needed, so keep it.
+      log.log(
+        "warn",
+        "Found a local database folder with no matching file in records/. Leaving it in place",
+        {
+          code: "LocalRecordMissing",
+          id,
+        },
+      );
       gone.add(id); // Reusing the id would overwrite the data.
     }
     for (const record of records) add(record);
@@ -183,7 +189,7 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
       );
     }
     if (gone.has(id)) {
-      fail("create", "exists", `the token was used for ${id}, which has been deleted`, "TokenUsed");
+      fail("create", "exists", `the client token was used for ${id}, which has been deleted`, "TokenUsed");
     }
     const record: LocalRecord = {
       format: 1,
@@ -287,7 +293,9 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
   }
 }
 
-/** A mutation must call `beforeWrite` in the tick that starts its write. */
+/**
+ * The last check before a change, such as for leadership. Call `beforeWrite`, then write without awaiting.
+ */
 interface WriteGuard {
   readonly beforeWrite: () => void;
 }
@@ -304,7 +312,7 @@ export async function removeLocalFolder(
   await removeAll(await LocalFolder.open(path, "gone", clock), { clock, random });
 }
 
-/** Stops all servers, including those without a record, and removes the folder. */
+/** Stops every PostgreSQL server in the data folder, even untracked ones, and removes the folder. */
 async function removeAll(
   folder: LocalFolder,
   { clock, random }: Pick<LocalProviderOptions, "clock" | "random">,

@@ -1,7 +1,8 @@
 /**
- * A read-only local provider, which lets `plan` run while an operator has the folder locked.
+ * A read-only local provider, which lets `plan` run while an operator has the data folder locked.
  *
- * It reads only the records, so it reports a provisioned database as `Available` even if its server is down.
+ * It reads only each database's JSON file, so it reports a provisioned database as `Available` even if its
+ * server is down.
  *
  * @module
  */

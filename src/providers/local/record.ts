@@ -25,29 +25,29 @@ const shape = z.object({
   engine: z.string(),
   /** The version of the binaries, such as 16.14. */
   version: z.string(),
-  /** The soft quota, in GiB. */
+  /** The requested size in GiB. It is reported but not enforced. */
   sizeGb: z.int32(),
   tags: z.record(z.string(), z.string()),
   createdAt: z.string(),
-  /** Digest of the create's parameters, keyed by the superuser's password. */
+  /** A hash of the create request, used to check that a repeated create has the same parameters. */
   request: z.string(),
   protected: z.boolean(),
   phase: z.enum(PHASES),
   port: z.int().min(1).max(65_535).optional(),
-  /** Used only by the provider. */
+  /** The password with which the provider administers the server. Applications never receive it. */
   superuserPassword: z.string(),
   database: z.string(),
   username: z.string(),
   /** SCRAM verifier of the owner's latest password. The password itself is not stored. */
   verifier: z.string().optional(),
-  /** Whether `verifier` still has to be applied to the server. */
+  /** Whether the latest password change (`verifier`) has yet to be applied to the server. */
   stale: z.boolean().optional(),
 });
 
-/** The content of a database's file. */
+/** The settings and lifecycle phase of a local database, as stored in its JSON file. */
 export type LocalRecord = Readonly<z.output<typeof shape>>;
 
-/** Parses a record. Errors never include its content, which has a password. */
+/** Parses a database's JSON file. Errors never quote the file, because it contains a password. */
 export function parseRecord(text: string): LocalRecord {
   let json: unknown;
   try {
@@ -62,8 +62,8 @@ export function parseRecord(text: string): LocalRecord {
 }
 
 /**
- * Hashes the parameters that a repeated create must match. The key prevents guessing the password from the
- * hash.
+ * Hashes a create request, so that a retry can be compared with the original. The request can contain a
+ * password, so the hash uses a secret `key` to prevent guessing.
  */
 export function requestDigest(request: CreateRequest, key: string): string {
   const { name, engine, version, sizeGb, tags, password, deletionProtection } = request;

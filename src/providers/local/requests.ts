@@ -1,5 +1,5 @@
 /**
- * Validates requests to the local provider and computes the resulting records.
+ * Validates requests to the local provider and applies them to a database's stored settings (its record).
  *
  * @module
  */
@@ -25,7 +25,7 @@ export function idOf(clientToken: string): string {
   return `local-${[...bytes.subarray(0, 20)].map((byte) => ALPHABET[byte & 31]).join("")}`;
 }
 
-/** Validates a create request and returns the build to use. */
+/** Validates a create request and returns the PostgreSQL build for the requested version. */
 export function validateCreate(request: CreateRequest, builds: readonly Build[]): Build {
   const { engine, version, sizeGb, name, clientToken, password } = request;
   const refuse = (what: string) => fail("create", "rejected", what, "InvalidParameter");
@@ -88,7 +88,9 @@ export function applyChange(
   return JSON.stringify(after) === JSON.stringify(record) ? undefined : after;
 }
 
-/** Validates a delete and returns the new record, or `undefined` if deletion has already started. */
+/**
+ * Validates a delete and returns the database's record marked as deleting, or `undefined` if it already is.
+ */
 export function applyDelete(
   database: Database,
   record: LocalRecord,

@@ -25,7 +25,7 @@ const START_MS = 60_000;
 const FAST_MS = 10_000;
 const IMMEDIATE_MS = 5_000;
 const POLL_MS = 20;
-/** This range is below the ephemeral ports used for outgoing connections. */
+/** The ports for PostgreSQL servers. They are below the ephemeral range, which outgoing connections use. */
 const PORTS = { from: 20_000, count: 12_000 };
 
 /** Settings for a small, loopback-only server, so that many fit on one machine. */
@@ -40,9 +40,9 @@ const SETTINGS: Readonly<Record<string, string | number>> = {
   min_wal_size: "32MB",
   max_wal_size: "256MB",
   jit: "off",
-  dynamic_shared_memory_type: "mmap", // Stored in the data folder and removed with it.
+  dynamic_shared_memory_type: "mmap", // Keeps shared memory in the data folder, so a delete frees it.
   logging_collector: "on",
-  log_filename: "postgres-%a.log", // Keeps one week of logs.
+  log_filename: "postgres-%a.log", // One file per weekday, which keeps a week of logs.
   log_truncate_on_rotation: "on",
   log_rotation_size: 0,
 };
@@ -143,7 +143,8 @@ export class LocalServer {
   async remove(): Promise<void> {
     await this.stop();
     if (!await pathExists(this.options.folder)) return;
-    // The pid file misses an orphaned initdb and a server that is still starting.
+    // `stop` finds only the process in postmaster.pid. Also kill a leftover initdb or a server that has not
+    // written that file yet.
     for (const pid of await processesOf(this.#data)) await this.#stopOrphan(pid, "SIGKILL");
     await Deno.remove(this.options.folder, { recursive: true });
   }
@@ -175,7 +176,7 @@ export class LocalServer {
   async #stopOrphan(pid: number, first?: Deno.Signal): Promise<void> {
     const over = new AbortController();
     const ended = waitForExit(this.options.clock, pid, this.#data, over.signal);
-    ended.catch(() => {}); // The abort below rejects this promise.
+    ended.catch(() => {}); // Avoid an unhandled rejection when `over` is aborted below.
     try {
       await this.#end({ pid, ended }, first);
     } finally {

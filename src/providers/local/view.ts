@@ -1,5 +1,5 @@
 /**
- * Converts local records to the types of the provider interface.
+ * Converts the local provider's stored database records to the types of the provider interface.
  *
  * @module
  */

@@ -99,7 +99,7 @@ app.on(["GET", "PATCH"], "/settings", async ({ env: cloud, req, json }) => {
 app.on(["GET", "POST", "DELETE"], "/faults", async ({ env: { faults }, req, json }) => {
   if (req.method === "POST") faults.add(faultRule.parse(await readBody(req.raw)));
   if (req.method === "DELETE") faults.clear();
-  // The admin API calls a fault's `response` field `answer`.
+  // Rename each fault's `response` field to `answer`, its name in the admin API.
   const items = faults.list().map(({ fault: { response, ...fault }, ...rule }) => ({
     ...rule,
     fault: { answer: response, ...fault },

@@ -184,7 +184,7 @@ export class SimulatedCloud {
     if (effect === "late" && fault.delayMs === undefined) {
       delay = s.effectBoundMs * (0.1 + 0.85 * this.#random.next());
     }
-    // Mutations must take effect within `effectBoundMs`. Reads have no such limit.
+    // Keep a mutation's delay below `effectBoundMs`, the maximum that the cloud advertises to clients.
     if (mutation) delay = Math.min(delay, s.effectBoundMs * 0.99);
     const effectAt = effect === "none" ? undefined : sent + delay;
     if (fault.response === "stall") return { effectAt, respondAt: sent + STALL_MS };
@@ -192,7 +192,9 @@ export class SimulatedCloud {
     return { effectAt, respondAt: sent + latency + (effect === "late" ? 0 : fault.delayMs ?? 0) };
   }
 
-  /** Runs all jobs that are due. The other methods call this first. */
+  /**
+   * Catches up with the clock by running due jobs, such as finishing a create. Other methods call it first.
+   */
   advance(): void {
     this.#advanceTo(this.#clock.monotonic());
   }
@@ -214,7 +216,7 @@ export class SimulatedCloud {
     }
   }
 
-  /** Mutating calls that were sent and have not taken effect yet. */
+  /** Returns the number of create, modify and delete calls that were sent but have not taken effect yet. */
   pendingEffects(): number {
     this.advance();
     return this.#timeline.jobs().filter((j) => j.kind === "call" && mutates(j.call.verb)).length;
@@ -238,12 +240,14 @@ export class SimulatedCloud {
     return this.#model.store.get(id);
   }
 
-  /** Groups databases by UID tag, excluding those being deleted. Used to detect duplicates. */
+  /**
+   * Groups databases by their resource's UID, omitting those being deleted. Tests use it to find duplicates.
+   */
   liveByUid(): Map<string, CloudRecord[]> {
     return this.#byUid((r) => r.state !== "Deleting");
   }
 
-  /** Groups all databases by UID tag. Used to detect leaks. */
+  /** Groups all databases by their resource's UID. Tests use it to find databases that were left behind. */
   presentByUid(): Map<string, CloudRecord[]> {
     return this.#byUid(() => true);
   }
@@ -260,7 +264,7 @@ export class SimulatedCloud {
     return result;
   }
 
-  /** Final snapshots, oldest first. */
+  /** Returns the snapshots taken when databases were deleted, oldest first. */
   snapshots() {
     this.advance();
     return [...this.#model.snapshots];
@@ -277,7 +281,7 @@ export class SimulatedCloud {
     const record = this.#known(id);
     const { tags, ...fields } = change;
     if (fields.state !== undefined) {
-      record.op++; // Cancel the operation in progress.
+      record.op++; // A new operation number cancels any create, modify or delete in progress.
       applyPendingPassword(record);
     }
     Object.assign(record, fields);

@@ -37,7 +37,7 @@ export async function saveFile(cloud: SimulatedCloud, path: string): Promise<voi
 
 /** Keeps a state file up to date. Use one instance per file. */
 export class StateFile {
-  /** The latest revision known to be saved. */
+  /** The value of the cloud's change counter (`revision`) at the last successful save. */
   #saved = -1;
   #saving: Promise<void> | undefined;
 

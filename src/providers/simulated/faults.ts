@@ -16,20 +16,20 @@ export interface Fault {
    */
   readonly response?: "lost" | "stall" | ErrorResponse | undefined;
   /**
-   * Whether the call is applied never, normally or after a delay. Defaults to `none` with an error response,
-   * otherwise to `done`.
+   * Whether the cloud skips the call (`none`), applies it (`done`) or applies it after a delay (`late`).
+   * Defaults to `none` if `response` is an error, and otherwise to `done`.
    */
   readonly effect?: "none" | "done" | "late" | undefined;
-  /** Extra delay before the call is applied. For mutations it is capped by `effectBoundMs`. */
+  /** Extra delay before the call is applied. Mutations never exceed the cloud's maximum, `effectBoundMs`. */
   readonly delayMs?: number | undefined;
 }
 
 /** Selects the calls that get a {@linkcode Fault}. All given conditions must match. */
 export interface FaultRule {
   readonly verbs?: readonly CallVerb[] | undefined;
-  /** Id of the database. */
+  /** Matches calls for the database with this ID. */
   readonly id?: string | undefined;
-  /** UID tag of the database or of the create. */
+  /** Matches calls whose database or create request is tagged with this resource UID. */
   readonly uid?: string | undefined;
   readonly caller?: string | undefined;
   /** Number of matching calls to let through first. @default 0 */
@@ -38,7 +38,10 @@ export interface FaultRule {
   readonly times?: number | undefined;
   /** How long the rule stays active. Unlimited by default. */
   readonly forMs?: number | undefined;
-  /** @default 1 */
+  /**
+   * The probability that a matching call gets the fault.
+   * @default 1
+   */
   readonly probability?: number | undefined;
   readonly fault: Fault;
 }
@@ -127,7 +130,7 @@ export class Faults {
     this.#rules = [];
   }
 
-  /** Returns the active rules with their remaining counts. */
+  /** Returns the active rules, each with the number of calls that it will still affect. */
   list(): FaultRule[] {
     return this.#rules.map(({ number: _number, until: _until, toSkip: _toSkip, left, ...rule }) => ({
       ...rule,
@@ -135,7 +138,10 @@ export class Faults {
     }));
   }
 
-  /** Returns the fault for a call, if any. Probabilities of 0 and 1 consume no random numbers. */
+  /**
+   * Returns the fault to inject into a call, if any. Probabilities of 0 and 1 draw no random number, so they
+   * do not disturb a seeded run.
+   */
   pick(context: FaultContext): Fault | undefined {
     const now = this.monotonic();
     if (this.#rules.length > 0) this.#rules = this.#rules.filter((r) => r.left > 0 && r.until > now);

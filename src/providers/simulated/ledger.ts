@@ -5,38 +5,38 @@
  */
 import type { CallVerb } from "../classify.ts";
 
-/** One call. `at` and `effectAt` are monotonic milliseconds of the cloud's clock. */
+/** The log entry of one API call. Its times are in milliseconds on the cloud's monotonic clock. */
 export interface CallEntry {
   readonly seq: number;
   readonly at: number;
   readonly verb: CallVerb;
-  /** The name that the client sent, if any. */
+  /** The name with which the client identified itself, such as an operator replica's name. */
   readonly caller: string | undefined;
-  /** The requested id, or the id that a create returned. */
+  /** The ID of the database that the call addressed or created. */
   id: string | undefined;
-  /** The UID tag of the request or the database. */
+  /** The UID of the owning resource, from the tags of the request or the database. */
   uid: string | undefined;
   readonly clientToken: string | undefined;
-  /** Tags in a create or modify, and the filter of a list. */
+  /** The tags that a create or modify call set, or that a list call filtered by. */
   readonly tags: Readonly<Record<string, string | null>> | undefined;
   /** The result that the caller saw: `ok`, an error code, `lost`, `aborted` or `pending`. */
   outcome: string;
   /**
-   * The result inside the cloud. `none` is a read or an unapplied call, and `replayed` is an idempotent
-   * repeat.
+   * What the call changed in the cloud. `none` means a read or a call that was never applied. `replayed`
+   * means a repeated call that had already been applied.
    */
   effect: "none" | "pending" | "done" | "replayed" | "refused";
   effectAt: number | undefined;
-  /** When the call ended for the caller. */
+  /** When the caller received a response, lost the connection or stopped waiting. */
   answeredAt: number | undefined;
 }
 
 /** A change to a database. */
 export interface Effect {
   readonly seq: number;
-  /** Monotonic milliseconds of the cloud's clock. */
+  /** When the change happened, in milliseconds on the cloud's monotonic clock. */
   readonly at: number;
-  /** `gone` marks a completed deletion. `change` is an automatic or manual change. */
+  /** `delete` starts a deletion and `gone` completes it. `change` is an edit that no API call requested. */
   readonly kind: "create" | "modify" | "delete" | "gone" | "change";
   /** Whether an API call, the cloud itself or a manual edit caused the change. */
   readonly by: "api" | "cloud" | "console";
@@ -59,7 +59,7 @@ export class Ledger {
   #seq = 0;
   #dropped = 0;
 
-  /** `bound` is the number of entries kept of each kind. */
+  /** Keeps the latest `bound` calls and the latest `bound` changes. */
   constructor(private readonly bound = 200_000) {}
 
   /** Number of entries discarded because of the size limit. If it is not 0, the log is incomplete. */
@@ -101,7 +101,7 @@ export class Ledger {
     }
   }
 
-  /** Returns matching calls in order. `since` is a value from {@linkcode mark}. */
+  /** Returns the matching calls, oldest first. `since` skips the calls made before a {@linkcode mark}. */
   calls(
     filter: { readonly verb?: CallVerb; readonly uid?: string; readonly since?: number } = {},
   ): CallEntry[] {
@@ -139,7 +139,7 @@ export class Ledger {
     return this.effects({ kind: "create", by: "api", ...(uid === undefined ? {} : { uid }) });
   }
 
-  /** Returns the latest sequence number, for use as `since`. */
+  /** Returns the current position in the log. Pass it as a `since` filter to get only later entries. */
   mark(): number {
     return this.#seq;
   }

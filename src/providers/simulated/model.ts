@@ -53,7 +53,7 @@ export interface ModelParts {
 export interface CallContext {
   readonly account: string;
   readonly caller: string | undefined;
-  /** Monotonic milliseconds. */
+  /** When the call is applied, in monotonic milliseconds. */
   readonly at: number;
 }
 
@@ -131,7 +131,7 @@ export class CloudModel {
     if (firstId !== undefined) {
       const first = this.store.get(firstId);
       if (first === undefined) {
-        throw conflict("TokenUsed", `The client token was used for ${firstId}, which is gone`);
+        throw conflict("TokenUsed", `The client token was used for ${firstId}, which has been deleted`);
       }
       return this.#success(200, first, "replayed");
     }
@@ -160,7 +160,7 @@ export class CloudModel {
     const noise = Math.floor(random.next() * 0x1_0000_0000).toString(16).padStart(8, "0");
     const record: CloudRecord = {
       seq,
-      id: `db-${noise}${seq.toString(16).padStart(4, "0")}`, // The counter guarantees uniqueness.
+      id: `db-${noise}${seq.toString(16).padStart(4, "0")}`, // `seq` makes the ID unique.
       account,
       name: body.name,
       engine: reportedEngine(body.engine, settings),
@@ -171,7 +171,7 @@ export class CloudModel {
       ...(body.clientToken === undefined ? {} : { clientToken: body.clientToken }),
       createdAt: wall(at),
       updatedAt: wall(at),
-      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // Always less than the advertised lag.
+      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // Listed before readLagMs ends.
       protected: (settings.protectable ? body.deletionProtection : undefined) ?? settings.deletionProtection,
       ...firstLogin(body),
       op: 0,
@@ -326,7 +326,7 @@ export class CloudModel {
     this.record("gone", by, record, at, "");
   }
 
-  /** Writes a change to the ledger. */
+  /** Adds a database change to the log that tests inspect. */
   record(
     kind: Effect["kind"],
     by: Effect["by"],

@@ -33,7 +33,7 @@ export interface SimulatedProviderOptions {
   readonly clock: Clock;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** Identifies this client in the ledger. */
+  /** Identifies this client in the simulated cloud's call log. */
   readonly caller?: string | undefined;
 }
 

@@ -18,7 +18,10 @@ export { type CloudHandler, type CloudServer, createCloudFetch } from "../http/s
 
 /** Options for {@linkcode createCloudHandler}. */
 export interface CloudHandlerOptions extends Omit<ApiHandlerOptions, "beside"> {
-  /** Whether `/admin/` is served. @default true */
+  /**
+   * Whether to serve the `/admin/` API, which injects faults and edits databases directly.
+   * @default true
+   */
   readonly admin?: boolean;
 }
 

@@ -13,11 +13,14 @@ export interface CloudSettings {
   account: string;
   /** Whether `GET /v1` is implemented. If false, it returns 404. */
   describesItself: boolean;
-  /** Whether client tokens are supported. */
+  /** Whether a repeated create with the same client token (idempotency key) returns the existing database. */
   clientTokens: boolean;
-  /** How long a token is kept after its last use, but at least `effectBoundMs`. 0 means forever. */
+  /**
+   * How long the cloud remembers a create's client token after its last use. 0 means forever. Other values
+   * are raised to at least `effectBoundMs`.
+   */
   tokenMemoryMs: number;
-  /** Upper bound of the time for which a new database is missing from lists. */
+  /** The longest time that a new database can be missing from lists. */
   readLagMs: number;
   /** Maximum time between sending a mutation and the mutation taking effect. */
   effectBoundMs: number;
@@ -42,7 +45,9 @@ export interface CloudSettings {
   lateEffects: number;
   /** Probability that provisioning fails. */
   provisionFailures: number;
-  /** Time after provisioning at which storage grows by 75%, once. 0 disables it. */
+  /**
+   * Simulates storage autoscaling: a database grows by 75% once, this long after provisioning. 0 disables it.
+   */
   autogrowAfterMs: number;
   /** Time after provisioning at which the minor version is upgraded, once. 0 disables it. */
   minorUpgradeAfterMs: number;
@@ -70,7 +75,9 @@ export interface CloudSettings {
   shiftingPages: boolean;
 }
 
-/** The defaults: no faults, client tokens and a short read lag. */
+/**
+ * The default settings. No faults are injected, creates are idempotent, and new databases are listed soon.
+ */
 export const DEFAULT_SETTINGS: Readonly<CloudSettings> = {
   account: "simulated",
   describesItself: true,
@@ -119,7 +126,7 @@ export function checkSetting(key: string, value: unknown): void {
   const wrong = (what: string) => new Error(`Configuring the cloud: the setting "${key}" ${what}`);
   if (!Object.hasOwn(DEFAULT_SETTINGS, key)) throw wrong("does not exist");
   const example = (DEFAULT_SETTINGS as unknown as Record<string, unknown>)[key];
-  if (example === null) return; // The type of a nullable setting cannot be inferred from its default.
+  if (example === null) return; // The type check below needs a non-null default to compare with.
   if (Array.isArray(example) ? !Array.isArray(value) : typeof value !== typeof example) {
     throw wrong(
       `must be a ${Array.isArray(example) ? "list" : typeof example}, not ${JSON.stringify(value)}`,

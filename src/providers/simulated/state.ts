@@ -23,7 +23,7 @@ const schema = z.object({
   jobs: z.array(z.looseObject({ at: z.number(), kind: z.string() })),
 });
 
-/** The state as JSON. */
+/** Serializes the simulated cloud's state, including its scheduled jobs, as JSON. */
 export function dumpState(model: CloudModel, timeline: Timeline, clock: Clock): string {
   const jobs = [...timeline.jobs()].sort((a, b) => a.at - b.at || a.order - b.order);
   return JSON.stringify({
@@ -62,7 +62,7 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
   for (const job of state.jobs as unknown as Job[]) {
     const { order: _order, ...rest } = job;
     const moved = { ...rest, at: job.at + shift } as NewJob;
-    // The ledger is not saved, so a call that was in flight has no entry.
+    // The call log does not survive a restart, so a restored call has no log entry to point to (-1).
     timeline.push(moved.kind === "call" ? { ...moved, entry: -1 } : moved);
   }
 }

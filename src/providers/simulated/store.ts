@@ -10,7 +10,7 @@ import type { CloudRecord } from "./types.ts";
 /** The maximum page size. */
 export const MAX_PAGE = 100;
 
-/** Databases by id, in creation order, with an index by `key=value`. */
+/** Stores databases by ID in creation order, and indexes them by tag. */
 export class Store {
   readonly #records = new Map<string, CloudRecord>();
   readonly #byTag = new Map<string, Set<CloudRecord>>();
@@ -101,7 +101,8 @@ export function listPage(
   let more = false;
   for (const record of store.find(options.tags)) {
     if (record.account !== options.account || record.listedFrom > options.now) continue;
-    // The token is an offset with `shiftingPages`, otherwise the sequence number of the last item.
+    // Skip the databases of earlier pages. `start` is their count if `shiftingPages` is set, and otherwise
+    // the sequence number of the last one.
     if (settings.shiftingPages ? passed++ < start : record.seq <= start) continue;
     if (items.length === limit) {
       more = true;
@@ -113,7 +114,7 @@ export function listPage(
   return { items: items.map((r) => view(r, settings)), ...(more ? { nextPageToken: String(next) } : {}) };
 }
 
-/** Converts a record to its API representation. */
+/** Converts a stored database to its API representation. */
 export function view(record: CloudRecord, settings: CloudSettings): DatabaseView {
   return {
     id: record.id,

@@ -14,7 +14,7 @@ export type Job =
       readonly kind: "call";
       readonly call: CloudCall;
       readonly account: string;
-      /** Sequence number of the ledger's entry. */
+      /** The sequence number of this call's entry in the call log. */
       readonly entry: number;
     }
     | { readonly kind: "provisioned" | "modified" | "gone"; readonly id: string; readonly op: number }
@@ -81,7 +81,7 @@ export class Timeline {
     return this.#heap;
   }
 
-  /** The moment of the earliest job, or `undefined`. */
+  /** Returns the time at which the next job is due, or `undefined` if the queue is empty. */
   next(): number | undefined {
     return this.#heap[0]?.at;
   }

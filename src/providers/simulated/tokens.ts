@@ -18,23 +18,26 @@ export interface TokenRecord {
   lastUsed: number;
 }
 
-/** The tokens of all accounts. */
+/** Remembers which database each client token (idempotency key) created, per account. */
 export class TokenStore {
   readonly #records = new Map<string, TokenRecord>();
 
   constructor(private readonly settings: CloudSettings) {}
 
-  /** Returns all records, for saving. */
+  /** Returns all client tokens, so that they can be saved to the state file. */
   all(): TokenRecord[] {
     return [...this.#records.values()];
   }
 
-  /** Adds a saved record. */
+  /** Adds a client token that was loaded from the state file. */
   restore(record: TokenRecord): void {
     this.#records.set(keyOf(record.account, record.token), record);
   }
 
-  /** Returns the id already created with the request's token, if any. Throws 409 if the parameters differ. */
+  /**
+   * Returns the ID of the database that an earlier request with the same client token created, if any. Throws
+   * a 409 error if the two requests have different parameters.
+   */
   use(body: CreateBody, account: string, at: number): string | undefined {
     const { clientToken } = body;
     if (clientToken === undefined || !this.settings.clientTokens) return undefined;

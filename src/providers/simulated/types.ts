@@ -16,7 +16,7 @@ export interface Login {
 
 /** A stored database. `createdAt` and `updatedAt` are epoch milliseconds. */
 export interface CloudRecord {
-  /** Creation order; the cursor of lists. */
+  /** The database's position in creation order. Page tokens refer to it. */
   readonly seq: number;
   readonly id: string;
   readonly account: string;
@@ -37,18 +37,18 @@ export interface CloudRecord {
   updatedAt: number;
   /** Monotonic time from which lists include the database. */
   listedFrom: number;
-  /** Deletion protection. */
+  /** Whether deletion protection is enabled. */
   protected: boolean;
   pending?: { version?: string; sizeGb?: number } | undefined;
   /** The current master login. Absent if no password was set. */
   login?: Login | undefined;
   /** Hash of the password that applies once the current change completes. */
   nextPassword?: string | undefined;
-  /** The number of the current operation. Scheduled jobs of earlier operations are ignored. */
+  /** Numbers the database's operations. A job that would complete an older operation is ignored. */
   op: number;
 }
 
-/** A final snapshot. */
+/** A snapshot taken when a database was deleted. */
 export interface SnapshotRecord {
   readonly name: string;
   readonly account: string;

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** A client is disconnected when an event is due and this many bytes are still unread. */
+/** A client with this many unread bytes is disconnected instead of receiving another event. */
 export const MAX_QUEUED_BYTES = 1_048_576;
 
 /** A connected event stream client. */
@@ -14,7 +14,10 @@ export interface Client {
   readonly database: string | undefined;
   /** Total bytes queued for this client. */
   sentBytes: number;
-  /** Total bytes read as of the previous heartbeat, or undefined if the queue was empty then. */
+  /**
+   * The bytes that the client had read by the last heartbeat, used to detect a stalled client. Undefined if
+   * the client had nothing left to read.
+   */
   readBefore: number | undefined;
 }
 
@@ -48,7 +51,7 @@ export class Clients {
         try {
           sendInitial(client);
         } catch (error) {
-          this.#remove(client); // The stream is never returned, so nothing else would remove the client.
+          this.#remove(client); // The caller gets no stream to cancel, so clean up here.
           throw error;
         }
       },

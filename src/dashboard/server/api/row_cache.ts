@@ -9,7 +9,7 @@ import { type FleetRow, rowCondition } from "../fleet.ts";
 import type { FleetSummary } from "./types.ts";
 import type { FleetView } from "./view.ts";
 
-/** A serialized row and the fields that the summary counts. */
+/** A dashboard row as JSON, plus the fields by which the summary counts resources. */
 interface CachedRow {
   readonly json: string;
   readonly state: string;
@@ -79,8 +79,8 @@ export class RowCache {
   }
 
   /**
-   * Yields the current JSON of every row. Dirty rows stay dirty, so that connected clients still receive
-   * them.
+   * Yields the current JSON of every row. Unpublished changes stay pending, so the next `flush` still sends
+   * them to connected clients.
    */
   *rows(): Iterable<string> {
     for (const [uid, { json }] of this.#rows) {

@@ -40,13 +40,16 @@ export interface FleetStreamOptions {
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-/** State that lives from the first request until {@linkcode LINGER_MS} after the last client disconnects. */
+/**
+ * The caches that all stream clients share. They are created on the first request, and dropped
+ * {@linkcode LINGER_MS} after the last client disconnects.
+ */
 interface Session {
   /** A random prefix for event IDs, so that IDs from an earlier session are not accepted. */
   readonly name: string;
   readonly cache: RowCache;
   readonly replay: ReplayBuffer;
-  /** The detail last sent for each subscribed `namespace/name`. */
+  /** The last `database` event sent for each resource that a client is viewing, by `namespace/name`. */
   readonly details: Map<string, { uid: string | undefined; json: string }>;
 }
 
@@ -79,7 +82,8 @@ export class FleetStream {
   /** Returns the body of `/api/fleet` as JSON fragments. */
   snapshot(): readonly string[] {
     const session = this.#ensureSession();
-    // No timer runs without clients, so apply pending changes now to keep the summary current.
+    // A timer normally refreshes the row cache, but only while stream clients are connected. Without clients,
+    // refresh the cache here so that the summary counts are current.
     while (this.#clients.size === 0 && session.cache.dirty) this.#publishRows(session);
     const at = this.#now();
     const head = JSON.stringify({ cursor: cursorOf(session), at }).slice(0, -1);
@@ -219,7 +223,7 @@ export class FleetStream {
     this.#clients.sendAll(eventOf(session, "summary", safeJson({ ...summary, at: this.#now() })));
   }
 
-  /** Sends each changed resource detail to its subscribers. */
+  /** Sends a `database` event to each client that is viewing a resource whose details changed. */
   #publishDetails(session: Session, touched: ReadonlySet<string>): void {
     const subscribers = new Map<string, Client[]>();
     for (const client of this.#clients.all()) {
@@ -236,7 +240,7 @@ export class FleetStream {
     }
   }
 
-  /** Builds the `database` event for `key` and remembers its content. */
+  /** Builds the `database` event for a `namespace/name`, and stores its JSON to detect later changes. */
   #detailEvent(session: Session, key: string): Uint8Array {
     const before = session.details.get(key)?.uid;
     const [namespace = "", name = ""] = key.split("/");
@@ -271,8 +275,8 @@ function missedSince(
 ): readonly Uint8Array[] | undefined {
   if (since === undefined || !since.startsWith(`${name}-`)) return undefined;
   const digits = since.slice(name.length + 1);
-  // Use only half of the client's queue, to leave room for new events. For a larger gap, a snapshot is
-  // cheaper.
+  // Replay missed events only if they fit in half of the client's queue, which leaves room for new events. A
+  // client that missed more reloads the full list instead.
   return /^\d{1,15}$/.test(digits) ? replay.after(Number(digits), MAX_QUEUED_BYTES / 2) : undefined;
 }
 

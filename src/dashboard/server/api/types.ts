@@ -34,7 +34,7 @@ export interface FleetSummary {
   readonly total: number;
   /** Resource counts by top-level state. */
   readonly states: Readonly<Record<string, number>>;
-  /** Resource counts by the reason of their most significant condition. */
+  /** Resource counts by the condition reason that the dashboard displays for them. */
   readonly reasons: Readonly<Record<string, number>>;
   /** Resource counts by class name. `""` means no class. */
   readonly classes: Readonly<Record<string, number>>;
@@ -44,7 +44,7 @@ export interface FleetSummary {
   readonly accounts: readonly AccountSummary[];
   /** Actor counts by full state path, such as `Available.inSync`. */
   readonly configurations: Readonly<Record<string, number>>;
-  /** Top-level transition counts since the operator started and in the last minute. */
+  /** How often resources moved between top-level states, in total and in the last minute. */
   readonly flow: readonly TransitionFlow[];
 }
 
@@ -68,13 +68,13 @@ export interface AccountSummary {
   readonly concurrency: number;
   /** Maximum calls per second. 0 means unlimited. */
   readonly ratePerSecond: number;
-  /** Calls in the last minute by verb. */
+  /** The number of provider calls in the last minute, by method, such as `get` or `create`. */
   readonly callsLastMinute: Readonly<Record<string, number>>;
   /** Calls in the last minute that failed, by error class. */
   readonly failuresLastMinute: Readonly<Record<string, number>>;
   /** When calls resume, if the provider is throttling the account. */
   readonly pausedUntil?: string | undefined;
-  /** Start time of the last complete database list. */
+  /** When the last successful listing of the account's databases started. */
   readonly lastListAt?: string | undefined;
 }
 

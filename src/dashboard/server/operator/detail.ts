@@ -42,7 +42,10 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
   };
 }
 
-/** Returns the active states, outermost first. A suspended actor has no snapshot and is always idle. */
+/**
+ * Returns the paths of the active states, outermost first. An actor that was suspended for being idle has no
+ * state value, and is reported as `Available.inSync`.
+ */
 function configurationOf(
   value: string | object | undefined,
   suspended: boolean,

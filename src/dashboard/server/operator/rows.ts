@@ -69,7 +69,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
   };
 }
 
-/** Returns the last replacement that the status records. */
+/** Returns the ID of the last lost database and the time it was replaced, from the resource's status. */
 export function replacementOf({ object: { status } }: Pick<RunnerView, "object">): FleetRow["replaced"] {
   const providerId = optionalText(status?.lostProviderId);
   const at = optionalText(status?.lastRecreateTime);
@@ -88,7 +88,7 @@ export function currentCondition(
   { object, snapshot, report }: RunnerView,
   type: "Ready" | "Synced",
 ): ConditionValue | undefined {
-  // The report of a crashed actor is outdated.
+  // Use the actor's conditions only while it runs (has a snapshot). After a crash, they are outdated.
   const now = snapshot && report?.[type === "Ready" ? "ready" : "synced"];
   if (now !== undefined && now.message !== "") return now;
   const stored = storedCondition(object, type);
@@ -105,7 +105,7 @@ export function storedCondition(
   type: "Ready" | "Synced",
 ): Condition | undefined {
   const conditions: unknown = status?.conditions;
-  // A stored status may predate the schema.
+  // Check the type, because the status may have been stored before the CRD schema validated it.
   return Array.isArray(conditions)
     ? (conditions as readonly Condition[]).find((condition) => condition?.type === type)
     : undefined;
@@ -113,7 +113,7 @@ export function storedCondition(
 
 /** Error classes that usually resolve without manual intervention. */
 const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
-/** Reasons that cover both transient and permanent failures. */
+/** Condition reasons that need the user's attention only if the underlying error is not transient. */
 const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
 
 function needsAttention(
@@ -136,7 +136,7 @@ export function nextTryAt({ wakeAt }: RunnerView, clock: Clock): string | undefi
   return wakeAt < Infinity ? wallTime(wakeAt, clock) : undefined;
 }
 
-/** Smaller changes in the offset between the wall and monotonic clocks are treated as rounding noise. */
+/** The wall clock counts as adjusted only if it shifts by more than this against the monotonic clock. */
 const ROUNDING_MS = 50;
 const OFFSETS = new WeakMap<Clock, number>();
 
@@ -168,7 +168,7 @@ export function orphanRows(
   }));
 }
 
-/** Returns `value` if it is a string, or `""`. A stored resource may predate the schema. */
+/** Returns `value` if it is a string, or `""`. Resources stored under an older CRD can hold other types. */
 function text(value: unknown): string {
   return optionalText(value) ?? "";
 }

@@ -13,7 +13,7 @@ import { stateColorClass } from "../state_color.ts";
 import { count, plural } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 
-/** The live data: counts for all resources, or the position of one. */
+/** The data drawn over a diagram: resource counts per state, or the active state of one resource. */
 interface Live {
   readonly summary?: FleetSummary | undefined;
   readonly frame?: Frame | undefined;
@@ -25,7 +25,8 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
   const selected = filter.value.state;
   const nav = useRef<HTMLElement>(null);
   const previous = useRef(selected);
-  // Opening a state removes the focused link. Focusing the tab also scrolls to the top of the new diagram.
+  // Switching diagrams removes the link that had the keyboard focus. Move the focus to the new diagram's tab,
+  // which also scrolls to its top.
   useEffect(() => {
     if (previous.current !== selected) nav.current?.querySelector<HTMLElement>("[aria-current]")?.focus();
     previous.current = selected;

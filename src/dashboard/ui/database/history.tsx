@@ -27,7 +27,7 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
       : list.current?.querySelector<HTMLElement>(`[data-step="${at}"]`);
     const frame = step?.closest<HTMLElement>(".generations");
     if (!step || !frame) return;
-    // scrollIntoView would also scroll the window and move the chart out of view.
+    // Scroll only the list to the selected step. scrollIntoView would also scroll the chart off the screen.
     const top = step.offsetTop - frame.offsetTop;
     const bottom = top + step.offsetHeight;
     if (top < frame.scrollTop) frame.scrollTop = top - 40;

@@ -11,7 +11,7 @@ import { displayText } from "../text/safe.ts";
 export interface Frame {
   /** The active state as a dotted path. */
   readonly active: string;
-  /** The source state of the selected step. Undefined when the current state is shown. */
+  /** The state that the selected history entry started from. Undefined if no entry is selected. */
   readonly from?: string | undefined;
   readonly via: readonly string[];
 }
@@ -49,8 +49,8 @@ export function groupByGeneration(entries: readonly HistoryEntry[]): GenerationG
 }
 
 /**
- * Returns the number of the entry that is `by` steps from entry `at`. Undefined stands for the current state,
- * after the newest entry.
+ * Moves the history selection `by` entries from entry number `at`, and returns the new entry number. In both,
+ * undefined means the live state, which comes after the newest entry.
  */
 export function moveSelection(
   entries: readonly HistoryEntry[],

@@ -30,7 +30,7 @@ export function rowWindow(total: number, rowHeight: number, top: number, height:
 export class Slots {
   #taken = new Map<string, number>();
 
-  /** Assigns a slot to each UID, keeping existing assignments and freeing all others. */
+  /** Gives each visible row a slot number as its key. Rows that stay visible keep their numbers. */
   assign(uids: readonly string[]): void {
     const taken = new Map<string, number>();
     for (const uid of uids) {
@@ -43,7 +43,7 @@ export class Slots {
     this.#taken = taken;
   }
 
-  /** Returns the slot assigned to a UID. */
+  /** Returns the slot number that serves as the rendering key of the row with this UID. */
   of(uid: string): number | undefined {
     return this.#taken.get(uid);
   }

@@ -16,7 +16,7 @@ import { PausableInterval } from "./interval.ts";
 
 /** Request timeout in milliseconds. */
 const REQUEST_TIMEOUT_MS = 20_000;
-/** Poll interval for orphans, which the event stream does not include. */
+/** How often to fetch orphaned databases (those without a resource). The event stream omits them. */
 const ORPHANS_MS = 30_000;
 
 const order = new NameOrder();
@@ -129,6 +129,6 @@ async function loadOrphans(): Promise<void> {
     const { items } = await getJson("/api/orphans") as { items: OrphanRow[] };
     model.orphans.value = items;
   } catch {
-    // Keep the previous list. The connection indicator already shows when the operator is unreachable.
+    // Keep the previous list of orphans. The header already shows when the operator is unreachable.
   }
 }

@@ -36,7 +36,7 @@ export interface FeedSource {
 /** The state of the connection to the operator. */
 export type Connection =
   | { readonly state: "connecting" | "live" }
-  /** `since` is in Unix milliseconds. */
+  /** The connection has been down since `since`, in Unix milliseconds. */
   | { readonly state: "lost"; readonly since: number };
 
 /** Receives updates from a {@linkcode Feed}. */
@@ -52,7 +52,7 @@ const MIN_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 20_000;
 /** How long to wait before reporting a lost connection. The browser retries every 2 seconds. */
 const RECONNECT_GRACE_MS = 4_000;
-/** A reset this soon after a snapshot is treated as a failure. */
+/** If the server requests a full reload (`reset`) this soon after the last one, the feed backs off first. */
 const RESET_MS = 5_000;
 const CLOSED = 2;
 
@@ -81,7 +81,7 @@ export class Feed {
     this.#listener = listener;
   }
 
-  /** Starts the feed, or switches the `namespace/name` whose detail it receives. */
+  /** Starts the feed if necessary, and subscribes to the details of `database`, given as `namespace/name`. */
   follow(database: string | undefined): void {
     if (this.#source !== undefined && database === this.#selected) return;
     this.#selected = database;
@@ -109,7 +109,7 @@ export class Feed {
     this.#connect();
   }
 
-  /** Opens the stream, loading a snapshot first if there is no cursor. */
+  /** Opens the event stream. Without an event ID to resume from, loads all resources first. */
   #connect(): void {
     if (this.#cursor === "") void this.#loadSnapshot();
     else this.#openStream();
@@ -176,8 +176,8 @@ export class Feed {
       this.#database = detail;
     });
     on("reset", () => {
-      // Back off if a reset follows a snapshot. Requests may be alternating between two replicas, which would
-      // cause a tight loop.
+      // `reset` asks for a new snapshot. Back off if one was just loaded: the snapshot and the stream may be
+      // coming from different replicas, and reloading at once would loop.
       const soon = this.#env.now() - this.#snapshotAt < RESET_MS;
       this.#cursor = "";
       if (soon) this.#retryLater();

@@ -19,7 +19,8 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
   const selected = ALL.find((each) => each.toLowerCase() === reason?.toLowerCase());
   useEffect(() => {
     if (selected === undefined) return;
-    // Wait two frames, because navigation focuses the view's heading in the first.
+    // Focus the selected reason in the second animation frame. In the first, navigation moves the focus to
+    // the page heading.
     const frame = requestAnimationFrame(() =>
       requestAnimationFrame(() => {
         const heading = document.getElementById(headingId(selected));

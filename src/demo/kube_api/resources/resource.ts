@@ -31,7 +31,7 @@ export interface Resource {
   readonly hasStatus?: boolean;
   readonly schema: Schema;
   readonly columns: readonly Column[];
-  /** The collection that holds the objects, if it is shared with another type. */
+  /** The storage name of another type whose objects this type shares, as the two Event APIs do. */
   readonly collection?: string;
   /** Converts a validated object to its stored form. */
   toStored?(object: KubeObject): KubeObject;
@@ -102,7 +102,7 @@ export function qualifiedName({ group, plural }: Resource): string {
   return group === "" ? plural : `${plural}.${group}`;
 }
 
-/** Returns the name of the collection that holds the objects of a type. */
+/** Returns the name under which the store keeps the objects of a type. */
 export function collectionOf(resource: Resource): string {
   return resource.collection ?? qualifiedName(resource);
 }
