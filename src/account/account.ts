@@ -29,13 +29,13 @@ export interface AccountResources {
   /** Returns the number of databases that should exist in the account. */
   expectedCount(account: ProviderAccount): number;
   /**
-   * Returns whether so many resources are waiting for the consistency window that one list is cheaper than a
-   * lookup each.
+   * Returns whether to list all databases instead of searching for each resource's database separately. One
+   * list is cheaper when many resources are waiting to see whether their database appears.
    */
   prefersList(account: ProviderAccount): boolean;
   /** Delivers a complete list of the account's databases to its resources. */
   onList(list: ListResult, account: ProviderAccount): Promise<void>;
-  /** Reports that the account cannot be read. */
+  /** Notifies the resources that reads from the provider are failing. */
   onUnreadable(error: ProviderError, account: ProviderAccount, once?: boolean): void;
   /** Reports a change in the account's state. */
   onAccountChanged(account: ProviderAccount, all?: boolean): void;
@@ -94,7 +94,10 @@ export class ProviderAccount {
   readonly poller: Poller;
   readonly orphans: OrphanDetector;
   readonly inventory: Inventory = new Inventory();
-  /** The reason that mutations are blocked, if they are. */
+  /**
+   * Why creates, updates and deletes are blocked, for example an invalid class. Undefined if they are
+   * allowed.
+   */
   blockedReason: string | undefined;
   readonly #o: ProviderAccountOptions;
   #periodMs: number;
@@ -126,13 +129,13 @@ export class ProviderAccount {
       fence: options.fence,
       assertMutable: (readAt) => this.#assertMutable(readAt),
       onCall: options.onCall,
-      // Refresh the identity so that the class's status reports the rejected credentials.
+      // Check the account again now, so that the class's status reports the rejected credentials.
       onUnauthorized: options.name === "" ? undefined : () => this.identity.requestRefresh(),
-      // The poller normally reports failures, but it has the lowest priority and may not run while the
-      // account is throttled.
+      // Report throttling to the resources directly. The poller normally reports failures, but its calls have
+      // the lowest priority and may not run while the account is throttled.
       onThrottled: (error) => {
         resources.onUnreadable(error, this, true);
-        this.poller.requestPoll(); // detects when throttling ends
+        this.poller.requestPoll(); // a successful poll shows that throttling has ended
       },
     });
     this.identity = new AccountIdentity({
@@ -202,7 +205,7 @@ export class ProviderAccount {
     return this.#periodMs;
   }
 
-  /** Whether a complete list of the current account exists. */
+  /** Whether all databases have been listed since the account ID or the provider instance last changed. */
   get listed(): boolean {
     const { listedAt } = this.poller;
     return Number.isFinite(listedAt) &&
@@ -236,7 +239,7 @@ export class ProviderAccount {
     if (this.identity.infoAt < this.identity.replacedAt) {
       throw new Error("The class changed and its provider account has not been verified yet");
     }
-    // An older read may come from another account, where the same ID refers to a different database.
+    // A read from before the account changed may describe a different database that has the same ID.
     if (readAt <= Math.max(this.identity.replacedAt, this.identity.changedAt)) {
       throw new Error("The provider account may have changed since the database was read");
     }
@@ -250,7 +253,6 @@ export class ProviderAccount {
     return {
       provider: info && {
         account: info.account,
-        clientTokens: info.clientTokens,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
         name: this.client.name,
@@ -265,7 +267,8 @@ export class ProviderAccount {
       previousAccount: identity.previous,
       providerError: identity.error,
       providerErrorClass: identity.errorClass,
-      // A large account can take longer to list than the poll interval. That must not count as stale data.
+      // Listing a large account can outlast the poll interval. Use the longer time, so that data does not
+      // look stale.
       pollMs: Math.max(this.#periodMs, poller.listDurationMs),
       crowded: resources.prefersList(this),
       massAbsent: breaker.isBlocked(uid),

@@ -22,7 +22,7 @@ import { hasFinalizer, incarnationOf, isTerminating } from "../statechart/model/
 import { isObserveOnly } from "../statechart/model/spec.ts";
 import { deletionSuspensionOf, suspensionOf } from "../statechart/queries/suspension.ts";
 import type { LogEntry } from "../statechart/stores/operation_log.ts";
-import { type OperationRun, precondition, SupersededError } from "./env.ts";
+import { type OperationRun, precondition } from "./env.ts";
 import { readRecorded, readResource, storeRead } from "./requests.ts";
 
 /** Maximum age of the live read of the resource when a mutation is sent, in milliseconds. */
@@ -195,11 +195,10 @@ export class Mutation {
         ? errorClass
         : "refused";
       this.log(kind, id, outcome, code);
-      if (errorClass !== "absent" || id === undefined || id !== run.ctx.object.status?.providerId) {
-        throw error;
+      if (errorClass === "absent" && id !== undefined && id === run.ctx.object.status?.providerId) {
+        storeRead(run, { kind: "absent", id, sentAt: sentAt ?? run.env.clock.monotonic() });
       }
-      storeRead(run, { kind: "absent", id, sentAt: sentAt ?? run.env.clock.monotonic() });
-      throw new SupersededError("The database disappeared");
+      throw error;
     }
   }
 }

@@ -9,8 +9,10 @@ import { isRefusal } from "../statechart/conditions/failure.ts";
 import type { Context, Host, Stores } from "../statechart/context.ts";
 import { withClass } from "../statechart/model/class.ts";
 import type { Observation } from "../statechart/model/database.ts";
+import { driftOf } from "../statechart/model/drift.ts";
 import { incarnationOf, isTerminating, isUserChange, reconcileDue } from "../statechart/model/resource.ts";
-import { secretName } from "../statechart/model/spec.ts";
+import { secretName, specProblem } from "../statechart/model/spec.ts";
+import { pendingAttempts } from "../statechart/model/update_attempts.ts";
 import { Backoff } from "../statechart/stores/backoff.ts";
 import { ExternalStateCache } from "../statechart/stores/external_state_cache.ts";
 import { OperationLog } from "../statechart/stores/operation_log.ts";
@@ -73,13 +75,19 @@ export class ActorStores implements Stores {
   putObservation(observation: Observation): void {
     this.cache.put(observation, this.env.clock.monotonic());
     if (this.cache.observation !== observation || observation.kind === "absent") return;
-    const { id, state } = observation.database;
+    const { id, state, pending } = observation.database;
     if (state !== "Available") return;
     this.secret.databaseAvailable(id, observation.sentAt);
-    // A failed database can recover after the operator asked to delete it.
-    if (!isTerminating(this.resource.object) && !this.resource.removed && this.log.sent("delete", id)) {
-      this.log.revokeCleanup();
+    const { log, resource: { object } } = this;
+    // An update that took effect does not count toward the limit if the same drift returns.
+    if (log.updateAttempts.length > 0 && pending === undefined && specProblem(object) === undefined) {
+      log.updateAttempts = pendingAttempts(
+        log.updateAttempts,
+        driftOf(object.spec, observation.database).change,
+      );
     }
+    // A failed database can recover after the operator asked to delete it.
+    if (!isTerminating(object) && !this.resource.removed && log.sent("delete", id)) log.revokeCleanup();
   }
 
   /** Stores an event from the Secret informer. */

@@ -33,7 +33,6 @@ export interface View {
   /** The provider's account and capabilities, or `undefined` until it first responds. */
   readonly provider: {
     readonly account: string | undefined;
-    readonly clientTokens: boolean;
     readonly readLagMs: number;
     readonly effectBoundMs: number;
     /** The provider name written to connection Secrets. */

@@ -130,7 +130,7 @@ function view(change: Partial<View> = {}): View {
   return {
     now: NOW,
     wallNow: WALL_TIME,
-    provider: { account: "acct", clientTokens: true, readLagMs: 1_000, effectBoundMs: 10_000 },
+    provider: { account: "acct", readLagMs: 1_000, effectBoundMs: 10_000 },
     accountAt: NOW,
     accountCheckTimes: [NOW],
     accountSince: Number.NEGATIVE_INFINITY,

@@ -13,6 +13,7 @@ import { isEdited, isTerminating } from "../model/resource.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { permitted } from "../model/update_attempts.ts";
 import { doubtOf, isAbsenceConfirmed } from "../queries/absence.ts";
+import { isPasswordPending } from "../queries/connection_secret.ts";
 import { unreadAt, updateSettlesAt } from "../queries/deadlines.ts";
 import {
   blockingDatabases,
@@ -124,6 +125,12 @@ export function mayFollowIdentifier(ctx: Context): boolean {
 export function isSwitchingOver(ctx: Context): boolean {
   return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
     (needsLookup(ctx) || mayFollowIdentifier(ctx));
+}
+
+/** The provider is applying a new password, which must be published as soon as it takes effect. */
+export function isApplyingPassword(ctx: Context): boolean {
+  const database = presentDatabase(ctx);
+  return isPasswordPending(ctx) && database?.state === "Modifying" && !database.unknownState;
 }
 
 /** A repointing has started. The Secret stays as it is until the repointing finishes or is rolled back. */

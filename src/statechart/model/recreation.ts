@@ -6,7 +6,7 @@
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
-import { reconcileDue } from "./resource.ts";
+import { isEdited, reconcileDue } from "./resource.ts";
 
 /** Applies from the second consecutive recreation. */
 const WAIT: BackoffPolicy = { baseMs: 60_000, capMs: 900_000 };
@@ -25,11 +25,11 @@ export function recentRecreateCount(status: ExternalDatabaseStatus | undefined, 
  * reconcile request.
  */
 export function recreationWaitMs(ctx: Context): number {
-  const { status, metadata } = ctx.object;
+  const { status } = ctx.object;
   const losses = recentRecreateCount(status, ctx.view.wallNow);
-  if (losses === 0 || reconcileDue(ctx.object) || status?.observedGeneration !== metadata.generation) {
-    return 0;
-  }
+  // The status can acknowledge a user's request before the absence is confirmed again.
+  const changedSinceLoss = ctx.backoff.resetAt > ctx.cache.phaseSince;
+  if (losses === 0 || changedSinceLoss || reconcileDue(ctx.object) || isEdited(ctx.object)) return 0;
   const wait = exponentialMs(WAIT, losses - 1);
   const left = Date.parse(status?.lastRecreateTime ?? "") + wait - ctx.view.wallNow;
   // Ignore a timestamp far in the future, which was written by an incorrect clock.

@@ -179,6 +179,8 @@ const INFORMER_TIMEOUT_MS = 60_000;
 export function secretWriteDueAt(ctx: Context): number {
   const { object, resource, secret, view } = ctx;
   if (isObserveOnly(object)) return Infinity; // Its Secret may hold the only copy of the password.
+  // Whether a Secret is needed can depend on the database, so nothing is removed without reading it.
+  if (object.status?.providerId !== undefined && presentDatabase(ctx) === undefined) return Infinity;
   if (needsSecret(ctx) === false) {
     const published = object.status?.binding !== undefined && secret.observed?.kind !== "unasked";
     return published || obsoleteSecrets(ctx).length > 0 ? -Infinity : Infinity;

@@ -152,10 +152,15 @@ export const Drifted: StateConfig = {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": "Pending",
     "resource.suspended": [{ guard: "hasNoId", target: "Pending" }, { target: ".suspended" }],
-    "resource.repointed": [{ guard: "isSwitchingOver", target: ".renamed" }, {
-      guard: "isReadDue",
-      target: ".refreshing",
-    }, { target: ".repointing" }],
+    "resource.repointed": [
+      { guard: "isSwitchingOver", target: ".renamed" },
+      {
+        guard: "isReadDue",
+        target: ".refreshing",
+      },
+      { guard: "isApplyingPassword", target: ".spec.awaitingUpdate" },
+      { target: ".repointing" },
+    ],
     "database.unrecorded": "Pending",
     "database.provisioning": "Creating",
     "database.provisioningFailed": "Creating",

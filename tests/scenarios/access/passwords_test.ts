@@ -218,3 +218,25 @@ test("repointing archives the password, and repointing back restores it", async 
   }
   assertEquals(allPasswords(world).length, 3);
 });
+
+test("a restart during an adoption does not remove the Secret", async (world, { id, password, process }) => {
+  await remove(world);
+  world.cluster.create("default", "orders", { providerId: id });
+  await world.waitFor(() => world.get("orders")?.status?.binding !== undefined);
+  process.crash();
+  world.start();
+  await world.run(3 * MINUTE);
+  assertEquals(world.events.filter(({ reason }) => reason === "SecretRemoved"), []);
+  assertEquals(allPasswords(world), [password]);
+});
+
+test(
+  "a rotated password is published promptly while a repointing is refused",
+  async (world, { id, password }) => {
+    world.cluster.edit("default", "orders", { providerId: "no-such-database" });
+    await world.run(1_000);
+    rotate(world);
+    await world.waitFor(() => published(world) !== password, 15_000);
+    assert(world.cloud.loginWorks(id, published(world)!));
+  },
+);

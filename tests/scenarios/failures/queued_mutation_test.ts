@@ -1,0 +1,102 @@
+/**
+ * A mutation that waits in the rate limiter is canceled if it is no longer wanted, even while the watch is stalled.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
+import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+type Step = (world: World) => unknown;
+type Spec = Partial<ExternalDatabaseSpec>;
+
+const create = (spec: Spec = {}): Step => (w) => w.cluster.create("default", "orders", spec);
+const ready = (spec: Spec = {}): Step => (w) => provision(w, "orders", spec);
+const edit = (spec: Spec): Step => (w) => w.cluster.edit("default", "orders", spec);
+const annotate = (key: string): Step => (w) =>
+  w.cluster.annotate("default", "orders", { [key]: w.get("orders")!.metadata.uid });
+const withExisting = (step: (spec: Spec) => Step): Step => (w) =>
+  step({ providerId: w.cloud.insert().id })(w);
+const deletion: Step = (w) => w.cluster.delete("default", "orders");
+const lostTags: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { tags: { [TAG.uid]: "another" } });
+const recovery: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { state: "Available" });
+
+const COMMON = {
+  pause: edit({ paused: true }),
+  observeOnly: edit({ managementPolicy: "ObserveOnly" }),
+};
+
+/** For each mutation: its provider call, the steps that cause it, and the other changes that cancel it. */
+const MUTATIONS: Record<string, ["create" | "modify" | "delete", Step[], Record<string, Step>]> = {
+  "create": ["create", [create()], { deletion, adoption: withExisting(edit), invalid: edit({ sizeGb: -1 }) }],
+  "update": ["modify", [ready(), edit({ sizeGb: 50 })], {
+    deletion,
+    lostTags,
+    revert: edit({ sizeGb: 20 }),
+    report: edit({ driftPolicy: "Report" }),
+  }],
+  "password rotation": [
+    "modify",
+    [ready({ connectionSecretRef: { name: "login" } }), annotate(ANNOTATION.rotatePassword)],
+    { deletion, lostTags },
+  ],
+  "adoption": ["modify", [withExisting(create)], { deletion, otherId: edit({ providerId: "other" }) }],
+  "repointing": ["modify", [ready(), withExisting(edit)], { otherId: edit({ providerId: "other" }) }],
+  "retention": ["modify", [ready({ deletionPolicy: "Retain" }), deletion], {
+    lostTags,
+    policy: edit({ deletionPolicy: "Delete" }),
+  }],
+  "delete": ["delete", [ready(), deletion], {
+    lostTags,
+    abandon: annotate(ANNOTATION.abandon),
+    retain: edit({ deletionPolicy: "Retain" }),
+    unsupportedSnapshot: edit({ deletionPolicy: "Snapshot" }),
+    protection: edit({ deletionProtection: true }),
+    crdDeletion: (w) => w.cluster.crd = "terminating",
+  }],
+  "delete of a failed database": [
+    "delete",
+    [(w) => w.cloud.configure({ provisionFailures: 1 }), create()],
+    { lostTags, recovery },
+  ],
+};
+
+/** Pauses the account for a minute by throttling a read of another resource. */
+async function throttle(world: World): Promise<void> {
+  world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 60 });
+  world.cluster.annotate("default", "other", { [ANNOTATION.reconcile]: "1" });
+  await world.run(MINUTE / 2);
+}
+
+for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
+  for (const [name, change] of Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes })) {
+    Deno.test(`a queued ${mutation} is ${change ? `canceled (${name})` : "sent if nothing changes"}`, () =>
+      inWorld({ provisionMs: 100, snapshots: false }, async (world) => {
+        const { faults, ledger } = world.cloud;
+        world.start({ allowAdoption: true });
+        await provision(world, "other");
+        // Refuse the first attempt, so that the next provider calls belong to its retry.
+        const start = ledger.mark();
+        const attempts = () => ledger.calls({ verb, since: start }).length;
+        faults.refuse(verb, { status: 400, code: "InvalidParameter", message: "refused" });
+        for (const step of steps) await step(world);
+        await world.waitFor(() => attempts() === 1);
+
+        // The database is read after the wait for a slot. The resource is also reread after any later wait.
+        if (change !== lostTags && change !== recovery) {
+          faults.add({ verbs: ["get", "list"], times: 1, fault: { delayMs: 5_000 } });
+          await world.waitFor(() => faults.list().every((rule) => rule.times === 0), MINUTE, 1_000);
+        }
+        await throttle(world);
+        assertEquals(attempts(), 1);
+        world.cluster.silenceWatches();
+        change?.(world);
+        await world.run(MINUTE);
+        assertEquals(attempts() > 1, change === undefined, world.describe());
+        assertEquals(world.logged("ActorCrashed"), []);
+      }));
+  }
+}
