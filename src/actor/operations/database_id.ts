@@ -44,6 +44,9 @@ export async function recordId(run: OperationRun): Promise<void> {
   const previous = planned.object.status?.providerId;
   let observation = databaseToRecord(planned);
   const { id } = observation.database;
+  // If the spec names another database, only a lookup shows whether a switchover retired that one.
+  const named = specOf(planned.object).providerId ?? id;
+  if (named !== id && previous === undefined && resource.idPublished && !cache.lookup) await lookUp(run);
   const account = await accountOf(run, id, observation.sentAt);
 
   if (!observing && (previous ?? id) !== id) observation = await verifySuccessor(run, id);

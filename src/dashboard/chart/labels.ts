@@ -12,11 +12,11 @@ export const LEGEND = [
   "Mutations finish first: no event, not even a deletion, interrupts a running mutation. The resync that follows raises the event.",
 ] as const;
 
-/** Explains the shapes in an opened state. */
+/** The caption that explains the shapes in the diagram of a single state. */
 export const NOTATION =
   "A diamond marks a choice, which takes the first numbered guard that passes. A bold border marks a mutation, and its done arrow shows what follows success.";
 
-/** Returns an event's name, spelling out a wildcard. */
+/** Returns the arrow label for an event. A wildcard such as `resource.*` becomes "resource events". */
 export function eventLabel(event: string): string {
   return event === "database.*" ? "other database events" : event.replace(".*", " events");
 }
@@ -26,7 +26,9 @@ export function guardLabel({ guard }: Branch, index: number): string {
   return guard === undefined ? "" : `${index + 1}. [${guard}]`;
 }
 
-/** Returns the label lines of the top-level transitions, by target. Database events come first. */
+/**
+ * Returns the label of each arrow to a top-level state, keyed by that state. `database.*` events come first.
+ */
 export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<string, string[]> {
   const exits = handlers
     .toSorted((a, b) => Number(b.event.startsWith("database")) - Number(a.event.startsWith("database")))
@@ -34,13 +36,14 @@ export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<
       branches.map(({ guard, target }, index) => ({
         event,
         target,
-        guard: guard === "else" && index === 1 ? `not ${branches[0]!.guard}` : guard,
+        guard: guard === "else" ? `not ${branches[index - 1]!.guard}` : guard,
       }))
     )
     .filter(({ target }) => root.states.some(({ path }) => path === target));
   const labels = new Map<string, string[]>();
   for (const [target, group] of Map.groupBy(exits, ({ target }) => target!)) {
-    // A guard that applies to many events is shown alone. The opened state lists the events.
+    // To keep the label short, omit the event names if more than two events share a guard. The state's own
+    // diagram still lists them.
     const byEvent = Map.groupBy(
       group,
       ({ event, guard }) => guard && group.filter((exit) => exit.guard === guard).length > 2 ? "" : event,
@@ -49,12 +52,16 @@ export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<
       const guards = [...new Set(branches.map(({ guard }) => guard))].join(" or ");
       return `${eventLabel(event)} ${guards && `[${guards}]`}`.trim();
     });
-    labels.set(target, lines);
+    // Put lines with only a "[guard]" first. Further down, they would seem to belong to the event above them.
+    labels.set(target, lines.toSorted((a, b) => Number(b.startsWith("[")) - Number(a.startsWith("["))));
   }
   return labels;
 }
 
-/** Returns the initial child of an opened state, with the handlers that are drawn as its arrows. */
+/**
+ * Returns the initial child of `state`, where the diagram's arrows start. A child without transitions of its
+ * own is drawn with those of `state`.
+ */
 export function entryOf(state: ChartState): ChartState {
   const initial = state.states.find(({ path }) => path === state.initial)!;
   return initial.handlers.length > 0 ? initial : { ...initial, handlers: state.handlers };

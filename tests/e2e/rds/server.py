@@ -411,9 +411,19 @@ def logging_app(service):
     return app
 
 
+def serialized(app):
+    """Handles one request at a time, because moto's backends are not thread-safe."""
+
+    def handle(environ, start_response):
+        with LOCK:
+            return app(environ, start_response)
+
+    return handle
+
+
 if __name__ == "__main__":
     admin = ThreadingHTTPServer(("127.0.0.1", 0), Admin)
     threading.Thread(target=admin.serve_forever, daemon=True).start()
-    server = make_server("127.0.0.1", 0, DomainDispatcherApplication(logging_app), threaded=True)
+    server = make_server("127.0.0.1", 0, serialized(DomainDispatcherApplication(logging_app)), threaded=True)
     print("READY " + json.dumps({"api": server.server_port, "admin": admin.server_port}), flush=True)
     server.serve_forever()
