@@ -30,7 +30,9 @@ Deno.test("values.yaml matches the schema and has a default for every value", ()
   check(schema, { ...values, global: {} }, "");
 });
 
-/** Flags that the chart derives from values outside `operator`. */
+/**
+ * Operator flags that the chart computes from other Helm values, instead of exposing them under `operator`.
+ */
 const DERIVED_FLAGS = new Set([
   ...["provider", "cloud-url", "cloud-token-file", "postgres-url-file", "namespace", "listen"],
   ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],

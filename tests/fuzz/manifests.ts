@@ -43,7 +43,7 @@ export const validSpec: fc.Arbitrary<Record<string, unknown>> = fc.tuple(
   fc.integer({ min: 0, max: 7 }),
 ).map(([spec, pollInterval, chance]) => {
   const { pollInterval: _, className, ...others } = spec;
-  // A missing class blocks all other processing, so few specs name one.
+  // Usually drop className. A random class does not exist, so the rest of the spec would go untested.
   const rest = className === undefined || chance > 0 ? others : { ...others, className };
   return pollInterval === undefined ? rest : { ...rest, pollInterval };
 });

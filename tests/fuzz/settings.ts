@@ -6,7 +6,7 @@
  */
 import type { Parameters } from "fast-check";
 
-/** Parameters of one property: `runs` values within `limitMs` milliseconds. */
+/** Returns fast-check settings that try `runs` random inputs within `limitMs` milliseconds. */
 export function parameters<T>(runs: number, limitMs: number): Parameters<T> {
   const override = Deno.env.get("FUZZ_RUNS");
   return {

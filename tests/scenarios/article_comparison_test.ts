@@ -32,13 +32,15 @@ interface Scenario {
   readonly settings?: Partial<CloudSettings>;
   /** Throws if the controller misbehaves. */
   readonly run: (world: World) => Promise<void>;
-  /** The assertion message that the article's reconciler fails with. Omitted if it passes. */
+  /**
+   * The failure message expected from the naive reconciler. Omitted if that reconciler passes the scenario.
+   */
   readonly articleFails?: string;
 }
 
 /** Triggers the article's reconciler, which only runs when the resource changes. */
 async function touch(world: World): Promise<void> {
-  await world.run(301_000); // Wait for its cache to expire.
+  await world.run(301_000); // Let the reconciler's five-minute cache expire.
   const labels = { touch: String(world.clock.monotonic()) };
   world.cluster.meta("default", "orders", { labels });
   await world.run(1_000);

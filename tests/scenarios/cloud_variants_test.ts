@@ -552,8 +552,8 @@ function passwords(world: World, names: readonly string[]): string[] {
 }
 
 for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
-  // A new process has no earlier account description, so it trusts a response that the provider could have
-  // sent.
+  // Skip the restart case for responses that look like the provider's own. A restarted operator has no
+  // earlier response to compare them with, so it accepts them.
   const own = label === "the provider's 404" || /object/.test(label);
   for (const restarted of own ? [false] : [false, true]) {
     const when = restarted ? "at startup" : "at runtime";

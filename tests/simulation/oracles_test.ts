@@ -1,4 +1,8 @@
-/** Shows that each oracle can fail, by planting one violation in an otherwise clean run. @module */
+/**
+ * Shows that each invariant check (oracle) can fail, by injecting one violation into a clean run.
+ *
+ * @module
+ */
 import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
@@ -59,7 +63,7 @@ function conditions(world: World, change: (c: Record<string, unknown>) => Record
   );
 }
 
-/** Reports a mutation to the oracles without sending it. */
+/** Reports a mutating call to the invariant checks without sending it to the cloud. */
 function send(world: World, mutation: Partial<Mutation> & Pick<Mutation, "verb" | "target">) {
   const process = world.working;
   assert(process !== undefined);
@@ -84,7 +88,7 @@ const create = (uid: string) =>
     verb: "create",
     body: { name: "a", ...SPEC, tags: { [TAG.uid]: uid, [TAG.crName]: "a" } },
   }) as const;
-/** A time within the idle phase of the default plan. */
+/** A time at which the default run has converged, so the operator must no longer change anything. */
 const IDLE_AT = 3 * MINUTE + 1_000 + 33_000 + MINUTE + 60_000;
 
 const VIOLATIONS: readonly PlantedViolation[] = [

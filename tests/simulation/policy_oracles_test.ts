@@ -1,5 +1,5 @@
 /**
- * Shows that the ownership, credentials and policy oracles detect planted faults.
+ * Shows that the ownership, credentials and policy checks detect deliberately injected violations.
  *
  * @module
  */
@@ -27,7 +27,7 @@ const copied: TimedAction = { at: 5_000, do: "duplicate", nth: 0 };
 const adopted = { at: 20_000, do: "takeOver", name: "hostile/b", nth: 0, spec } as const;
 const neighbor: TimedAction = { at: 5_000, do: "create", name: "hostile/b", spec };
 
-/** The operator behaves as if everything were granted. */
+/** Simulates an authorization bug: the operator lets any namespace adopt databases without permission. */
 const IGNORES_GRANTS: RunOptions = { deps: { allowAdoption: true } };
 
 function later(act: (world: World) => unknown): RunOptions {
@@ -161,7 +161,7 @@ interface Fixture {
   readonly recent?: boolean;
 }
 
-/** Returns the oracles that a mutation violates. */
+/** Returns the names of the policy checks that a mutating call fails. */
 function violated(
   mutation: Partial<Mutation>,
   { objects = [], known, tags = { [TAG.uid]: RESOURCE_UID }, recent = false }: Fixture,

@@ -69,7 +69,7 @@ Deno.test("Ready does not flap if polls still show a database that is recorded u
     world.start({ pollIntervalMs: MINUTE });
     world.cluster.create("default", "orders", { pollInterval: "10s" });
     await world.available("orders");
-    // This happens if the account changes during a create.
+    // Put the wrong account in the status, as happens if the credentials change during a create.
     const { status } = world.get("orders") ?? {};
     world.cluster.setStatus("default", "orders", { ...status, account: "another" });
     await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
@@ -103,7 +103,7 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     const first = world.start();
     const asNew = world.cluster.create("default", "orders");
     await world.until("the create was sent", () => world.cloud.databases().length === 1, 5_000, 1);
-    first.crash(); // The ID is not recorded yet.
+    first.crash(); // The database ID is not in the status yet.
     world.cluster.delete("default", "orders");
     // The next process gets a stale list, and its direct reads fail for a while.
     world.cluster.fault = ({ verb, phase }) => {
@@ -140,7 +140,7 @@ Deno.test("A status patch that was based on a stale version is completed on the 
     const stale = world.get("orders");
     assert(stale !== undefined);
     first.crash();
-    // Another process writes a condition that the next process's stale list omits.
+    // Change the Synced condition. The restarted operator misses this change, because its list is stale.
     const unread = { status: "Unknown", reason: "ProviderUnavailable", message: "Reading failed" } as const;
     const conditions = stale.status?.conditions?.map((c) => c.type === "Synced" ? { ...c, ...unread } : c) ??
       [];
@@ -180,7 +180,7 @@ Deno.test("An absence caused by a brief account switch does not recreate the dat
     world.cluster.create("default", "orders", { pollInterval: "10s" });
     await world.available("orders");
     await world.run(2 * MINUTE);
-    // Account checks fail during the switch, so they never reveal the other account.
+    // Fail the operator's account checks, so that it cannot notice the switch to another account.
     world.cloud.faults.add({
       verbs: ["info"],
       forMs: 20_000,
@@ -215,7 +215,7 @@ Deno.test("An actor that hibernates while the watch is stalled keeps its own sta
     await world.available("orders");
     await world.run(4 * MINUTE);
     const { status } = world.get("orders") ?? {};
-    world.cloud.configure({ account: "another" }); // This wakes hibernating actors.
+    world.cloud.configure({ account: "another" }); // An account change restarts actors that were stopped as idle.
     await world.run(2 * MINUTE);
     assertEquals(world.get("orders")?.status?.account, status?.account, "the account was overwritten");
     assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
@@ -257,7 +257,8 @@ for (const late of [false, true]) {
             yield event;
           }
         };
-        // Another process records a second database just before this process records its own.
+        // Just before the operator writes its database ID to the status, write another ID as a rival process
+        // would.
         let first: string | undefined;
         const patchStatus = cluster.patchStatus.bind(cluster);
         cluster.patchStatus = async (key, operations, options) => {
@@ -293,7 +294,7 @@ Deno.test("A brief account switch right after an account check does not recreate
     world.start({ pollIntervalMs: 5 * MINUTE });
     await world.run(1_000);
     world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders"); // Recording the ID checks the account.
+    await world.available("orders"); // The operator has just verified its account.
     const { id } = world.cloud.databases()[0]!;
     world.cloud.faults.add({
       verbs: ["info"],
@@ -307,7 +308,7 @@ Deno.test("A brief account switch right after an account check does not recreate
       14_000,
       10,
     );
-    await world.run(2_000); // Let a poll also report the absence.
+    await world.run(2_000); // Give a poll time to find the database missing too.
     world.cloud.configure({ account: "simulated" });
     await world.run(5 * MINUTE);
     world.assertSafe();
@@ -436,7 +437,7 @@ Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled pr
     world.cloud.faults.refuse("list", throttledFor(600), 1);
     await world.until("throttled", () => process.operator.flagAccount.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
-    await world.run(10_000); // Waiting deletes keep rechecking the CRD.
+    await world.run(10_000); // The queued deletes now hold timers for rechecking the CRD.
     assertEquals(await process.stop(), 0);
     assertEquals(world.cloud.databases().length, names.length);
   }));
@@ -447,7 +448,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     const { cloud, cluster } = world;
     cluster.create("default", "orders", { connectionSecretRef: {} });
     await world.available("orders");
-    await world.run(MINUTE); // Outlast the consistency window that follows startup.
+    await world.run(MINUTE); // Let the operator's initial wait after startup pass.
     const id = world.get("orders")?.status?.providerId ?? "";
     cloud.faults.lateEffect("modify", 1, 20_000);
     cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });

@@ -27,7 +27,7 @@ Deno.test("Seeded runs violate no invariant and reach every top-level state", as
 });
 
 Deno.test("A sample of the exhaustive schedules violates no invariant", async () => {
-  // A prime stride varies both the script and the fault.
+  // Step by a prime number, so that the sample covers different scripts and different faults.
   for (let group = 0; group < groups().length; group += LONG ? 13 : 499) {
     assertEquals((await runGroup(group, 1_000)).failures, []);
   }
@@ -51,7 +51,7 @@ function overpromising(guarantees: Partial<ProviderInfo>): RunOptions["wrapProvi
   });
 }
 
-/** Finds the first seed up to `limit` that violates one of `oracles`. */
+/** Finds the first seed up to `limit` whose run violates one of the invariants named in `oracles`. */
 async function firstFailure(
   limit: number,
   options: RunOptions,
@@ -194,7 +194,7 @@ Deno.test("The article's reconciler gives the same trace for the same seed", asy
   assertEquals((await runArticle(4)).digest, first.digest);
 });
 
-/** Seeds in which an oracle once reported correct behavior as a violation. */
+/** Seeds for which an invariant check once reported correct behavior as a violation. */
 const FALSE_POSITIVES: Readonly<Record<number, string>> = {
   4_161: "a restore undoes a write that the watch had not delivered",
   16_920: "a restore undoes a deletion between the final read and the delete",
@@ -238,7 +238,7 @@ for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]]
   }
 }
 
-/** Seed 19870, shrunk. */
+/** A minimized run in which a cluster restore brings back an old condition without the operator noticing. */
 const SILENT_RESTORE: Plan = {
   ...EMPTY_PLAN,
   seed: 19870,

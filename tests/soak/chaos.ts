@@ -102,9 +102,9 @@ const FAULTS: readonly Fault[] = [
 
 /** Maximum length of a freeze. */
 const FREEZE_MS = 8_000;
-/** Maximum length of a freeze when there is a standby. It exceeds the 15 s Lease. */
+/** Longest freeze when a standby operator runs. It exceeds the 15 s Lease, so the standby can take over. */
 const FREEZE_PAST_LEASE_MS = 30_000;
-/** How long a kill waits for a mutating call to be in flight. */
+/** How long to wait for the operator to send a mutating call, in order to kill it during that call. */
 const AIM_MS = 8_000;
 
 /** Kills and restarts an operator. 80% of leader kills are timed to interrupt a mutating call. */

@@ -1,7 +1,6 @@
 /**
- * Polls the cloud's admin API during a soak test and checks the safety invariants.
- *
- * Killing the cloud loses its recent ledger entries but no databases, so duplicates are still detected.
+ * Polls the simulated cloud's admin API during a soak test and checks the safety invariants. Killing the
+ * cloud erases its call log but not its databases, so duplicates are still detected.
  *
  * @module
  */
@@ -32,9 +31,11 @@ export class CloudMonitor {
   readonly #ids = new Map<string, Set<string>>();
   readonly #foreign = new Map<string, string>();
   readonly #reported = new Set<string>();
-  /** Successive leaders, each with the UIDs that it mutated after being replaced. */
+  /**
+   * Every process that has been the leader, with the UIDs whose databases it changed after losing leadership.
+   */
   readonly #leaders = new Map<string, Set<string | undefined>>();
-  /** Callers that were the leader during a freeze. */
+  /** Operator processes that were the leader when a process was frozen, so their calls may arrive late. */
   readonly #delayed = new Set<string | undefined>();
   #effectMark = 0;
   #callMark = 0;
@@ -46,7 +47,7 @@ export class CloudMonitor {
     private readonly options: CloudMonitorOptions,
   ) {}
 
-  /** Inserts unowned databases, which the operator must never change (S3). */
+  /** Inserts databases that the operator does not own and must never change. */
   async addForeign(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       const uid = crypto.randomUUID();
@@ -56,14 +57,14 @@ export class CloudMonitor {
     for (const record of await this.databases()) this.#foreign.set(record.id, fingerprint(record));
   }
 
-  /** Records a restart of the cloud, which empties its ledger. */
+  /** Resets the read positions in the cloud's logs, which are empty after the cloud restarts. */
   restarted(): void {
     this.#restarts++;
     this.#effectMark = 0;
     this.#callMark = 0;
   }
 
-  /** Records a freeze, which can delay the current leader's calls. */
+  /** Notes that a process was frozen, so the current leader's calls may reach the cloud late. */
   frozen(): void {
     this.#delayed.add([...this.#leaders.keys()].at(-1));
   }
@@ -105,7 +106,9 @@ export class CloudMonitor {
     return items.filter((c) => mutates(c.verb) && c.outcome === "pending").length;
   }
 
-  /** Describes the mutating calls since `mark`, and returns the next mark. */
+  /**
+   * Describes the mutating calls after position `mark` in the cloud's call log, and returns the new position.
+   */
   async mutationsSince(mark: number): Promise<{ readonly mark: number; readonly calls: string[] }> {
     const page = await this.#request("GET", `calls?since=${mark}`) as Page<CallEntry>;
     const calls = page.items.filter((c) => mutates(c.verb)).map((c) =>
@@ -132,8 +135,8 @@ export class CloudMonitor {
   }
 
   /**
-   * Checks that a replaced leader sends no mutations. Calls that were frozen between the Lease check and the
-   * socket write are allowed: one per database, up to the concurrency limit.
+   * Checks that a former leader sends no mutations. A leader that was frozen just after checking its Lease
+   * may still send the calls that it had started: one per database, up to its concurrency limit.
    */
   #onCall({ verb, caller, id, uid }: CallEntry): void {
     this.options.stats.calls.add(verb);
@@ -160,7 +163,7 @@ export class CloudMonitor {
     }
   }
 
-  /** The soak never deletes databases manually, so each UID must only ever have one. */
+  /** Records a database of a resource. A second database for the same resource UID is a violation. */
   #saw(uid: string, id: string): void {
     const ids = this.#ids.get(uid) ?? new Set();
     this.#ids.set(uid, ids.add(id));

@@ -1,12 +1,16 @@
-/** The soak's final checks: convergence (L1, L2, S2), no writes while idle (S5), and a clean log. @module */
+/**
+ * The soak test's final checks: resources converge, no database leaks, writes stop, and the log is clean.
+ *
+ * @module
+ */
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import type { CloudRecord } from "../../src/providers/simulated/types.ts";
 import type { LogCode } from "../../src/telemetry/log.ts";
 
 /**
- * Lists the ways in which the system has not converged. `isExempt` allows a reported orphan whose resource
- * was removed despite the finalizer.
+ * Lists the ways in which the system has not converged. `isExempt` selects the resources that may leave a
+ * database behind, because the API server removed them despite their finalizer.
  */
 export function convergenceProblems(
   objects: readonly ExternalDatabase[],
@@ -88,7 +92,7 @@ export function lostLease(log: string): boolean {
   return hasCode(log, "LeaseLost");
 }
 
-/** Returns the error lines of a log, except those for lost Leases and exempt orphans. */
+/** Returns the error lines of a log, except those about a lost Lease or an orphan that `isExempt` allows. */
 export function unexpectedErrors(log: string, isExempt: (uid: string) => boolean): string[] {
   const isExemptOrphan = (line: string) =>
     (hasCode(line, "OrphanFound") || hasCode(line, "PossibleOrphan")) && isExempt(uidOf(line));

@@ -175,14 +175,14 @@ Deno.test("The monitor detects a replaced leader that sends more calls than coul
       await change(caller, u);
       monitor.frozen();
     }
-    // These calls could have been frozen between the Lease check and the socket write.
+    // These late calls by former leaders are allowed, because a freeze could have delayed them.
     await change("a", u);
     await change("a", v);
     await change("b", u);
     await change("c", u);
     assertEquals([reported, monitor.leaders], [[], 4]);
-    await change("a", w); // Exceeds the concurrency limit.
-    await change("b", u); // A second call for the same database.
+    await change("a", w); // Violation: more late calls than could have been in flight.
+    await change("b", u); // Violation: a second late call for the same database.
     await change("never frozen", u);
     assertEquals(reported, [
       `leader-election a, replaced by c, sent modify of ${w}`,

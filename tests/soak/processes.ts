@@ -8,7 +8,7 @@ import { denoArgs } from "../unit/cli/support.ts";
 export function isRunning(pid: number): boolean {
   try {
     if (!/^\d+ \(.*\) [ZX] /s.test(Deno.readTextFileSync(`/proc/${pid}/stat`))) return true;
-    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1; // Remaining threads still hold its ports.
+    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1; // A zombie's threads can still hold ports.
   } catch {
     return false;
   }

@@ -38,12 +38,12 @@ export interface SoakReport {
   readonly convergedAfter: number | undefined;
   readonly resources: number;
   readonly databases: number;
-  /** Number of reported orphans whose resource was removed despite the finalizer. */
+  /** Number of databases left behind because the API server removed their resource despite its finalizer. */
   readonly left: number;
   readonly peakMiB: number;
   readonly endMiB: number;
   readonly warnings: number;
-  /** Number of successive leaders, and of running processes that lost the Lease. */
+  /** How many processes became the leader, and how many lost the Lease while still running. */
   readonly leases: { readonly leaders: number; readonly lost: number } | undefined;
 }
 
@@ -210,7 +210,7 @@ class Soak {
     };
   }
 
-  /** Checks that nothing is written or changed for two poll intervals (S5). */
+  /** Checks that the operator changes no resource or database for two poll intervals. */
   async #checkIdle(users: Users, monitor: CloudMonitor): Promise<void> {
     const { say, signal } = this.options;
     const before = await users.list();

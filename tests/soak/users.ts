@@ -56,8 +56,8 @@ export class Users {
   /** UIDs of the resources that users have tried to delete. */
   readonly deleteRequested = new Set<string>();
   /**
-   * UIDs of resources that a DELETE removed immediately, or may have. The API server checks finalizers only
-   * when a DELETE starts, so it can remove a resource whose finalizer was added in the meantime.
+   * UIDs of resources that may have been deleted without waiting for the operator's finalizer. The API server
+   * checks finalizers only when a DELETE starts, so it misses a finalizer that is added concurrently.
    */
   readonly removedAtOnce = new Set<string>();
   readonly #desired = new Map<string, DesiredSpec>();
@@ -160,7 +160,7 @@ export class Users {
         return await this.#delete(name);
       case "replace": {
         const status = await this.#delete(name);
-        if (status === 200) await this.#create(name); // Usually 409, because it is still terminating.
+        if (status === 200) await this.#create(name); // Usually 409: the old resource is still terminating.
         return status;
       }
     }
@@ -192,7 +192,7 @@ export class Users {
     const { status, body } = await this.#request("GET", `${this.#path}/${name}`);
     if (status !== 200) return status;
     const { uid } = body.metadata;
-    this.deleteRequested.add(uid); // Record this first, because the response may be lost.
+    this.deleteRequested.add(uid); // Before sending, because the DELETE may succeed without a response.
     const response = await this.#request("DELETE", `${this.#path}/${name}`, { preconditions: { uid } });
     const unknown = response.status === 0 || response.status >= 500;
     if (unknown || response.body?.kind === "Status" && response.status === 200) this.removedAtOnce.add(uid);

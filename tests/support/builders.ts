@@ -125,7 +125,9 @@ export function buildContext(object = buildResource(), change: Partial<View> = {
   return stores.context();
 }
 
-/** Returns the view of a verified account that was just polled. */
+/**
+ * Returns the time and account state that an actor sees. By default, the account is healthy and just polled.
+ */
 function view(change: Partial<View> = {}): View {
   return {
     now: NOW,

@@ -133,7 +133,7 @@ export class CloudProxy {
     }
   }
 
-  /** Drops the optional fields that the simulated cloud always sends, and applies the quirks. */
+  /** Rewrites a database in a response: drops optional fields and applies the configured `quirks`. */
   #database({ clientToken: _token, updatedAt: _updatedAt, ...database }: Json): Json {
     const { nulls, idPrefix = "", override } = this.quirks;
     return {

@@ -48,7 +48,7 @@ export function startWithCrashPoint(
             // A request that was sent still takes effect after the crash.
             const options = args.at(-1) as { beforeSend?: () => void };
             const detached = { ...options, signal: new AbortController().signal };
-            Reflect.apply(value, t, [...args.slice(0, -1), detached]).catch(() => {}); // Nothing receives the result.
+            Reflect.apply(value, t, [...args.slice(0, -1), detached]).catch(() => {}); // The caller has crashed.
           }
           return never();
         };

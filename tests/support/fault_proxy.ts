@@ -47,7 +47,7 @@ interface Connection {
   close(): void;
 }
 
-/** Forwards a free port to `target`. Without a protocol, only `hold` and `reset` inject faults. */
+/** A TCP proxy to port `target`. Faults at a specific request need a `protocol` that decodes the requests. */
 export class FaultProxy<R = never> {
   /** The requests that reached the server. */
   readonly requests: R[] = [];

@@ -18,10 +18,7 @@ export interface CloudVariant {
   readonly settings: Partial<CloudSettings>;
 }
 
-/**
- * Combinations of client tokens and read lag. A lag of 20 s exceeds the 10 s in which a request can take
- * effect.
- */
+/** Clouds with and without idempotent creates, in which a new database is listed after 0, 5 or 20 seconds. */
 const ALL_CLOUDS: readonly CloudVariant[] = [true, false].flatMap((clientTokens) =>
   [0, 5, 20].map((lag) => ({
     label: `${clientTokens ? "with" : "without"} client tokens, read lag ${lag} s`,
@@ -59,7 +56,7 @@ export function guardFinalizers(world: World): { assertKept(): void } {
     const after = await patch(key, operations, options);
     if (removes && before !== undefined && !after.metadata.finalizers?.includes(FINALIZER)) {
       for (const d of world.cloud.presentByUid().get(before.metadata.uid) ?? []) {
-        // A cloned cluster's database has the same UID but a different owner.
+        // Skip databases of another cluster. A cloned cluster has the same resource UIDs.
         if ((d.tags[TAG.cluster] ?? OPERATOR_TAGS[TAG.cluster]) !== OPERATOR_TAGS[TAG.cluster]) continue;
         violations.push(`${key.name}: ${d.id} is ${d.state}`);
       }

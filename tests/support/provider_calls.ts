@@ -54,7 +54,7 @@ export async function waitFor<T>(
   throw new Error(`Timed out waiting for ${what}`);
 }
 
-/** Retries a call after transient errors until `done` accepts its result. Returns null if it fails as absent. */
+/** Retries a call through transient errors until `done` accepts its result. Returns null on "not found". */
 export function retryUntil<T>(send: () => Promise<T>, done: (value: T) => boolean): Promise<T | null> {
   return waitFor("a retried call", async () => {
     const call = send();

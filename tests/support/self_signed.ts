@@ -19,7 +19,7 @@ export async function selfSigned(name: string, now: number, validMs = 86_400_000
   const ecdsaWithSha256 = sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2));
   const extension = (id: Uint8Array, value: Uint8Array) => sequence(id, tlv(4, value));
   const body = sequence(
-    tlv(0xa0, tlv(2, Uint8Array.of(2))), // version 3
+    tlv(0xa0, tlv(2, Uint8Array.of(2))), // X.509 version 3, encoded as 2.
     tlv(2, crypto.getRandomValues(new Uint8Array(8)).map((byte, i) => i === 0 ? 1 : byte)),
     ecdsaWithSha256,
     subject,

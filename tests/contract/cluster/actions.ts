@@ -6,7 +6,7 @@
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { Rng } from "../../simulation/harness/random.ts";
 
-/** The copy that a write is based on: 0 is the latest read, and 1 is the read before it. */
+/** How stale a write is: 0 bases it on the latest read of the object, and 1 on the read before that. */
 export type Age = 0 | 1;
 
 /** An action on the resource or Secret called `name`. */

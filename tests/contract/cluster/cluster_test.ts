@@ -1,5 +1,5 @@
 /**
- * Compares the fake Kubernetes API with the embedded API. The e2e tests compare it with a real API server.
+ * Checks that the tests' fake Kubernetes API behaves like the API that is embedded in the demo.
  *
  * @module
  */

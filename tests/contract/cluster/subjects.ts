@@ -23,7 +23,7 @@ const KINDS: Readonly<Record<number, KubeErrorKind>> = {
   422: "invalid",
 };
 
-/** Uses the operator's HTTP client in a dedicated namespace. */
+/** Returns a cluster under test that is reached through the operator's HTTP client, in `namespace`. */
 export function httpSubject(transport: Transport, fetch: Fetch, namespace: string): ClusterSubject {
   const all = `/apis/${GROUP}/${VERSION}/namespaces/${namespace}/${PLURAL}`;
   const send = async (method: string, path: string, body?: unknown) => {
@@ -54,7 +54,7 @@ export function httpSubject(transport: Transport, fetch: Fetch, namespace: strin
   };
 }
 
-/** Uses the in-memory fake. */
+/** Returns a cluster under test that is backed by the in-memory fake of the Kubernetes API. */
 export function fakeSubject(): ClusterSubject {
   const clock = new ManualClock();
   const store = new KubeStore(clock);

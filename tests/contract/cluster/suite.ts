@@ -12,7 +12,8 @@ import { type ClusterSubject, transcribe } from "./transcript.ts";
 const ACTIONS = 60;
 
 /**
- * Replays each seed on the fake and on the reference cluster. `open` must use a new namespace for each seed.
+ * Runs the same random actions on the fake API and on a reference cluster, and asserts equal results. `open`
+ * connects to the reference cluster, and must use a new namespace for each seed.
  */
 export async function assertFakeMatches(
   seeds: number,
@@ -22,7 +23,7 @@ export async function assertFakeMatches(
     { length: seeds },
     (_, i) => ({ seed: i + 1, actions: generateActions(i + 1, ACTIONS) }),
   );
-  // These run concurrently because each waits in real time for its watches to end.
+  // Run the seeds concurrently, because each waits in real time for its watches to end.
   const real = await Promise.all(
     drawn.map(async ({ seed, actions }) => await transcribe(await open(seed), actions)),
   );

@@ -291,7 +291,7 @@ class Transcript {
     return this.#describeSecret(secret);
   }
 
-  /** Checks that changed content has a newer version. Unchanged content may too, because of managedFields. */
+  /** Checks that an object whose content changed also has a newer resourceVersion. */
   #versionChange({ metadata: { uid, resourceVersion } }: ExternalDatabase, text: string): string {
     const known = this.#newest.get(uid);
     const version = BigInt(resourceVersion);
@@ -328,7 +328,7 @@ class Transcript {
   }
 }
 
-/** Reduces a timestamp to its format. */
+/** Replaces every digit of a timestamp with 9, so that only its format is compared. */
 function shape(time: string | undefined): string | undefined {
   return time?.replace(/\d/g, "9");
 }

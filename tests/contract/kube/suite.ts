@@ -1,6 +1,5 @@
 /**
- * The behavior that the embedded Kubernetes API shares with a real API server.
- * `tests/unit/demo/kube_api_test.ts` and `tests/e2e/demo/kube_api_test.ts` run it against one each.
+ * Tests that must pass on both the demo's embedded Kubernetes API and a real API server.
  *
  * @module
  */

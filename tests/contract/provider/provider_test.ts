@@ -41,7 +41,7 @@ function onSimulatedCloud(name: string, connect: Connect): void {
       });
     return {
       provider: connect({ cloud, clock, cleanup, http, sent: () => sent() }),
-      // Stalled calls must end by being aborted, not by timing out.
+      // Stop advancing the clock once the cloud is stalled, so that calls end by abort and not by timeout.
       advance: () => stalled ? delay(5) : clock.advance(1_000),
       stall() {
         stalled = true;

@@ -21,7 +21,7 @@ export interface ContractFixture {
   mutations(): number;
   /** Withholds all further responses. */
   stall(): void;
-  /** Advances the backend's virtual time, so that states last until a test waits. Defaults to a real delay. */
+  /** Advances the backend's virtual clock while a test waits for an operation. Defaults to a real delay. */
   readonly advance?: () => Promise<unknown>;
   /** Registers a function to call whenever a mutation is sent. */
   readonly onSend?: ((fn: () => void) => void) | undefined;
@@ -37,9 +37,9 @@ export interface ContractFixture {
   readonly snapshots?: (() => readonly string[]) | undefined;
   /** Makes the next final snapshot fail. */
   readonly failSnapshot?: (() => void) | undefined;
-  /** A tag value that needs escaping, if the backend rejects the default. */
+  /** Replaces the tag value that tests escaping, for backends that reject some of its characters. */
   readonly oddTag?: string | undefined;
-  /** Two valid passwords, if the backend rejects the defaults. */
+  /** Two passwords to use if the backend rejects the suite's default passwords. */
   readonly passwords?: readonly [string, string] | undefined;
   close(): Promise<void>;
 }
@@ -80,7 +80,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   const idsByTags = async (tags: Record<string, string>, limit = 100) =>
     (await listAll(provider, tags, limit)).items.map(({ id }) => id);
 
-  // Real databases are slow to create, so steps that do not resize or delete theirs share this one.
+  // Real databases are slow to create, so test steps share this one unless they resize or delete it.
   const shared = await created();
 
   await t.step("reports its account and consistency limits", async () => {
@@ -396,7 +396,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   // This step must be last, because the backend stops responding.
   await t.step("fails an aborted mutation as unknown and an aborted read as retryable", async () => {
     const { id } = shared;
-    const other = await created(); // A provider may serialize changes to one database.
+    const other = await created(); // Use a second database, because a provider may queue concurrent changes to the same one.
     const before = fixture.mutations();
     fixture.stall();
     const abort = new AbortController();

@@ -82,7 +82,7 @@ Deno.test("errors list the required fields or the allowed values", async () => {
   assertMatch((await create({ ...MINIMAL_SPEC, deletionPolicy: "Keep" })).body.message, /Delete.*Retain/);
 });
 
-// `kubectl apply --force` responds to a rejected update by deleting the resource.
+// Rejecting an update is dangerous, because `kubectl apply --force` then deletes and recreates the resource.
 Deno.test("every update to a valid spec is accepted, regardless of the status", async () => {
   const statuses = [
     {},

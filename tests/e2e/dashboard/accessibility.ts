@@ -34,7 +34,7 @@ async function axeViolations(page: Page): Promise<string[]> {
   );
 }
 
-/** The views to check. `ready` expands their content. Those marked `once` are checked on one screen only. */
+/** The pages to check. `ready` expands a page's content. `once` limits it to one theme and screen size. */
 const VIEWS: readonly {
   readonly name: string;
   readonly path: string;
@@ -114,7 +114,7 @@ const VIEWS: readonly {
   },
 ];
 
-/** The first two cover both themes and both layouts. The long suite checks all combinations. */
+/** Themes and screen sizes to check. Only `test:long` uses more than the first two. */
 const DISPLAYS: readonly Display[] = [
   { scheme: "light", width: 1_440, height: 900 },
   { scheme: "dark", width: 390, height: 844 },

@@ -72,7 +72,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   );
 
   await step("supports keyboard navigation in the table", async () => {
-    // Navigation moves the focus to the heading after rendering, which would take it from the row.
+    // Wait for navigation to focus the heading. Otherwise it would steal the focus from the row below.
     await page.waitForFunction(() => document.activeElement?.tagName === "H1");
     await page.focus('.tbody [data-row="0"] a');
     await page.keyboard.press("ArrowDown");
@@ -104,7 +104,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
           {},
           to,
         );
-      // Read the selected step's number, because the history can grow during the test.
+      // Read which history entry is selected instead of assuming it, because the history can grow.
       await page.keyboard.press("ArrowLeft");
       await page.waitForFunction(() =>
         document.querySelector("#chart-heading")?.textContent?.startsWith("Step")
@@ -212,7 +212,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
     );
   });
 
-  // Only a page load fetches a snapshot. Client-side navigation resumes the stream.
+  // Only a full page load may fetch /api/fleet. Navigation within the app reuses the event stream.
   const snapshots = requests.filter((url) => url.endsWith("/api/fleet")).length;
   assert(snapshots <= 4, `${snapshots} snapshots`);
   assertEquals(errors, []);

@@ -19,7 +19,7 @@ browserTest("reasons link to their help entries, and commands can be copied", as
   );
   await using operator = await serveSamples(sampleFleet(4_000, now), [{ ...detail, conditions }]);
   const { page, errors } = await openPage(browser);
-  /** Waits until the reason's entry is focused and visible. */
+  /** Waits until the help entry for a condition reason is focused and visible. */
   const arrived = (reason: string) =>
     page.waitForFunction(
       (reason: string) => {
@@ -97,7 +97,7 @@ browserTest("a list of 10,000 databases renders only the visible rows", async (b
     );
     assert(await drawn() < 60);
   }
-  // A recycled row element must not keep the focus.
+  // Scrolling reuses row elements. An element that now shows another database must not keep the focus.
   await page.evaluate(() => scrollTo(0, 0));
   await page.waitForSelector('[data-row="0"] a');
   await page.focus('[data-row="0"] a');

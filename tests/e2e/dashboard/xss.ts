@@ -201,7 +201,7 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
   for (const [path, texts] of cases) {
     await page.goto(operator.url + path);
     await waitForTexts(page, texts);
-    // Selecting a history step renders its text in another component.
+    // Also select a history entry, because a different component renders the selected entry's text.
     if (path.startsWith("/databases/")) {
       // Retry, because the key handler is attached after rendering.
       await eventually(

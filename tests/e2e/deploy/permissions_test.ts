@@ -44,7 +44,8 @@ async function permissionsOf(kube: Kube, account: string, namespace: string): Pr
     for (const url of nonResourceURLs) permissions.push(...allow(url, ...verbs));
   }
   for (const { apiGroups, resources, resourceNames = [""], verbs } of status.resourceRules) {
-    // A rule with several groups or resources yields a comma-separated entry, which fails the comparison.
+    // Each RBAC rule must have one API group and one resource. Several would be joined by commas and fail the
+    // test.
     for (const name of resourceNames) {
       permissions.push(...allow(`${apiGroups}/${resources}${name && `[${name}]`}`, ...verbs));
     }
@@ -56,7 +57,7 @@ const TENANT = [...RESOURCES, ...SECRETS];
 const secretsIn = (namespace: string) =>
   `--set=connectionSecrets.scope=named,connectionSecrets.namespaces={${namespace}}`;
 
-/** Helm flags, and the permissions they grant by namespace in addition to CLUSTER and LEASE. */
+/** Each case has Helm flags and the permissions that they must add to the base set, by namespace. */
 const CASES: [name: string, flags: string[], granted: Record<string, string[]>][] = [
   ["defaults", [], { "*": TENANT }],
   ["aws-rds", [exampleValues("aws-rds")], { "*": TENANT }],

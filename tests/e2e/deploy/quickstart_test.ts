@@ -43,7 +43,8 @@ Deno.test("the quickstart gives the application a working database, and its clea
     const [app] = parseManifests(example("app"))[0]!.spec.template.spec.containers;
     let uri = "";
 
-    // Replacements for the commands that need a running pod, by how the command ends.
+    // No pods run here, so these functions replace the commands that need one. Each key is the end of a
+    // command.
     const replacements = Object.entries({
       [`status deployment/${NAME}`]: async () => {
         const hosts = { [serverUrl.host]: `127.0.0.1:${postgres.port}` };

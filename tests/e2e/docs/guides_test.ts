@@ -80,7 +80,7 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
     await move("docs/how-to/restore-cluster-backup.md", second, first);
   });
   await step("moving to another account retains the old database", async () => {
-    // The adopted database defaults to Retain, which would hide a missing step in the guide.
+    // Switch to Delete, so that the test fails if the next guide forgets to retain the database.
     await kubectl(first, "patch", "edb", "orders", "--type=merge", "-p", "spec: {deletionPolicy: Delete}");
     await follow("docs/how-to/move-account.md");
     const { status } = await get(first, "orders-2");
@@ -121,7 +121,7 @@ async function startCluster(stack: AsyncDisposableStack, directory: string, clas
       apiVersion: "crd.my.domain/v1",
       kind: "ExternalDatabaseClass",
       metadata: { name },
-      // The guides follow each other faster than the default interval refreshes the list of databases.
+      // Poll often, so that each guide sees the databases that the previous guide left.
       spec: { provider: "http", parameters: { url }, defaults: { pollInterval: "10s" } },
     });
     assertEquals((await kube.kubectlWith({ stdin }, "apply", "-f", "-")).code, 0);

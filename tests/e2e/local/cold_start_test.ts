@@ -4,7 +4,7 @@ import { LONG } from "../../support/long.ts";
 import { Child } from "../../unit/cli/support.ts";
 import { newFolder, serversUnder } from "./support.ts";
 
-/** The target on an idle machine is 60 seconds. The default allows for concurrent tests. */
+/** Time limit for a first start. The goal is 60 seconds, but the default allows for a busy test machine. */
 const LIMIT_SECONDS = Number(Deno.env.get("EDB_COLD_START_SECONDS") ?? 240);
 
 Deno.test("the demo starts three PostgreSQL databases with empty caches", { ignore: !LONG }, async () => {

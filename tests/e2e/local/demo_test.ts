@@ -88,8 +88,8 @@ Deno.test("the demo cleans up after a killed demo, and on SIGHUP", async () => {
 });
 
 Deno.test("as root in a private folder, the demo keeps its servers in a temporary folder", async () => {
-  if (Deno.uid() !== 0) return; // Only root runs servers as another user.
-  const directory = await Deno.makeTempDir(); // mode 0700
+  if (Deno.uid() !== 0) return; // This test needs root, because only then does the demo run PostgreSQL as another user.
+  const directory = await Deno.makeTempDir(); // Other users cannot enter it (mode 0700).
   const demo = demoIn(directory, ["--samples", "1"]);
   try {
     await demo.line((line) => line.startsWith("All 1 are Ready"));

@@ -16,7 +16,7 @@ import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { CALL, createRequest, waitFor } from "../../support/provider_calls.ts";
 
-/** Creates a temporary folder that the server user can enter. */
+/** Creates a temporary folder that is accessible to the user who runs PostgreSQL. */
 export async function newFolder(): Promise<string> {
   const folder = await Deno.makeTempDir({ prefix: "local-" });
   await Deno.chmod(folder, 0o711);

@@ -30,8 +30,8 @@ Deno.test("only the leader calls the cloud", async (t) => {
     cloud.ledger.calls({ since }).filter(({ caller }) => caller?.startsWith(`${pod}_`));
 
   /**
-   * Slows down the cloud until the pod reaches its concurrency limit. A signal then cannot arrive between the
-   * pod's leadership check and the request that follows it.
+   * Slows down the cloud until the pod has its maximum number of calls in flight. The test can then freeze or
+   * stop the pod without catching it between a leadership check and the request that follows.
    */
   async function saturate(pod: string, verb: "create" | "modify"): Promise<void> {
     await eventually(

@@ -95,7 +95,7 @@ async function assertReported(condition: string, detail: string, respond?: () =>
   const ns = await Namespace.create(kube);
   await using server = respond &&
     Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, () => respond());
-  // With any other ifExists, the create waits for a list that these clouds never return.
+  // `ifExists: Create` skips the search for an existing database, which would never succeed on this cloud.
   await ns.apply("orders", { ifExists: "Create" });
   await using operator = spawnOperator(ns, `http://127.0.0.1:${server?.addr.port ?? freePorts(1)[0]}`);
   const resource = await ns.waitFor("orders", (resource) => conditionOf(resource, "Ready") === condition);
@@ -106,7 +106,7 @@ async function assertReported(condition: string, detail: string, respond?: () =>
 
   const reason = condition.split("/")[1]!;
   const events = (await ns.events("orders", reason)).map((event) => `${event.type} ${event.reason}`).sort();
-  // A 404 may come from a proxy, so it can first be reported as an outage.
+  // Ignore a ProviderUnavailable Event. The operator may first treat a 404 as an outage of a proxy.
   if (reason === "CreateFailed" && events.at(-1) === "Warning ProviderUnavailable") events.pop();
   assertEquals(events, [`Warning ${reason}`]);
   await ns.deleteAll();

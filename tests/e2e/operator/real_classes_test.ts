@@ -112,7 +112,7 @@ Deno.test("postgres, local and aws-rds classes work side by side", { ignore: !LO
     secrets.push(password);
     assertEquals(new URL(uri).password, password);
     if (name === "rds") {
-      // moto runs no database, so compare with the last password that it received.
+      // The RDS emulator has no database to log in to, so compare with the last password that it received.
       await until("RDS has the password", async () => (await rds.instances())[0]?.password === password);
     } else assert(await canWrite(uri), name);
     return uri;

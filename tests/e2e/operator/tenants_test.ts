@@ -153,7 +153,7 @@ Deno.test("tenant isolation", async (t) => {
     await assertRefused(b, id);
   });
 
-  // The remaining cases do not change the grants, so they can overlap.
+  // The remaining cases do not change the class's adoption permissions, so they can run concurrently.
   await concurrently(t, {
     "repointing to another namespace's database changes nothing": async () => {
       const providerId = await retained(a, "archive");

@@ -70,7 +70,9 @@ export class TestCluster {
     return this.#processes.at(-1);
   }
 
-  /** Kills any running operator and starts a new one, by default with the image's restrictions. */
+  /**
+   * Kills any running operator and starts a new one, by default with the container image's Deno permissions.
+   */
   async restart(): Promise<void> {
     await this.operator?.end();
     const { flags = [], env = {} } = this.launch;
@@ -150,7 +152,7 @@ export class TestCluster {
     await this.request("PATCH", `${SECRETS}/account`, { data });
   }
 
-  /** Replaces the class's grants with a grant for one database. */
+  /** Edits the class so that database `id` is the only one that it grants for adoption. */
   async grant(id: string): Promise<void> {
     const adoption = [{ namespace: "default", providerIds: [id] }];
     await this.request("PATCH", `${CLASSES}/production`, { spec: { adoption } });

@@ -89,7 +89,7 @@ export class InProcessCluster extends TestCluster {
     await scenario(cluster);
   }
 
-  /** Simulates new credentials, without waiting a minute for the operator's next account check. */
+  /** Simulates credentials for another account, and makes the operator notice the change immediately. */
   switchAccount(provider: DatabaseProvider): void {
     this.#account = provider;
     this.#refreshAccount();

@@ -57,7 +57,7 @@ async function setUp(): Promise<Backend> {
     logsIn: logsInBy,
     drop: (database) =>
       crash(database, () => Deno.remove(`${folder}/servers/${database.id}`, { recursive: true })),
-    /** Takes the port, so that the server restarts on another. */
+    /** Kills the server and occupies its port, so that it restarts on a different port. */
     move: (database) =>
       crash(database, async () => {
         await Promise.resolve(
@@ -71,7 +71,7 @@ async function setUp(): Promise<Backend> {
       });
       return () =>
         provider.whileClosed(async () => {
-          await Deno.remove(`${folder}/records`); // Fails unless it is empty.
+          await Deno.remove(`${folder}/records`); // Throws if a database was created meanwhile.
           await Deno.rename(`${another}.records`, `${folder}/records`);
         });
     },
@@ -86,7 +86,7 @@ async function setUp(): Promise<Backend> {
 }
 
 Deno.test("operator scenarios on the local provider", async (t) => {
-  // Every local database costs an initdb, so the short run has only the provider-specific scenarios.
+  // Creating a local database is slow, so most scenarios run only under `test:long`.
   const names: ScenarioName[] = ["deletion", "endpoint"];
   if (LONG) names.push("secret", "adoption", "account", "update", "massAbsence", "snapshot");
   await runScenarios(t, setUp, names);

@@ -18,7 +18,7 @@ export async function logsInBy(secret: Readonly<Record<string, string>>): Promis
   };
   for (const config of [{ connectionString: uri! }, parts]) {
     const client = new pg.Client({ ...config, connectionTimeoutMillis: 10_000 });
-    client.on("error", () => {}); // The server may stop.
+    client.on("error", () => {}); // Do not crash if the server stops while connected.
     try {
       await client.connect();
       const { rows } = await client.query("SELECT current_user AS who");

@@ -43,11 +43,11 @@ async function setUp(): Promise<Backend> {
       await sql(server, `DROP DATABASE "${access!.database}" WITH (FORCE)`);
       await sql(server, `DROP ROLE "${access!.username}"`);
     },
-    /** Lists the same server at another port. */
+    /** Changes the database's endpoint by putting a proxy on another port in front of the server. */
     async move() {
       await Promise.resolve(proxy = new FaultProxy(server.port, postgresProtocol));
     },
-    // A physical backup keeps the system identifier, so the account does not change.
+    // Copying the data folder keeps PostgreSQL's system identifier, so the operator sees the same server.
     backUp: () => whileDown('cp -a "$0" "$0.backup"'),
     async restore() {
       await whileDown('mv "$0" "$0.newer"; mv "$0.backup" "$0"');

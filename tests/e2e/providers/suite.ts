@@ -267,9 +267,9 @@ const SCENARIOS = {
     assertEquals(await cluster.databases(), []);
   },
 
-  /** Nothing is recreated or released while all databases are missing. */
+  /** While all databases are missing, none is recreated and no finalizer is removed. */
   async massAbsence(cluster: InProcessCluster) {
-    const names = ["a", "b", "c", "d", "e"]; // The circuit breaker opens above three missing databases.
+    const names = ["a", "b", "c", "d", "e"]; // Recreation stops if more than three go missing.
     await cluster.backend.backUp?.();
     for (const name of names) await cluster.apply(name);
     const ids = new Map<string, string | undefined>();

@@ -19,7 +19,7 @@ async function setUp(): Promise<ContractFixture> {
       isRead = of === "get" || of === "list" || of === "info";
       if (mutates) onSend();
     },
-    // The proxy cannot onSend a `get` from the read before a mutation, so reads stall here.
+    // Stall reads here. The proxy cannot distinguish a plain read from the read that precedes a mutation.
     fetch: (url, init) => stalled && isRead ? new Promise(() => {}) : transport.mutate(url, init),
   });
   return {

@@ -56,7 +56,7 @@ async function withFixture(work: (fixture: Fixture) => Promise<void>): Promise<v
   }
 }
 
-/** Returns the expected error class for a disconnect at the nth action. */
+/** Returns the error class to expect if the connection drops during the nth AWS request of a call. */
 function expected(actions: readonly string[], n: number): string {
   return actions.slice(0, n + 1).some((action) => !action.startsWith("Describe")) ? "unknown" : "retryable";
 }

@@ -64,7 +64,7 @@ class Administrator {
     return await this.available(to);
   }
 
-  /** Renames two instances as a switchover does. The guide's test uses the blue/green API instead. */
+  /** Imitates an RDS blue/green switchover: copies the instance, then gives the copy the original's name. */
   async switchOver(blue: RdsInstance): Promise<{ old: RdsInstance; green: RdsInstance }> {
     const { identifier } = await this.restore(blue, `green-${blue.resourceId.toLowerCase()}`);
     const old = await this.rename(blue.identifier, `${blue.identifier}-old1`);

@@ -186,7 +186,7 @@ export class Kube {
         ...["--data-dir=etcd", `--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
         ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
         ...[`--initial-cluster=default=${peer}`, "--unsafe-no-fsync"],
-        // A single member also waits for an election at startup.
+        // Speed up startup: even a single etcd member waits for a leader election.
         ...["--heartbeat-interval=20", "--election-timeout=200"],
       ],
     });

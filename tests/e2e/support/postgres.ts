@@ -10,7 +10,7 @@ import { cleanUpOnExit, freePorts, stopBackground } from "./process.ts";
 
 export type PostgresMajor = 14 | 15 | 16 | 17 | 18;
 
-/** `nobody`: any user but root. */
+/** The user ID of `nobody`. PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
 const START_MS = 20_000;
 

@@ -36,7 +36,7 @@ export interface RdsServer {
   instances(region?: string): Promise<RdsInstance[]>;
   /** Manual snapshots. */
   snapshots(): Promise<{ readonly name: string; readonly resourceId: string; readonly status: string }[]>;
-  /** Sets moto attributes of an instance, to simulate a change outside the operator. */
+  /** Edits an instance directly in the emulator, to simulate a change outside the operator. */
   set(identifier: string, attributes: Readonly<Record<string, unknown>>): Promise<void>;
   /** Removes an instance immediately. */
   vanish(identifier: string): Promise<void>;
@@ -153,7 +153,7 @@ async function pythonWith(name: string, wanted: string, extras = ""): Promise<st
     });
   } finally {
     await Deno.remove(temporary, { recursive: true }).catch((error: unknown) => {
-      if (!(error instanceof Deno.errors.NotFound)) throw error; // it was moved
+      if (!(error instanceof Deno.errors.NotFound)) throw error; // A successful install has renamed the folder.
     });
   }
   return `${target}/bin/python`;

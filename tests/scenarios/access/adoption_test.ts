@@ -209,7 +209,7 @@ Deno.test("setting spec.providerId during a create does not mark the new databas
     assertStringIncludes(message(world, "orders"), other);
     await world.reaches("orders", "Ready", "True/Available", 2 * POLL_INTERVAL);
     world.cloud.edit(id, { sizeGb: 30 });
-    world.cluster.edit("default", "orders", { sizeGb: 40, providerId: undefined }); // Defaults to Repair.
+    world.cluster.edit("default", "orders", { sizeGb: 40, providerId: undefined });
     await world.waitFor(() => world.cloud.get(id)?.sizeGb === 40, 2 * POLL_INTERVAL);
     await world.delete("orders", 2 * POLL_INTERVAL);
     assertEquals(world.cloud.get(id), undefined, "the created database must be deleted");

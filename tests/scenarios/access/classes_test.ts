@@ -332,8 +332,8 @@ Deno.test("databases in an invalid class are observed but not changed", () =>
   }));
 
 /**
- * Calls `trigger` to update or delete `orders`, then changes the class defaults during the read before the
- * mutation.
+ * Calls `trigger` to update or delete `orders`. Then changes the class defaults while the operator is
+ * rereading the database, just before it would send that update or delete.
  */
 async function whileReading(
   accounts: Accounts,

@@ -256,7 +256,7 @@ Deno.test("creating, editing or deleting a copy of the Secret in another namespa
     world.secrets.store.patch(metadata, [{ op: "remove", path: "/data/password" }], "user");
     await world.run(MINUTE);
     first.crash();
-    world.start(); // The new process lists the copy too.
+    world.start(); // The restarted operator also sees the copied Secret.
     await world.run(2 * POLL_INTERVAL);
     world.secrets.store.delete(metadata, metadata.uid, "user");
     await world.run(MINUTE);
@@ -448,7 +448,7 @@ for (const paused of [false, true]) {
         world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
         const reported = () => world.condition("orders", "Ready");
         await world.waitFor(() => reported() === "False/SecretConflict", POLL_INTERVAL);
-        // Remove the binding, as if the Secret had never been written.
+        // Remove `status.binding`, as if the operator had never written the Secret.
         const { binding: _, ...status } = world.get("orders")?.status ?? {};
         first.crash();
         world.cluster.setStatus("default", "orders", status);

@@ -216,7 +216,8 @@ Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
       allowAdoption: true,
       provider: {
         ...provider,
-        // Delay the second tag write until the first has been verified.
+        // Two resources race to tag the database. Delay the second write until the first writer has read back
+        // its tags.
         modify: async (id, request, options) => {
           if (++changes === 2) await sleep(world.clock, 2_000, options.signal);
           return await provider.modify(id, request, options);
@@ -301,7 +302,7 @@ Deno.test("a spec restored into another cluster creates a database only with ifE
     const old = world.get("orders")!;
     first.crash();
     world.cluster.meta("default", "orders", { finalizers: [] });
-    world.cluster.delete("default", "orders"); // The second cluster starts empty.
+    world.cluster.delete("default", "orders"); // The emptied cluster now stands in for a second one.
     const restored = world.cluster.create("default", "orders");
     assert(restored.metadata.uid !== old.metadata.uid);
     world.start({ clusterId: "second" });

@@ -14,7 +14,7 @@ import { inWorld } from "../../support/world.ts";
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
   inWorld({}, async (world) => {
     world.start();
-    await provision(world); // A single database cannot open the circuit breaker.
+    await provision(world); // Only one, so the guard against mass disappearance plays no part.
     const { id } = databaseOf(world, "orders");
     const mark = world.cloud.ledger.mark();
     world.cloud.configure({ account: "another" });
@@ -107,7 +107,7 @@ Deno.test("a copy in another account is not recorded if the account changes betw
     const checks = () => ledger.calls({ verb: "info" }).filter((c) => c.outcome === "ok").length;
     const before = checks();
     await world.waitFor(() => checks() > before, 2 * POLL_INTERVAL, 10);
-    // Fail the identity check that the missing database triggers. The next check sees the original account.
+    // Fail the operator's next account check, so that it never sees the temporary switch to another account.
     world.cloud.faults.refuse("info", { status: 500, code: "InternalError", message: "no" }, 1);
     world.cloud.configure({ account: "another" });
     const mark = ledger.mark();
@@ -166,7 +166,7 @@ Deno.test("a stale resource does not let a copy in another account replace the r
       const lookedUp = () => world.cloud.ledger.calls({ since: mark }).some((c) => c.uid !== undefined);
       await world.waitFor(lookedUp, 60_000, 5);
       await world.run(ms);
-      if (world.get("orders")?.status?.providerId !== undefined) return; // Too late for this race.
+      if (world.get("orders")?.status?.providerId !== undefined) return; // The race needs an unset ID.
       late++;
       world.cluster.setStatus("default", "orders", status);
       await world.run(POLL_INTERVAL);

@@ -216,7 +216,8 @@ Deno.test("a vanished resource's database is kept if the write of its ID had an 
     world.cluster.fault = ({ verb, phase }) => {
       if (verb !== "patchStatus" || phase !== "before") return;
       records++;
-      // The write may have succeeded before a cluster restore removed the resource.
+      // Remove the resource and drop the connection, so the operator cannot determine if its status write
+      // succeeded.
       world.cluster.vanish("default", "orders");
       throw new KubeError("network", "the connection was closed");
     };

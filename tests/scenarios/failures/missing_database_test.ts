@@ -41,7 +41,8 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
     world.cloud.faults.add({ verbs: ["get", "modify", "delete"], fault: { response: API_ERRORS.notFound } }),
   "404 for every database while lists fail": (world) => {
     const gets = world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
-    // Lookups by UID succeed and find nothing. The bulk list fails, so it cannot count the missing databases.
+    // Make each search by UID tag find nothing, and fail the list of all databases. The operator then
+    // discovers the missing databases only one at a time.
     for (const { metadata: { uid }, status } of world.cluster.all()) {
       world.cloud.edit(status!.providerId!, { tags: {} });
       world.cloud.faults.add({ verbs: ["list"], uid, fault: {} });
@@ -58,7 +59,7 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
 };
 
 for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
-  const absent = label !== "an empty list"; // A database that only lost its tags is a conflict.
+  const absent = label !== "an empty list"; // In that case, reads by ID still find the databases.
   Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>
     inWorld({}, async (world) => {
       const size = LONG ? 30 : 8;
@@ -199,7 +200,7 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
 
 Deno.test("in a large fleet, all missing databases are counted before any is recreated", () =>
   inWorld({ latencyMs: 5 }, async (world) => {
-    const size = LONG ? 1_200 : 520; // Poll results are delivered in batches of 500.
+    const size = LONG ? 1_200 : 520; // More than one batch of 500 poll results.
     world.start({ concurrency: 256 });
     const names = await fleet(world, size);
     const gone = names.filter((_, i) => i % 10 === 9);
@@ -331,7 +332,8 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
     world.cluster.vanish("default", "orders");
     await world.run(60_000);
     assertEquals(operator.supervisor.has(uid), false);
-    // An unrelated mass absence starts and ends right afterward.
+    // Open and then close the circuit breaker, by reporting four other databases as missing and then as
+    // found.
     for (const other of ["a", "b", "c", "d"]) absences.recordMissing(other);
     assertEquals(absences.isOpen, true);
     for (const other of ["a", "b", "c", "d"]) absences.recordPresent(other);
@@ -445,7 +447,7 @@ Deno.test("new databases that a lagging list omits do not count as a mass absenc
       world.cloud.remove(providerId!);
       world.cluster.delete("default", "deleted");
       await world.waitFor(() => world.cloud.databases().length === 8, 5_000);
-      initial.crash(); // The next process did not send this delete.
+      initial.crash(); // The restarted operator is unaware that the delete was sent.
       assert(world.get("deleted") !== undefined);
       world.start();
       await world.gone("deleted", 90_000);

@@ -29,7 +29,10 @@ const COMMON = {
   observeOnly: edit({ managementPolicy: "ObserveOnly" }),
 };
 
-/** For each mutation: its provider call, the steps that cause it, and the other changes that cancel it. */
+/**
+ * Each case lists a provider call, the steps that trigger it, and the changes that must cancel it while
+ * queued.
+ */
 const MUTATIONS: Record<string, ["create" | "modify" | "delete", Step[], Record<string, Step>]> = {
   "create": ["create", [create()], { deletion, adoption: withExisting(edit), invalid: edit({ sizeGb: -1 }) }],
   "update": ["modify", [ready(), edit({ sizeGb: 50 })], {
@@ -64,7 +67,7 @@ const MUTATIONS: Record<string, ["create" | "modify" | "delete", Step[], Record<
   ],
 };
 
-/** Pauses the account for a minute by throttling a read of another resource. */
+/** Makes the operator suspend all provider calls for a minute, by responding to one read with a 429. */
 async function throttle(world: World): Promise<void> {
   world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 60 });
   world.cluster.annotate("default", "other", { [ANNOTATION.reconcile]: "1" });
@@ -85,7 +88,9 @@ for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
         for (const step of steps) await step(world);
         await world.waitFor(() => attempts() === 1);
 
-        // The database is read after the wait for a slot. The resource is also reread after any later wait.
+        // Slow down the retry's read of the database, so that throttling begins between that read and the
+        // mutation. Skip this for changes to the database itself, because only the resource is read again
+        // after that point.
         if (change !== lostTags && change !== recovery) {
           faults.add({ verbs: ["get", "list"], times: 1, fault: { delayMs: 5_000 } });
           await world.waitFor(() => faults.list().every((rule) => rule.times === 0), MINUTE, 1_000);

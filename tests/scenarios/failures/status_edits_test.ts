@@ -25,7 +25,7 @@ Deno.test("a removed finalizer is restored immediately", () =>
 for (const tokens of [true, false]) {
   for (const running of [true, false]) {
     for (const what of ["status", "finalizer", "finalizer and status"] as const) {
-      if (what === "finalizer and status" && !running) continue; // Indistinguishable from a new resource.
+      if (what === "finalizer and status" && !running) continue; // It would look like a new resource.
       const label = `${what} wiped, operator ${running ? "running" : "down"}, tokens: ${tokens}`;
       Deno.test(`the ID and finalizer are restored without a create (${label})`, () =>
         inWorld({ clientTokens: tokens, readLagMs: 5_000 }, async (world) => {
@@ -149,7 +149,9 @@ for (const lost of [false, true]) {
   );
 }
 
-/** Fails the first database and waits for its replacement, which lists do not include yet. */
+/**
+ * Makes provisioning fail once and waits for the replacement database, which is too new to appear in lists.
+ */
 async function replacedJustNow(world: World): Promise<{ first: string; then: ExternalDatabaseStatus }> {
   world.cloud.settings.provisionFailures = 1;
   world.cluster.create("default", "orders");
@@ -411,7 +413,8 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
         world.start();
         await provision(world);
         const { id, tags: before } = databaseOf(world, "orders");
-        // Only the tagged database still appears in the operator's bulk list.
+        // Remove the database's tags, which also hides it from the operator's polls, or change its owner
+        // tags.
         world.cloud.edit(id, { tags: tagging === "no tags" ? {} : { ...before, ...tags } });
         world.cluster.delete("default", "orders");
         await world.reaches("orders", "Synced", "False/Conflict");
@@ -494,7 +497,7 @@ for (const how of ["lost", "console"] as const) {
     }));
 }
 
-/** The response of a stale replica or of another account. */
+/** A 404 for a database that exists, as a stale replica or the wrong account would return. */
 const NOT_FOUND = { status: 404, code: "NotFound", message: "no such database" };
 
 for (const clientTokens of [true, false]) {

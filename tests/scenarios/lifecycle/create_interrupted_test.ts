@@ -240,7 +240,7 @@ Deno.test("a client token whose database was deleted is replaced by starting a n
     world.cluster.create("default", "orders");
     await world.run(200);
     first.crash();
-    world.cloud.remove(world.cloud.databases()[0]!.id); // Delete the unrecorded database manually.
+    world.cloud.remove(world.cloud.databases()[0]!.id); // Deleted by hand before its ID is in the status.
     world.start();
     await world.available("orders");
     assertEquals(world.get("orders")?.status?.incarnation, 2);

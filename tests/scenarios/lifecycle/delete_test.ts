@@ -360,7 +360,7 @@ Deno.test("a delete that is accepted but has no effect is reported and retried w
     const id = world.get("orders")?.status?.providerId ?? "";
     const mark = world.cloud.ledger.mark();
     world.cluster.delete("default", "orders");
-    // Undo every accepted delete.
+    // Imitate a provider that accepts deletes but never performs them.
     for (let passed = 0; passed < 600_000; passed += 250) {
       await world.run(250);
       if (world.cloud.get(id)?.state === "Deleting") world.cloud.edit(id, { state: "Available" });

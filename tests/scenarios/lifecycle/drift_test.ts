@@ -35,7 +35,7 @@ Deno.test("an automatic minor upgrade is in sync, and versions are never downgra
     await provision(world);
     await world.waitFor(() => world.get("orders")?.status?.observed?.version === "14.3", 700_000);
     await assertQuiet(world, TWENTY_POLLS);
-    world.cluster.edit("default", "orders", { version: "14.3" }); // Already the actual version.
+    world.cluster.edit("default", "orders", { version: "14.3" }); // The database already runs 14.3.
     await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 2);
     await assertQuiet(world, POLL_INTERVAL);
     world.cluster.edit("default", "orders", { version: "15.0" });

@@ -1,5 +1,5 @@
 /**
- * Resources that are in sync cause no writes, and their actors hibernate.
+ * Resources that are in sync cause no writes, and their actors hibernate (stop until something changes).
  *
  * @module
  */
@@ -125,7 +125,7 @@ Deno.test("an idle actor hibernates and is not woken by polls", () =>
     assertEquals(runner.snapshot, undefined);
   }));
 
-/** Each entry has a trigger, the expected result and a time limit in milliseconds. */
+/** Changes that must wake an idle actor, each with its expected result and a time limit in milliseconds. */
 const WAKE_TRIGGERS: Readonly<
   Record<string, readonly [(world: World) => void, (world: World) => boolean, number]>
 > = {
@@ -286,10 +286,10 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
     world.start({ pollIntervalMs: MINUTE / 2, hibernateAfterMs: 100_000 });
     await provision(world);
     await provision(world, "payments", { pollInterval: "10s" });
-    world.cluster.edit("default", "orders", { sizeGb: 30 }); // Postpones hibernation.
+    world.cluster.edit("default", "orders", { sizeGb: 30 }); // Restarts the actor's idle timer.
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 30);
     await world.available("orders");
-    // Pause the account for five minutes. No call fails during the pause.
+    // One 429 makes the operator suspend all provider calls for five minutes, so it sees no further errors.
     world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);

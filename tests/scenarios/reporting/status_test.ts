@@ -25,7 +25,7 @@ interface Failure {
   readonly shows: readonly [type: "Ready" | "Synced", expected: string];
   /** A field, value or provider error that the message must include. */
   readonly mentions?: RegExp;
-  /** For a failure that repeats, whether the last occurrence has happened. */
+  /** For a failure that occurs several times, returns true once the last one has occurred. */
   readonly isFinal?: (world: World) => boolean;
   /** Time limits for reporting and clearing the failure, in milliseconds. */
   readonly within?: readonly [shown: number, cleared: number];

@@ -1,9 +1,9 @@
-/** The unit of work that is sent to a worker. @module */
+/** A job is a batch of simulation runs that is sent to one worker thread. @module */
 import { type Batch, runSeeds } from "../harness/batch.ts";
 import { groups, runGroup } from "../harness/exhaustive.ts";
 import type { Pins } from "../harness/plans/pins.ts";
 
-/** A range of seeds, or a group of schedules in exhaustive mode. */
+/** A range of seeds to run or, with `--exhaustive`, one short script to rerun at its crash points. */
 export type Job =
   | {
     readonly kind: "seeds";

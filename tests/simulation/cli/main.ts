@@ -21,7 +21,7 @@ import type { Job } from "./job.ts";
 import { runJobs } from "./pool.ts";
 import { Progress } from "./progress.ts";
 
-/** Seeds per job. */
+/** Number of seeds that a worker thread runs in one job. */
 const BATCH = 5;
 /** Maximum number of failures to print. */
 const SHOWN = 20;

@@ -2,7 +2,7 @@
 import type { Batch } from "../harness/batch.ts";
 import { type Job, nameOf, runJob } from "./job.ts";
 
-/** A worker that exits raises no event, so only a timeout can detect it. */
+/** Time limit for one job. A worker that exits raises no event, so only this timeout detects the exit. */
 const DEADLINE_MS = 300_000;
 
 export interface PoolOptions {

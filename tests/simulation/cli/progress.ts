@@ -17,7 +17,7 @@ export class Progress {
     this.#printedAt = this.#startedAt;
   }
 
-  /** Records `done` more completed runs. `broken` is the total number of failed runs. */
+  /** Adds `done` to the number of completed runs. `failed` is the total number of failed runs so far. */
   add(done: number, failed: number): void {
     this.#done += done;
     const now = performance.now();

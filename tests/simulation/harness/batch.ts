@@ -22,7 +22,7 @@ export interface Batch {
   /** The longest time that a run took to converge after its faults ended. */
   readonly convergedAfterMs: number;
   readonly virtualMs: number;
-  /** Trace hashes by run name, if requested. */
+  /** A hash of each run's trace, by run name. Empty unless the `digests` option is set. */
   readonly digests: Readonly<Record<string, string>>;
 }
 

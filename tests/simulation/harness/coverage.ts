@@ -4,7 +4,7 @@ import { type Reason, TOP_STATES } from "../../../src/statechart/vocabulary.ts";
 const KINDS = ["actions", "states", "transitions", "reasons", "exemptions", "compared"] as const;
 type Kind = (typeof KINDS)[number];
 
-/** Reasons that any thousand seeds are expected to reach. */
+/** Condition reasons that should each occur at least once in a thousand simulation runs. */
 const COMMON_REASONS: readonly Reason[] = [
   "Conflict",
   "CreateFailed",

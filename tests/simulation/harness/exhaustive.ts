@@ -20,7 +20,7 @@ const adoption: readonly TimedAction[] = [
 ];
 const drift: TimedAction = { at: 3_000, do: "console", nth: 0, change: { kind: "shrink", by: 10 } };
 
-/** Another resource names the database while its owner still exists. */
+/** Creates a resource, and then a second resource that tries to adopt the first one's database. */
 const takeOver = (spec: ExternalDatabaseSpec): readonly TimedAction[] => [
   create(0),
   { at: 3_000, do: "takeOver", name: "b", nth: 0, spec },
@@ -31,7 +31,7 @@ const repointing: readonly TimedAction[] = [
   { at: 3_000, do: "repoint", name: "a", nth: 1 },
 ];
 
-/** Times are in milliseconds. A database takes 500 ms to become available. */
+/** Short sequences of user actions, by name. Times are in milliseconds, and provisioning takes 500 ms. */
 export const SCRIPTS: Readonly<Record<string, readonly TimedAction[]>> = {
   "create": [create(0)],
   "create, edited at once": [create(0), grow(60)],
@@ -63,7 +63,10 @@ export interface Schedule {
 
 let known: readonly Schedule[] | undefined;
 
-/** Returns the schedules without a crash, in a fixed order. Each forms a group with its crashing variants. */
+/**
+ * Returns every combination of script, cloud settings and fault, in a fixed order. Each combination is called
+ * a group, because {@linkcode runGroup} reruns it with many different crash points.
+ */
 export function groups(): readonly Schedule[] {
   return known ??= Object.entries(SCRIPTS).flatMap(([script, actions]) =>
     [true, false].flatMap((clientTokens) =>
@@ -77,7 +80,9 @@ export function groups(): readonly Schedule[] {
   );
 }
 
-/** Returns every `step`th crash point of a run that makes `calls` calls. */
+/**
+ * Lists the points at which a process that makes `calls` calls can crash, and returns one in `step` of them.
+ */
 function crashes(group: number, calls: number, step: number): CrashPoint[] {
   return Array.from({ length: calls * CRASH_MOMENTS.length }, (_, n) => n)
     .filter((n) => (n + group) % step === 0)
@@ -94,14 +99,17 @@ function crashing({ name, plan }: Schedule, crashPoint: CrashPoint): Schedule {
   };
 }
 
-/** Selects one in √`sample` groups. {@linkcode runGroup} selects the same fraction of each group. */
+/**
+ * Returns the indexes of one in √`sample` groups of runs. {@linkcode runGroup} then tries one in √`sample`
+ * crash points of each group, so about one in `sample` of all possible runs is executed.
+ */
 export function sampledGroups(sample: number): number[] {
   const step = Math.ceil(Math.sqrt(sample));
   const faults = Object.keys(OTHER_FAULTS).length;
   return groups().map((_, n) => n).filter((n) => (n + Math.floor(n / faults)) % step === 0);
 }
 
-/** Runs group `n` without a crash, and then with a sample of its crash points. */
+/** Runs the `n`th entry of {@linkcode groups} once without a crash, then once per sampled crash point. */
 export async function runGroup(n: number, sample: number): Promise<Batch> {
   const group = groups()[n];
   if (group === undefined) throw new Error(`There is no group ${n} of schedules`);

@@ -1,6 +1,6 @@
 /**
- * Derives independent random streams from one seed. Changing one part of a plan then leaves the randomness of
- * the other parts unchanged, which makes shrinking possible.
+ * Derives independent random streams from one seed. Removing one fault from a failing run then leaves the
+ * other random choices unchanged, so the run can be minimized.
  *
  * @module
  */

@@ -26,7 +26,7 @@ export interface Violation {
 
 export interface RunResult {
   readonly violation: Violation | undefined;
-  /** The first violation of each oracle. There are several only with {@linkcode RunOptions.oracles}. */
+  /** The first violation of each invariant. Unless `RunOptions.oracles` is set, a run stops at the first. */
   readonly violations: readonly Violation[];
   readonly trace: readonly string[];
   /** A hash of the trace. */
@@ -54,13 +54,13 @@ export interface RunOptions extends WorldOptions {
   readonly onWorld?: (world: World, fail: (oracle: string, what: string) => void) => void;
   /** Called for each Kubernetes Event. */
   readonly onEvent?: (event: EventRecord) => void;
-  /** Enables only these oracles, and continues after a violation. By default, any violation ends the run. */
+  /** Names of the only invariants to check. If set, the run continues after a violation instead of ending. */
   readonly oracles?: ReadonlySet<string> | undefined;
   /** Replaces the default convergence check. */
   readonly checkConvergence?: ConvergenceCheck | undefined;
 }
 
-/** A run that takes more steps is in a hot loop. */
+/** A run that exceeds this number of steps fails, because the operator must be in a hot loop. */
 const MAX_STEPS = 400_000;
 
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
@@ -79,7 +79,8 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
   const retries = new RetryTracker();
   const outcomes = new Outcomes();
   let calls = 0;
-  // After a restore without a revision bump, a stale list can also roll a resource back.
+  // Track the resources that the operator reports as rolled back. After a cluster restore, a stale list can
+  // cause that even for a resource that the restore did not change.
   let wasRestored = false;
   const rolledBack = new Set<string>();
   const observer: WorldObserver = {
@@ -132,7 +133,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       trace.add(world.time, p.name, `${name}: ${t.from ?? "·"} ⇒ ${t.to ?? "·"} (${t.event}, ${t.reason})`);
     },
     stopped: (p) => {
-      // A Lease request in flight may still hold its timeout timer.
+      // Count leaked timers. With leader election, allow one for the timeout of a Lease request in flight.
       const timers = Math.max(0, p.clock.pending - (plan.lease ?? plan.replicas === 2 ? 1 : 0));
       if (timers > 0 || p.openCalls > 0) {
         fail("shutdown", `${p.name} exited with ${timers} timers and ${p.openCalls} calls pending`);
@@ -223,10 +224,10 @@ function describe({ metadata, status }: ExternalDatabase): string {
   return `: ${parts.filter((w) => w).join(", ")}`;
 }
 
-/** Codes that only a bug in the operator logs. */
+/** Log codes that always indicate a bug in the operator. */
 const DEFECTS: readonly LogCode[] = ["ActorCrashed", "DispatchFailed", "HandlerFailed", "OperatorFailed"];
 
-/** Runs a plan, and also without its faults if the runs are comparable. Any difference is a violation. */
+/** Runs a plan, then reruns it without faults where possible. Different final states are a violation. */
 export async function runAndCompare(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const result = await runPlan(plan, options);
   const script = result.violation === undefined ? withoutFaults(plan) : undefined;

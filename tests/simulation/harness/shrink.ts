@@ -5,7 +5,7 @@ import { runAndCompare, type RunOptions } from "./run.ts";
 
 const MAX_RUNS = 600;
 
-/** Returns the smallest plan found that still violates `oracle`. */
+/** Returns the smallest variant of `plan` found that still violates the invariant named `oracle`. */
 export async function shrink(plan: Plan, oracle: string, options: RunOptions = {}): Promise<Plan> {
   let best = plan;
   let runs = 0;

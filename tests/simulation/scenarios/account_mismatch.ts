@@ -117,7 +117,7 @@ Deno.test("Databases with the same tags in another account are not changed", () 
     assertEquals(sim.mutations(mark), []);
     const copies = sim.cloud.databases("another");
     assertEquals(copies.map((d) => [d.state, d.sizeGb]), [["Available", 20], ["Available", 20]]);
-    for (const { id } of copies) sim.cloud.remove(id); // The oracles check all accounts together.
+    for (const { id } of copies) sim.cloud.remove(id); // The final checks would count the copies as duplicates.
     switchTo(sim, "simulated");
     await sim.gone("b", 3 * MINUTE);
     await sim.available("a", 3 * MINUTE);

@@ -171,7 +171,7 @@ Deno.test("Changing the default class during creation moves no database", () =>
     (setup, body) => runWithCrashes(setup, body, 12),
     async (sim, accounts) => {
       accounts.classes.apply("gold", gold, { isDefault: true });
-      accounts.classes.remove("silver"); // Recreated below, so that it is the newer class.
+      accounts.classes.remove("silver"); // Recreated below, because the newest default class wins.
       await sim.advance(SECOND);
       sim.create(["a", "b"]);
       // Change the default while the creates are in flight.

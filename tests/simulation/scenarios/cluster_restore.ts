@@ -153,7 +153,7 @@ Deno.test("A new cluster adopts a database of the original cluster only with a g
     await sim.advance(3 * MINUTE);
     assertEquals(fingerprint(old), before);
     assertEquals(own(sim), []);
-    // Deleting a refused resource changes nothing either.
+    // Deleting a resource whose adoption was refused must not affect the database that it asked for.
     sim.create("b", { providerId: old.status("b").providerId ?? "", deletionPolicy: "Delete" });
     await sim.reports("b", "False/Conflict", 2 * MINUTE);
     sim.remove("b");
@@ -409,8 +409,8 @@ each(
       await sim.advance(asleepMs);
       const runner = [...operatorOf(sim).supervisor.runners][0];
       assertEquals(runner?.hibernating, asleepMs > MINUTE);
-      // Block the provider until the operator has received the restored resource and then the restored
-      // Secret.
+      // Fail provider calls for now, so that the operator cannot set a password before it has received both
+      // the restored resource and the restored Secret.
       const answer = { status: 503, code: "Unavailable", message: "later" };
       const end = sim.cloud.faults.add({
         verbs: ["get", "modify"],

@@ -64,7 +64,7 @@ Deno.test("A delayed password change never overwrites a newer password", () =>
     sim.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { response: "lost", delayMs: 18_000 } });
     sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
     await sim.until("sent", () => sim.calls("modify").length > 0);
-    sim.do({ do: "crash", nth: 0 }); // The next process has no record of the call in flight.
+    sim.do({ do: "crash", nth: 0 }); // The restarted operator is unaware of the modify in flight.
     sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "2" });
     await sim.until("acknowledged", () => sim.get("a").status?.binding?.rotation === "2", 5 * MINUTE);
     await sim.available("a", 5 * MINUTE);
@@ -73,7 +73,7 @@ Deno.test("A delayed password change never overwrites a newer password", () =>
       () => secretProblem(sim.world, sim.get("a")) === undefined,
       MINUTE,
     );
-    assertEquals(sim.effects("modify").length, 3); // The first password is sent again after the crash.
+    assertEquals(sim.effects("modify").length, 3); // Two rotations, and one repeat after the crash.
   }));
 
 Deno.test("An unowned Secret is never overwritten, and its name is used once it is deleted", () =>
@@ -105,7 +105,7 @@ each(
       await sim.available("a", 10 * MINUTE);
       assertEquals(password(sim), JSON.parse(before).data.password, "the password changed");
       assertLogsIn(sim);
-      // A rotation that is requested under ObserveOnly waits.
+      // A password rotation requested under ObserveOnly must wait until the policy is Full again.
       sim.edit("a", { managementPolicy: "ObserveOnly" });
       sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "2" });
       await sim.advance(5 * MINUTE);

@@ -75,7 +75,8 @@ each(
   NORMALIZATIONS,
   (label) => `There is no drift when the provider returns ${label}`,
   async ({ show, spec = {} }) => {
-    // Stop transforming before the end, when the oracles compare the status with the cloud's records.
+    // Alter the provider's responses for only 38 of the 40 minutes. The final checks expect the status to
+    // match the cloud's unaltered values.
     const wrap = (inner: DatabaseProvider, sim: () => Simulation) =>
       showing(inner, (d) => sim().time < 38 * MINUTE ? show(d) : d);
     await runScenario({ minutes: 40, wrap, plan: { pollMs: MINUTE } }, async (sim) => {

@@ -110,7 +110,7 @@ const CASES: Readonly<Record<string, Case>> = {
     reason: "ExternalMissing",
     fix: (s) => s.edit("a", { onMissing: "Recreate" }),
     reportMs: LIST_MS,
-    recoverMs: MINUTE + 15 * SECOND, // Confirming the absence needs another account check.
+    recoverMs: MINUTE + 15 * SECOND, // The operator verifies its account before recreating.
   },
   "removed tags": {
     fail: (s) => s.do({ do: "retag", nth: 0 }),
@@ -139,7 +139,7 @@ each(
   ({ fail, mentions = "", reason, fix, reportMs = 5 * SECOND, recoverMs = 5 * SECOND, first }) =>
     runWithCrashes({ minutes: 15 }, async (sim) => {
       const killed = sim.world.plan.crashes.length > 0;
-      // A restart first waits for the consistency window and a poll.
+      // Allow extra time in runs with a crash, because a restarted operator waits for its first poll.
       const more = killed ? LIST_MS : 0;
       if (first) fail(sim);
       sim.create("a");

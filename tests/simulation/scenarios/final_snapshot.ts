@@ -64,7 +64,7 @@ Deno.test("The provider rejects a delete whose snapshot fails, and keeps the dat
     assertEquals([sim.cloud.get(id)?.state, sim.cloud.snapshots().length], ["Available", 0]);
     assertEquals(await outcome(provider.delete(id, options("orders-1"))), "ok");
     assertEquals(sim.cloud.snapshots().length, 1);
-    // The same applies if the snapshot name is already in use.
+    // The provider also rejects the delete and keeps the database if the snapshot name is already in use.
     const other = sim.cloud.insert({ name: "orders" });
     assertEquals(await outcome(provider.delete(other.id, options("orders-1"))), "rejected SnapshotExists");
     await sim.advance(MINUTE);

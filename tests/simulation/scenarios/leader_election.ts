@@ -21,7 +21,10 @@ import {
 /** Longer than both the Lease duration and the renew deadline. */
 const FROZEN_MS = 40 * SECOND;
 
-/** Sets the freeze duration that the oracles tolerate. It is scheduled too late to ever run. */
+/**
+ * A dummy freeze, scheduled too late to run. The invariant checks tolerate delays as long as the longest
+ * planned freeze, so this entry makes them tolerate the freezes that these tests trigger directly.
+ */
 const MAX_FREEZE: TimedAction = { at: 24 * HOUR, do: "freeze", nth: 0, ms: FROZEN_MS };
 
 async function freezeLeader(sim: Simulation): Promise<SimulatedProcess> {

@@ -119,7 +119,7 @@ each(
       assertEquals([sim.id("a"), sim.get("a").status?.adopted], [id, true]);
       assert(sim.get("a").metadata.finalizers?.includes(FINALIZER));
       await sim.advance(3 * MINUTE);
-      assertEquals(sim.condition("a", "Synced"), "False/DriftReported"); // Adopted databases default to Report.
+      assertEquals(sim.condition("a", "Synced"), "False/DriftReported"); // Adoption defaults to driftPolicy Report.
       assertEquals(sim.effects("modify").length, 1, "only the tags may change");
       assertEquals([sim.effects("create"), sim.cloud.get(id)?.sizeGb], [[], 10]);
       if (sim.world.processes[0]?.name === "p1") {
@@ -255,5 +255,5 @@ Deno.test("A former observer's new Secret never points to the observed database"
     sim.do({ do: "stripStatus", name: "a" });
     sim.edit("a", { managementPolicy: "Full", providerId: undefined, connectionSecretRef: {} });
     await sim.available("a");
-    assert(sim.id("a") !== id); // The credentials oracle checks every Secret write.
+    assert(sim.id("a") !== id); // The simulation itself checks the Secret's endpoint on every write.
   }));

@@ -50,7 +50,7 @@ const wrap: Setup["wrap"] = (_inner, sim) => {
   });
 };
 
-/** A 30 s backoff, plus jitter and the calls that follow. */
+/** Time allowed for one retry: a 30 s backoff, plus jitter and the duration of the calls. */
 const ONE_BACKOFF = 40 * SECOND;
 
 const LATE: Readonly<Record<string, number>> = { "1 s": SECOND, "1 min": MINUTE, "1 h": HOUR };
@@ -75,7 +75,7 @@ for (const [label, ms] of Object.entries(LATE)) {
         }
         assertEquals(sim.calls("create"), []);
         keysOf(sim).file = "first\n";
-        const lag = (cloud?.readLagMs ?? 0) + 5 * SECOND; // The consistency window after a restart.
+        const lag = (cloud?.readLagMs ?? 0) + 5 * SECOND; // A restarted operator waits this long to create.
         await sim.available(["a", "b", "c"], ONE_BACKOFF + lag);
         assertEquals(sim.effects("create").length, 3);
       }, 2),

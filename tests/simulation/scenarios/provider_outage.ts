@@ -59,7 +59,7 @@ async function outage(sim: Simulation, fault: Fault, reason: string): Promise<vo
   await sim.always("nothing changes", kept, from + 10 * MINUTE - sim.time);
   for (const name of NAMES) {
     const writes = sim.writes(name, rv);
-    assert(writes <= 6, `${writes} status writes in an outage`); // Allows for Synced, Ready and a restart.
+    assert(writes <= 6, `${writes} status writes in an outage`); // Both conditions change, and a restart may rewrite them.
   }
   // Allow for a 30 s backoff, a call in flight, and the one-minute pause after a 429 without Retry-After.
   await sim.until("all are in sync", () => NAMES.every((n) => sim.inSync(n)), 95 * SECOND);
@@ -84,7 +84,8 @@ for (const kind of ["401", "500", "timeouts"]) {
       // A process that has never reached the provider reports ProviderUnavailable.
       const reasons = [`Unknown/${reason}`, "Unknown/ProviderUnavailable"];
       await sim.until("reported", () => reasons.includes(sim.condition("a", "Synced")), 4 * MINUTE);
-      // A restart resets the time since the last successful read.
+      // Ready turns Unknown after minutes without a successful read. Allow extra time, as a crash restarts
+      // that wait.
       await sim.until("unready", () => sim.condition("a", "Ready").startsWith("Unknown"), 7 * MINUTE);
       assertEquals(sim.get("a").status?.endpoint, endpoint);
       await sim.until("recovered", () => sim.inSync("a"), 9 * MINUTE);

@@ -310,7 +310,8 @@ for (const state of STATES) {
         [],
         "the rate limit was exceeded",
       );
-      // Available resources need only list pages of 100. Drifted resources are also read individually.
+      // Available resources are checked through list calls, 100 per page. Drifted resources also need their
+      // own reads.
       const limit = count / 100 * 2 + 200 + (state === "Drifted" ? 2 * count : 0);
       assert(calls.length <= limit, `${calls.length} calls, more than ${limit}`);
       for (let second = 0; second < 120; second++) {

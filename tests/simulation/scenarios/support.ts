@@ -61,7 +61,7 @@ export const CLOUDS: Readonly<Record<string, Plan["cloud"]>> = {
   "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
 };
 
-/** The hardest of {@linkcode CLOUDS}, and in the long form also the easiest. */
+/** A cloud with lagging reads and no idempotent creates. `test:long` adds a cloud with neither problem. */
 export const EXTREMES: typeof CLOUDS = {
   ...(LONG ? { "tokens": {} } : {}),
   "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
@@ -181,7 +181,7 @@ export class Simulation {
     return record;
   }
 
-  /** Returns the current position in the cloud's ledger, for use as `since`. */
+  /** Returns the current position in the cloud's call log. Pass it as `since` to get only later entries. */
   mark(): number {
     return this.cloud.ledger.mark();
   }
@@ -271,8 +271,8 @@ async function run(setup: Setup, body: Script, tracing = false): Promise<ScriptR
 }
 
 /**
- * Runs a script, and then repeats it with the first process crashing at evenly spread calls. The long form tries
- * every moment of up to `points` calls, and the short form one moment at each of two calls.
+ * Runs a script, and then reruns it twice with the operator crashing at a different API call each time.
+ * `test:long` instead crashes before, during and after each of up to `points` calls.
  */
 export async function runWithCrashes(setup: Setup, body: Script, points = 25): Promise<void> {
   const { scriptCalls } = await run(setup, body);
@@ -294,7 +294,9 @@ export async function runWithCrashes(setup: Setup, body: Script, points = 25): P
   }
 }
 
-/** Returns the values from `first` to `last` in increments of `step`. The short form takes every fourth value. */
+/**
+ * Returns `first` to `last` in increments of `step`. Outside `test:long`, returns only every fourth value.
+ */
 export function sweep(first: number, last: number, step = 1): number[] {
   const values = Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, n) => first + n * step);
   return values.filter((_, n) => LONG || n % 4 === 0);

@@ -133,7 +133,9 @@ export class FakeKube {
     };
   }
 
-  /** Serves reads from a store. Lists and watches call `check` first and return only selected objects. */
+  /**
+   * Serves get, list and watch from a store. `selects` filters lists and watches, and `check` can fail them.
+   */
   source<T extends Watched>(
     store: ObjectStore<T>,
     selects: (object: T) => boolean,

@@ -24,23 +24,23 @@ export interface KubeFaults {
   timeout: number;
   conflict: number;
   throttle: number;
-  /** A list returns an earlier state. */
+  /** Probability that a list returns an earlier state. */
   staleList: number;
   /** Maximum age of a stale list. */
   staleMs: number;
-  /** A request takes effect up to a minute late, even if its caller has timed out. */
+  /** Probability that a request takes effect up to a minute late, even if its caller has timed out. */
   late?: number;
-  /** A proxy sends a write twice and returns the second response. */
+  /** Probability that a proxy sends a write twice and returns the second response. */
   replay?: number;
-  /** An admission webhook rejects a write with 422. */
+  /** Probability that an admission webhook rejects a write with 422. */
   invalid?: number;
-  /** A list or watch fails with 410. */
+  /** Probability that a list or watch fails with 410 Gone. */
   expired?: number;
   /** Requests beyond this rate fail with 429. Unlimited by default. */
   ratePerSecond?: number;
   /** Longest `Retry-After`. @default 5_000 */
   retryAfterMs?: number;
-  /** A watch hangs at some point after it opens. */
+  /** Probability that a watch hangs at some point after it opens. */
   silentWatch: number;
 }
 

@@ -16,9 +16,9 @@ export interface ObjectChange<T> {
   /** The object as a watch delivers it. A deleted object still has its last finalizer. */
   readonly object: T;
   readonly before: T | undefined;
-  /** If a patch caused the deletion, the result of that patch. */
+  /** If a patch deleted the object by removing its last finalizer, the object with that patch applied. */
   readonly patched?: T | undefined;
-  /** `user`, `collector`, or the name of an operator process. */
+  /** Who made the change: `user`, `collector` (the garbage collector), or the name of an operator process. */
   readonly by: string;
 }
 

@@ -114,7 +114,9 @@ export class KubeStore extends ObjectStore<ExternalDatabase> {
     else this.#racingDeletes.add(metadata.uid);
   }
 
-  /** Completes a racing DELETE if no finalizer patch has done so. */
+  /**
+   * Removes the object passed to `startRacingDelete`, unless a finalizer patch already triggered its removal.
+   */
   finishRacingDelete(key: ObjectKey): void {
     const object = this.find(key);
     if (object !== undefined && this.#racingDeletes.delete(object.metadata.uid)) this.vanish(key);
@@ -178,7 +180,7 @@ export class KubeStore extends ObjectStore<ExternalDatabase> {
     const sameSpec = equal(before.spec, after.spec);
     const next: ExternalDatabase = {
       ...after,
-      spec: sameSpec ? before.spec : after.spec, // Keeps caches that are keyed by identity valid.
+      spec: sameSpec ? before.spec : after.spec, // Some caches use the spec object as their key.
       metadata: withoutEmpty({
         ...is,
         uid: was.uid,

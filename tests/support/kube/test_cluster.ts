@@ -34,7 +34,7 @@ export function createTestCluster(clock: Clock) {
     patchStatus: recorded("patchStatus"),
     /** The operator's accepted writes, including those that changed nothing. */
     writes,
-    /** Applies to all requests except those for Secrets. */
+    /** A hook that can fail or delay any request, except requests for Secrets. */
     fault: noFault,
     silenceWatches: () => api.silenceWatches(),
     get latencyMs() {
@@ -87,7 +87,7 @@ export function createTestCluster(clock: Clock) {
     port: api.secretsPort("operator"),
     /** The operator's requests other than watches, as `verb name`. */
     calls: [] as string[],
-    /** Applies to all Secret requests except watches. */
+    /** A hook that can fail or delay any request for Secrets, except watches. */
     fault: noFault,
     /** Returns the decoded data of a Secret in the `default` namespace. */
     read(name: string): Record<string, string> | undefined {

@@ -96,7 +96,7 @@ export class Watch<T extends Watched> implements AsyncIterator<WatchEvent<T>> {
   }
 
   #deliver({ rv, type, object }: ObjectChange<T>): void {
-    // After a restore, the cluster's versions can be behind this watch.
+    // Skip resourceVersions that this watch has already passed. They recur after a cluster restore.
     if (this.#silent || rv <= this.#sent) return;
     this.#sent = rv;
     const { namespace } = this.#options;
@@ -107,7 +107,7 @@ export class Watch<T extends Watched> implements AsyncIterator<WatchEvent<T>> {
 
   #bookmark(): void {
     this.#after(BOOKMARK_MS, () => {
-      // A watch that is ahead of a restored cluster receives no bookmarks either.
+      // Send no bookmark while a restore has left the cluster's resourceVersion behind this watch's.
       if (this.#options.store.rv >= this.#sent) {
         this.#push({ event: { type: "BOOKMARK", resourceVersion: String(this.#sent) } });
       }

@@ -53,7 +53,7 @@ Deno.test("the breaker counts each missing database once", () => {
 Deno.test("an open breaker blocks newly missing databases and closes when all have returned", () => {
   const { breaker, changes, clock } = setUp(10);
   breaker.recordUnlisted(uids(5));
-  for (const uid of uids(5)) breaker.recordMissing(uid); // read by id
+  for (const uid of uids(5)) breaker.recordMissing(uid); // Reads by ID confirm that they are missing.
   clock.freeze(10 * PERIOD);
   breaker.recordMissing("late");
   assert(breaker.isBlocked("late"));
@@ -98,7 +98,7 @@ Deno.test("the breaker counts missing databases in linear time", {
     assert(breaker.isOpen);
     return performance.now() - began;
   };
-  count(1_000); // warms up
+  count(1_000); // Warm up the JIT before measuring.
   let inParts = 0;
   for (let i = 0; i < 20; i++) inParts += count(1_000);
   const atOnce = count(20_000);

@@ -34,7 +34,7 @@ function createClient(
   const sent: string[] = [];
   const call = (verb: string) => async (...args: readonly unknown[]) => {
     const options = args.at(-1) as CallOptions;
-    await Promise.resolve(); // simulates connecting
+    await Promise.resolve(); // Simulates the delay of opening a connection.
     options.beforeSend?.();
     sent.push(verb);
     return await respond(options);
@@ -104,7 +104,7 @@ Deno.test("Retry-After is capped at five minutes", async () => {
     Promise.reject(new ProviderError("throttled", "slow down", { retryAfterMs: 3_600_000 }));
   const { client, sent } = createClient(clock, () => {}, throttled);
   await assertRejects(() => client.get("db-1", "poll", signal), ProviderError);
-  client.get("db-2", "poll", signal).catch(() => {}); // throttled too
+  client.get("db-2", "poll", signal).catch(() => {}); // Queued until the Retry-After pause ends.
   await clock.advance(299_000);
   assertEquals(sent.length, 1);
   await clock.advance(2_000);

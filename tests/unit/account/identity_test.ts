@@ -136,7 +136,7 @@ Deno.test("concurrent callers share a check, which continues if one of them abor
       void account.confirmSince(since, abort.signal).then(() => resumed.push(name));
       return abort;
     };
-    fixture.run(); // sends its own initial check
+    fixture.run(); // Starting the loop sends one account check.
     wait("a");
     const b = wait("b");
     await clock.advance(100);

@@ -51,7 +51,7 @@ Deno.test("a tag write with an unknown outcome temporarily blocks updates and de
   const first = lock.permit("db-1", "metadata", { tags: true });
   first.acquire();
   first.release(lost);
-  await clock.advance(1); // later permits are based on reads after the tag write
+  await clock.advance(1); // The next mutations must start later than the tag write ended.
   const now = () => ["values", "metadata", "delete"].map((kind) => canAcquire("db-1", kind as MutationKind));
   assertEquals([now(), canAcquire("db-2", "delete")], [[false, true, false], true]);
   await clock.advance(BOUND_MS - 2);

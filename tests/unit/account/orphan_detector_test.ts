@@ -15,7 +15,9 @@ const result: ListResult = {
   unreadable: new Map(),
 };
 
-/** Scans a list repeatedly and returns the number of orphans and API server reads. */
+/**
+ * Runs the detector on `polls` identical database lists. Counts the orphans found and the API server reads.
+ */
 async function after(
   polls: number,
   world: { readonly synced?: boolean; readonly known?: boolean; readonly storedUid?: string },

@@ -85,7 +85,7 @@ Deno.test("every field has a description for kubectl explain", () => {
   const visit = (path: string, schema: Schema) => {
     for (const [name, field] of Object.entries(schema.properties ?? {})) {
       const at = `${path}.${name}`;
-      if (/^\w+\.(apiVersion|kind|metadata)$/.test(at)) continue; // described by the API server
+      if (/^\w+\.(apiVersion|kind|metadata)$/.test(at)) continue; // The API server documents these fields.
       fields++;
       if (!/^[A-Z].{8,}[.]$/s.test(field.description ?? "")) undescribed.push(`${at}: ${field.description}`);
       visit(at, field);

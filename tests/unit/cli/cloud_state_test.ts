@@ -45,7 +45,7 @@ Deno.test("After SIGKILL, the cloud restarts with every database whose create it
   await using directory = await tempDirectory();
   const file = `${directory.path}/state`;
   const known: string[] = [];
-  for (const killAt of [1, 13, 40, 0]) { // The last run only verifies.
+  for (const killAt of [1, 13, 40, 0]) { // Kill after this many creates. With 0, only verify.
     const { child, url } = await start(file);
     try {
       for (const id of known) {

@@ -236,7 +236,10 @@ Deno.test("If the Lease expires just before a create, the create is not sent and
   assertEquals(fixture.cloud.ledger.mutatingCalls(), []);
 });
 
-/** Handles access reviews. `scraper` may read metrics, `viewer` may use the dashboard, and `outage` fails. */
+/**
+ * Fakes token and access reviews. The token `scraper` may read metrics, the token `viewer` may use the
+ * dashboard, and the token `outage` makes the review fail.
+ */
 async function review(request: Request): Promise<Response> {
   const { spec } = await request.json();
   const { token, user, groups, extra, nonResourceAttributes: access } = spec;

@@ -107,7 +107,7 @@ Deno.test("a repeat of a deleted Event starts a new series", async () => {
   };
   await repeat();
   await repeat();
-  lose(); // kubectl delete events --all
+  lose(); // As if a user deleted all Events.
   for (let i = 0; i < 3; i++) await repeat();
   assertEquals(created.length, 2);
   assertEquals(counted.map((c) => c.count), [2, 3, 2, 3]);

@@ -113,7 +113,7 @@ Deno.test("a standby takes over one lease duration after the last renewal that i
   await clock.advance(1_000);
   const b = start("b", store.port(), clock, 2);
   await clock.advance(10_000);
-  await a.stop(); // without release: left to expire
+  await a.stop(); // Does not release the Lease, so it must expire.
   const died = clock.monotonic();
   await clock.until("the standby leads", () => b.elector.leading);
   const took = clock.monotonic() - died;
@@ -196,7 +196,7 @@ Deno.test("a standby waits one lease duration after the Lease is deleted", async
   assertEquals(a.log, ["started"], "the first start does not wait");
   const b = start("b", store.port(), clock, 2);
   await clock.advance(9_000);
-  await a.stop(); // without release
+  await a.stop(); // Does not release the Lease.
   store.record = undefined;
   const gone = clock.monotonic();
   await clock.until("the standby leads", () => b.elector.leading);
@@ -361,7 +361,7 @@ Deno.test("a timer that fires slightly early does not cause a loop of renewals",
     store.port({
       before: () => {
         if (!cut) return;
-        if (++requests === 50) void a.stop(); // or the test would not end
+        if (++requests === 50) void a.stop(); // Ends the test if the elector retries in a hot loop.
         return new Promise<never>(() => {});
       },
     }),

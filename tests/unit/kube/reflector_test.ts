@@ -125,7 +125,7 @@ test("a handler error is logged and the watch continues", async (f) => {
 test("a silent watch resumes from the last version five seconds after its timeout", async (f) => {
   const reflector = await f.start();
   f.stream.send("ADDED", resource("a", 2));
-  f.stream.body.error = () => {}; // The stream also ignores its abort signal.
+  f.stream.body.error = () => {}; // Keep the stream hanging even after the client aborts it.
   const contact = reflector.lastContact;
   await f.clock.advance(294_900);
   assertEquals([f.streams.length, reflector.lastContact], [1, contact]);

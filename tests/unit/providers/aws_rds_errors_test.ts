@@ -109,7 +109,7 @@ Deno.test("a response that is not from AWS never counts as success or absence", 
       );
     }
   }
-  // A missing list must not be read as an empty list.
+  // A response without a DBInstances element is an error. It must not be read as "no databases".
   const errorOf = failingWith(() => ok("DescribeDBInstances"));
   for (const verb of ["get", "list"] as const) assertEquals((await errorOf(verb)).errorClass, "retryable");
 });

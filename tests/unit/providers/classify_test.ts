@@ -2,7 +2,10 @@ import { assert, assertEquals } from "@std/assert";
 import { classifyHttpError, printable, retryAfterMs, VERBS } from "../../../src/providers/classify.ts";
 import { toState } from "../../../src/providers/states.ts";
 
-/** Status and code → classes of info, get, list, create, modify, delete. */
+/**
+ * An HTTP status, an error code, and the expected error classes of info, get, list, create, modify and
+ * delete.
+ */
 const TABLE: [number, string | undefined, string][] = [
   [400, "InvalidParameter", "rejected rejected rejected rejected rejected rejected"],
   [401, undefined, "unauthorized unauthorized unauthorized unauthorized unauthorized unauthorized"],

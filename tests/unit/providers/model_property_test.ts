@@ -81,7 +81,7 @@ Deno.test("the cloud deduplicates tokens, never shrinks or downgrades, and appli
         else {
           if (s.fault !== undefined) cloud.faults.add({ times: 1, fault: s.fault });
           const call = toCall(s, ids);
-          await clock.resolve(cloud.call(call)).catch(() => {}); // The ledger is checked below.
+          await clock.resolve(cloud.call(call)).catch(() => {}); // Calls may fail. Only their effects are checked.
         }
         check();
       }

@@ -66,7 +66,7 @@ Deno.test("ids round-trip, and only the canonical form is accepted", () => {
   ) {
     assertEquals(parseId(id), undefined, id);
   }
-  assertEquals(parseId(`${server}/${"é".repeat(32)}`), undefined); // 64 bytes
+  assertEquals(parseId(`${server}/${"é".repeat(32)}`), undefined); // Exceeds the 63-byte name limit.
 });
 
 Deno.test("SQL quoting preserves any text and rejects NUL", () => {
@@ -103,7 +103,7 @@ Deno.test("records round-trip and contain a searchable fragment for each tag", (
     assertEquals(parseRecord(comment), record);
     for (const [k, v] of Object.entries(tags)) assert(comment.includes(tagFragment(k, v)));
     const has = Object.hasOwn(tags, key) && tags[key] === value;
-    // Only the record's own string fields can be mistaken for a tag.
+    // A text search for a tag in the database comment may falsely match only the name and createdAt fields.
     if (!has && comment.includes(tagFragment(key, value))) assert(["name", "createdAt"].includes(key));
   }));
   assertEquals(parseRecord(null), undefined);
@@ -251,7 +251,7 @@ const CANCELED = { severity: "ERROR", code: "57014" };
 class StubServer {
   readonly clock = new ManualClock();
   sizes: Record<string, number> = { db_a: 3, db_b: 5 };
-  /** The duration of a size query, and the first database that it skips. */
+  /** If set, a size query takes `ms` milliseconds and skips the databases from the name `from` onward. */
   slow: { ms: number; from: string } | undefined;
   canceled = false;
   recorded = true;

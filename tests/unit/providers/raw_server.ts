@@ -7,7 +7,7 @@ import { delay } from "@std/async";
 import { writeAll } from "../../support/fault_proxy.ts";
 
 export interface RawRequest {
-  /** Such as `POST /v1/databases`. */
+  /** The method and path of the request, such as `POST /v1/databases`. */
   readonly line: string;
   /** Headers and body. */
   readonly text: string;

@@ -142,7 +142,7 @@ Deno.test("an aborted call is still applied once", async () => {
     clientToken: "u-1",
   };
   const call = provider.create(body, { signal: abort.signal });
-  call.catch(() => {}); // Checked below.
+  call.catch(() => {}); // Avoids an unhandled rejection until the result is checked below.
   await clock.advance(1_000);
   abort.abort();
   assertEquals(await classOf(call), "unknown");

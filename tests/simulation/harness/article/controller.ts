@@ -1,9 +1,9 @@
 /**
- * Emulates controller-runtime's defaults: an informer, a deduplicating work queue, one worker and
- * rate-limited retries. The ten-hour resync is omitted because no run lasts that long.
+ * Emulates a controller-runtime controller with default settings: an informer, a deduplicating work queue,
+ * one worker and rate-limited retries. The ten-hour resync is omitted because no run lasts that long.
  *
- * Unspecified behavior favors the reconciler: lists are never stale, a relist requeues every object, and
- * SIGTERM does not cancel the current reconcile.
+ * The emulation is lenient toward the reconciler that it runs: lists are never stale, a relist requeues every
+ * object, and SIGTERM does not cancel the current reconcile.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * A faithful port, bugs included, of the reconciler in the article that inspired this project. It shows that
- * the oracles detect real bugs, and that the operator does not have them.
+ * A faithful port, bugs included, of the reconciler in the article that inspired this project. Running it
+ * shows that the simulation's invariant checks detect real bugs.
  *
  * @module
  */
@@ -15,22 +15,19 @@ import {
 } from "../../../../src/providers/provider.ts";
 import type { Clock } from "../../../../src/util/clock.ts";
 
-/**
- * Equivalent of `ctrl.Result`. It has no `RequeueAfter`, which controller-runtime ignores when there is an
- * error.
- */
+/** Equivalent of controller-runtime's `ctrl.Result`, without `RequeueAfter`. */
 export interface Result {
   readonly requeue?: boolean;
 }
 
-/** The article's cache: five minutes, write-through. */
+/** How long the reconciler caches a database. The value comes from the article that this file ports. */
 const CACHE_TTL_MS = 300_000;
 
 export interface ReconcilerOptions {
   readonly cluster: Cluster;
   readonly provider: DatabaseProvider;
   readonly clock: Clock;
-  /** Returns tags that let the oracles identify a database's owner. By default there are none. */
+  /** Returns the tags for a new database, so that the simulation can identify its owner. Defaults to none. */
   readonly tags?: ((object: ExternalDatabase) => Readonly<Record<string, string>>) | undefined;
 }
 
@@ -78,7 +75,7 @@ export class Reconciler {
   async #handleCreate(object: ExternalDatabase, signal: AbortSignal): Promise<Result> {
     const { provider, tags } = this.#o;
     const { engine, version, sizeGb } = object.spec;
-    // The article sends no client token.
+    // The original reconciler sends no client token (idempotency key), so this port omits it too.
     const request: Omit<CreateRequest, "clientToken"> = {
       name: object.metadata.name,
       engine,
@@ -90,7 +87,7 @@ export class Reconciler {
     try {
       made = await provider.create(request as CreateRequest, { signal });
     } catch (error) {
-      await this.#updateStatus(object, { ...object.status, state: "Failed" }, signal).catch(() => {}); // The article ignores this error.
+      await this.#updateStatus(object, { ...object.status, state: "Failed" }, signal).catch(() => {}); // The original code also ignores a failed status update.
       throw error;
     }
     const status = { providerId: made.id, state: made.state, endpoint: made.endpoint };

@@ -1,6 +1,6 @@
 /**
- * Adapts the article's reconciler to the simulation. It is checked only against the article's own claims,
- * using only the features and faults that the article discusses.
+ * Runs the reconciler from the article that inspired this project in the simulation. For a fair comparison,
+ * the runs use only the features, faults and guarantees that the article discusses.
  *
  * @module
  */
@@ -15,7 +15,8 @@ import { ACCOUNT, type World } from "../world/world.ts";
 import { ArticleController } from "./controller.ts";
 
 /**
- * The article claims no duplicates, no orphans, no early finalizer removal, no idle calls, and convergence.
+ * The invariants of docs/safety.md that the article claims for its reconciler: no duplicate or orphaned
+ * databases, no early finalizer removal, no needless calls, and convergence.
  */
 export const ARTICLE_INVARIANTS: ReadonlySet<string> = new Set(["S1", "S2", "S4", "S5", "L1"]);
 
@@ -66,7 +67,9 @@ export function createArticle({ cluster, provider, clock }: OperatorDeps): Subje
   };
 }
 
-/** Removes from a plan everything that the article does not discuss. */
+/**
+ * Removes the features and faults that the article's reconciler was not designed for from a simulation plan.
+ */
 export function articlePlan(plan: Plan): Plan {
   return {
     ...plan,
@@ -85,7 +88,9 @@ export function articlePlan(plan: Plan): Plan {
   };
 }
 
-/** Excludes manual changes in the cloud, policies, pausing and adoption. */
+/**
+ * The simulated actions within the article's scope, which excludes adoption and manual changes in the cloud.
+ */
 const ARTICLE_ACTIONS: ReadonlySet<TimedAction["do"]> = new Set([
   "create",
   "edit",
@@ -104,9 +109,7 @@ const ARTICLE_ACTIONS: ReadonlySet<TimedAction["do"]> = new Set([
 /** Versions that clouds offer, oldest first. */
 const VERSIONS = ["14", "14.2", "15", "15.1", "16"];
 
-/**
- * Limits specs to the article's three fields, and removes shrinks and downgrades, which no cloud supports.
- */
+/** Rewrites creates and edits to set only engine, version and size, and never to shrink or downgrade. */
 function growing(actions: readonly TimedAction[]): TimedAction[] {
   const asked = new Map<string, { sizeGb: number; version: number }>();
   const grown = <T extends Partial<ExternalDatabaseSpec>>(

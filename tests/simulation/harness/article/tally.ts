@@ -1,4 +1,8 @@
-/** Runs seeds against the article's reconciler and groups the violations by oracle. @module */
+/**
+ * Simulates the article's reconciler with many seeds and groups the failures by violated invariant.
+ *
+ * @module
+ */
 import { drawPlan } from "../plans/generate.ts";
 import { type RunOptions, runPlan, type RunResult } from "../run.ts";
 import { ARTICLE_INVARIANTS, articlePlan, checkArticleConvergence, createArticle } from "./subject.ts";
@@ -20,7 +24,7 @@ export function runArticle(seed: number, options: RunOptions = {}): Promise<RunR
   });
 }
 
-/** Runs `count` seeds starting at `from`. The result is sorted by oracle. */
+/** Runs `count` seeds starting at `from`. Returns the failing seeds of each invariant, sorted by its name. */
 export async function tallyArticle(from: number, count: number): Promise<OracleFailures[]> {
   const broken = new Map<string, { oracle: string; seeds: number[]; what: string }>();
   for (let seed = from; seed < from + count; seed++) {

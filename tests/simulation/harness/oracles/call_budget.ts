@@ -1,4 +1,4 @@
-/** Detects hot loops (S5) by limiting the operator's calls per minute. @module */
+/** Detects hot loops by failing a run in which the operator makes too many calls per minute. @module */
 
 const MINUTE = 60_000;
 /** Limit on cloud and Kubernetes calls combined. */
@@ -10,7 +10,9 @@ export class Budget {
   readonly #mutations = new Map<string, number>();
   #minute = -1;
   #count = 0;
-  /** Peak number of resources in this minute. A cluster restore can suddenly reduce the current number. */
+  /**
+   * Highest resource count in this minute. The call limit uses it so as not to drop when resources disappear.
+   */
   #peakResources = 1;
   #exceeded: string | undefined;
 

@@ -1,8 +1,13 @@
-/** Checks that each pair of UID and incarnation uses exactly one client token of its own. @module */
+/**
+ * Checks client tokens, the idempotency keys of creates. Retries of a create must reuse its token. A create
+ * for another resource, or for a replacement database, must use a different token.
+ *
+ * @module
+ */
 import { TAG } from "../../../../src/api/constants.ts";
 import type { Ledger } from "../../../../src/providers/simulated/ledger.ts";
 
-/** Returns the first violation. Creates without a token are ignored. */
+/** Describes the first create call that used the wrong client token. Creates without a token are ignored. */
 export function tokenProblem(ledger: Ledger): string | undefined {
   const tokens = new Map<string, string>();
   const owners = new Map<string, string>();

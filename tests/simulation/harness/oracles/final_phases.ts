@@ -23,25 +23,27 @@ export type ConvergenceCheck = (world: World, safety: SafetyOracle) => readonly 
 
 const MINUTE = 60_000;
 /**
- * Time allowed for convergence after the faults end (L1). It covers two stalled watches and two maximum
- * backoffs.
+ * Time allowed for all resources to converge after fault injection ends. It is long enough for the operator
+ * to detect two stalled watches and wait out two maximum backoffs.
  */
 export const CONVERGENCE_LIMIT_MS = 45 * MINUTE;
 /**
- * Returns the convergence deadline. A restore combined with an account switch needs longer: a relist finds
- * the restored resource within 30 minutes, and Ready turns Unknown three polls after that.
+ * Returns the time by which all resources must have converged.
+ *
+ * A run that both restores the cluster and switches cloud accounts gets extra time. The operator can take 30
+ * minutes to notice a restored resource, and three more polls to report that its database is unreadable.
  */
 function deadlineOf({ chaosMs, pollMs, actions }: Plan): number {
   const unread = (["restore", "switchAccount"] as const).every((what) => actions.some((a) => a.do === what));
   return chaosMs + CONVERGENCE_LIMIT_MS + (unread ? 2 + UNREAD_PERIODS * 1.1 : 2) * pollMs;
 }
-/** How often a simulated administrator confirms absences and lifts deletion protection. */
+/** How often a simulated administrator unblocks resources, for example by lifting deletion protection. */
 const ADMIN_INTERVAL_MS = 3 * MINUTE;
 /** Interval between convergence checks. */
 const STEP_MS = 10_000;
 /** Time allowed for shutdown after SIGTERM. It equals the pod's grace period. */
 const SHUTDOWN_MS = 60_000;
-/** Length of the idle phase, in poll intervals. */
+/** Number of poll intervals after convergence during which the operator must change nothing. */
 const IDLE_POLLS = 5;
 /** Limit on calls per poll interval during the idle phase. */
 const CALLS_PER_POLL = { perResource: 8, base: 40 } as const;
@@ -85,7 +87,7 @@ export class FinalPhases {
     else this.#convergedSince ??= time;
     this.#seenChanges = changes;
     this.world.store.installCrd();
-    // The system stayed converged for a full poll interval, so a poll has found nothing to do.
+    // Start the idle phase once the system has stayed converged for longer than one poll interval.
     if (this.#convergedSince !== undefined && time - this.#convergedSince > this.plan.pollMs * 1.1 + MINUTE) {
       this.convergedAfterMs = this.#convergedSince - this.plan.chaosMs;
       this.#idle = {

@@ -1,5 +1,6 @@
 /**
- * The history that the oracles share, including the resources that are exempt from some invariants.
+ * Records what users and faults did during a run. The invariant checks (oracles) consult this history, so
+ * that they do not blame the operator for a violation that it could not prevent.
  *
  * @module
  */
@@ -22,15 +23,18 @@ export type Taint =
   | "restored"
   /** The resource was deleted and its database was kept on purpose. */
   | "left"
-  /** The resource was abandoned, which does not wait for calls in flight. */
+  /** The abandon annotation released the resource, so a call in flight may take effect after it is gone. */
   | "abandoned";
 
 /** How long a running process may act on a resource without noticing a user's change. */
 const NOTICE_MS = 70_000;
-/** The operator checks its account once a minute, so it can record the wrong account for this long. */
+/** How long the operator may take to notice that its credentials point to another cloud account. */
 const ACCOUNT_NOTICE_MS = 130_000;
 
-/** Number of cloud calls that fit between the two account checks that confirm an absence. */
+/**
+ * The operator checks its account before and after confirming that a database is missing. This is the number
+ * of cloud calls between those two checks.
+ */
 const CALLS_BETWEEN = 3;
 
 export class Ledger {
@@ -42,17 +46,21 @@ export class Ledger {
   #crd = "established";
   #crdChangedAt = Number.NEGATIVE_INFINITY;
   #switchedAt = Number.NEGATIVE_INFINITY;
-  /** When the credentials last returned from an account switch that was too brief to detect. */
+  /**
+   * When the credentials last switched to another account and back too quickly for the operator to notice.
+   */
   #briefSwitchAt = Number.NEGATIVE_INFINITY;
   /** The latest version of every resource that ever existed, by UID. */
   readonly seen = new Map<string, ExternalDatabase>();
   /** Resources that disappeared despite the operator's finalizer, with the process that last wrote them. */
   readonly vanished = new Map<string, { readonly object: ExternalDatabase; readonly writer: string }>();
-  /** Databases that a user displaced, by editing the recorded ID or by selecting a copy. The operator leaves them alone. */
+  /**
+   * IDs of databases that are no longer managed, because a user pointed their resource at another database.
+   */
   readonly disowned = new Set<string>();
-  /** Every database ID that each resource has recorded, by UID. */
+  /** Every database ID that the operator wrote to a resource's status, by resource UID. */
   readonly recorded = new Map<string, Set<string>>();
-  /** How long a change may go unnoticed. It includes freezes, which can fall between a check and a call. */
+  /** How long the operator may take to notice a change, including the longest process freeze in this run. */
   readonly noticeMs: number;
 
   constructor(private readonly world: World, private readonly coverage: Coverage) {
@@ -86,8 +94,8 @@ export class Ledger {
   }
 
   /**
-   * True shortly after an account switch so brief that it fit between two account checks. The operator cannot
-   * detect that a "not found" response came from the wrong account.
+   * True if the credentials recently switched to another account and back between two of the operator's
+   * account checks. The operator then cannot detect that a "not found" response came from the wrong account.
    */
   get hadUndetectableSwitch(): boolean {
     return this.world.clock.monotonic() - this.#briefSwitchAt < this.noticeMs;
@@ -112,7 +120,7 @@ export class Ledger {
     return known !== undefined && why.some((w) => known.has(w));
   }
 
-  /** Returns whether the resource ever recorded a database ID. */
+  /** Returns whether the operator ever wrote a database ID to the resource's status. */
   hasRecordedId(uid: string): boolean {
     return (this.recorded.get(uid)?.size ?? 0) > 0;
   }
@@ -121,7 +129,10 @@ export class Ledger {
     return this.seen.get(uid)?.metadata.name ?? uid;
   }
 
-  /** Returns whether the resource has one of the taints, and if so counts the skipped check. */
+  /**
+   * Returns whether the check named `rule` must be skipped, because one of the events in `why` happened to
+   * the resource. Skipped checks are counted for the coverage report.
+   */
   isExempt(rule: string, uid: string, ...why: readonly Taint[]): boolean {
     const known = this.#taints.get(uid);
     const taint = known === undefined ? undefined : why.find((w) => known.has(w));
@@ -141,8 +152,8 @@ export class Ledger {
   }
 
   /**
-   * Returns whether an account switch hid the database from the operator: it is not in the recorded account,
-   * or another account briefly reported it as missing.
+   * Returns whether the operator could not see the database because its credentials pointed to another
+   * account. If so, the caller skips the check named `rule`.
    */
   isInOtherAccount(rule: string, record: CloudRecord, status: ExternalDatabase["status"]): boolean {
     const mismatch = status?.account !== undefined

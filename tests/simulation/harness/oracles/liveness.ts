@@ -1,5 +1,5 @@
 /**
- * Defines convergence (L1, L2): every resource matches its spec or reports why it needs a user's help.
+ * Checks convergence: every resource must match its spec or report why it needs a user's help.
  *
  * @module
  */
@@ -22,7 +22,8 @@ import { isObserveOnly, secretName } from "../../../../src/statechart/model/spec
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: World, safety: SafetyOracle): string[] {
   const problems = cacheProblems(world);
-  // The process remembers the account after a status wipe or a cluster restore, and still reports a mismatch.
+  // Accept a reported account mismatch even if `status.account` was wiped or rolled back. The operator still
+  // has the original account in memory.
   const elsewhere = (o: ExternalDatabase) =>
     o.status?.account === undefined &&
     (safety.ledger.isTainted(o.metadata.uid, "account") ||
@@ -58,8 +59,8 @@ function switchesAccount({ plan }: World): boolean {
 }
 
 /**
- * Counts the leader's actors. After an account switch, actors of vanished resources are excluded, because
- * they may wait forever for the account that received their create.
+ * Counts the operator's actors, to detect leaks. If the run switches cloud accounts, actors whose resource is
+ * gone are not counted: they may wait forever to clean up a database in the other account.
  */
 export function countActors(world: World): number {
   const { supervisor } = world.working?.operator ?? {};
@@ -71,13 +72,13 @@ export function countActors(world: World): number {
 }
 
 /**
- * Returns whether the operator must delete the database of a resource that vanished during creation (S2). It
- * must if the creating process is still running and the ID was never recorded.
+ * Returns whether the operator must delete a database whose resource disappeared during creation. It must if
+ * the process that sent the create is still running and never wrote the database ID to the status.
  */
 function mustBeCleanedUp(world: World, safety: SafetyOracle, uid: string, { state }: CloudRecord): boolean {
   const vanished = safety.ledger.vanished.get(uid);
   if (vanished === undefined || vanished.writer !== world.working?.name || state === "Deleting") return false;
-  if (world.working.view.mayHaveRecordedId(uid)) return false; // The ID may have been recorded.
+  if (world.working.view.mayHaveRecordedId(uid)) return false; // The ID may have reached the status.
   const { spec, status } = vanished.object;
   return !safety.ledger.hasRecordedId(uid) && status?.incarnation === undefined && !spec.paused &&
     policiesOf(vanished.object).deletion === "Delete" && spec.providerId === undefined &&
@@ -85,12 +86,12 @@ function mustBeCleanedUp(world: World, safety: SafetyOracle, uid: string, { stat
     !world.plan.actions.some((a) => a.do === "deleteCrd");
 }
 
-/** Lists changes that the operator has not received yet. Detecting a stalled watch takes minutes. */
+/** Lists the ways in which the operator's caches lag behind the cluster and the cloud. */
 function cacheProblems(world: World): string[] {
   const reflector = world.working?.operator.reflector;
   if (reflector === undefined) return ["no process is reconciling"];
   const all = world.store.all();
-  // Throttling can delay polls for minutes after the faults end.
+  // Require a poll of the cloud after fault injection ended. Earlier throttling can delay it for minutes.
   const listedAt = world.working?.operator.poller?.listedAt;
   const agoMs = (world.working?.clock.monotonic() ?? 0) - (listedAt ?? 0);
   if (listedAt !== undefined && agoMs > world.time - world.plan.chaosMs) {
@@ -102,7 +103,8 @@ function cacheProblems(world: World): string[] {
   const problems = old.map((o) =>
     `${o.metadata.name}: version ${o.metadata.resourceVersion} was not received`
   );
-  // A restore can undo a write before the watch delivers it. Only the periodic relist detects this.
+  // After a cluster restore, the operator can hold a newer version of a resource than the cluster does. That
+  // lasts until its next periodic relist.
   for (const { metadata } of all) {
     const held = world.working?.operator.supervisor.latest?.(metadata.uid);
     if (held !== undefined && isOlderVersion(metadata.resourceVersion, held.metadata.resourceVersion)) {
@@ -111,7 +113,7 @@ function cacheProblems(world: World): string[] {
       );
     }
   }
-  // The actor of a vanished resource keeps running until it has cleaned up the database.
+  // Expect one actor per resource. An extra actor may still be cleaning up after a resource that is gone.
   const actors = countActors(world);
   if (actors !== all.length) problems.push(`${actors} actors for ${all.length} resources`);
   const { secretInformer: bindings } = world.working?.operator ?? {};
@@ -141,7 +143,9 @@ function secretCacheProblems(
   });
 }
 
-/** Returns whether the resource is blocked by a create of unknown outcome in another account. */
+/**
+ * Returns whether the resource reports a Conflict because its create may have gone to another cloud account.
+ */
 function isCreatedElsewhere(world: World, object: ExternalDatabase): boolean {
   return object.status?.providerId === undefined && switchesAccount(world) &&
     condition(object, "Synced").endsWith("/Conflict");
@@ -157,7 +161,7 @@ function deletionProblem(world: World, object: ExternalDatabase): string | undef
   if (object.spec.paused) return undefined;
   const { status } = object;
   const synced = condition(object, "Synced");
-  // Protection and unsupported snapshots may block a deletion only while a database exists.
+  // Deletion protection or a lack of snapshot support may block the deletion, but only if a database exists.
   const mine = world.cloud.presentByUid().get(object.metadata.uid) ?? [];
   const exists = recorded !== undefined || mine.some((d) => d.account === ACCOUNT);
   const held = exists && object.spec.deletionProtection === true && synced.endsWith("/DeletionProtected");
@@ -188,7 +192,8 @@ function liveProblem(world: World, safety: SafetyOracle, object: ExternalDatabas
   if (status.account !== undefined && status.account !== ACCOUNT) {
     // If the operator cannot read the database, Ready must turn Unknown.
     const readable = world.cloud.get(status.providerId ?? "")?.account === ACCOUNT;
-    // A Secret-related reason also implies that the database is usable.
+    // Ready=True claims that the database is usable. So does a reason such as SecretConflict, which blames
+    // only the Secret.
     if (!readable && /^True|\/Secret/.test(condition(object, "Ready"))) {
       return "is reported as usable, but its database cannot be read";
     }
@@ -312,9 +317,9 @@ function isSecretTaken({ kube }: World, object: ExternalDatabase): boolean {
 function bindingProblem(world: World, safety: SafetyOracle, object: ExternalDatabase): string | undefined {
   const { uid } = object.metadata;
   if (requestsSecret(world, object)) {
-    // After a restore, both the Secret and the status may predate the current password.
+    // Skip the password check after a cluster restore, which can bring back a Secret with an old password.
     if (safety.ledger.isTainted(uid, "restored")) {
-      // The periodic relist must still detect a missing Secret.
+      // Even after a cluster restore, a resource must not stay Ready if its Secret is missing.
       const { namespace } = object.metadata;
       const gone = world.kube.secrets.find({ namespace, name: secretName(object) ?? "" }) === undefined;
       return gone && condition(object, "Ready").startsWith("True/")
@@ -326,9 +331,9 @@ function bindingProblem(world: World, safety: SafetyOracle, object: ExternalData
     return secretProblem(world, object);
   }
   if (object.status?.binding !== undefined) return "its status still names a Secret";
-  // The operator cannot see a Secret whose label was removed.
+  // Look for a leftover Secret. Ignore Secrets without the operator's label, because its watch omits them.
   const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isManaged(s));
-  // Secrets are not watched unless some resource requests one.
+  // Tolerate a leftover Secret if the operator is not watching Secrets, or if the status was reset.
   return left === undefined || world.working?.operator.secretInformer?.listed === false ||
       safety.ledger.isTainted(uid, "restored", "looksNew")
     ? undefined
@@ -339,7 +344,10 @@ function taggedWith({ cloud }: World, uid: string | undefined): CloudRecord[] {
   return cloud.databases(ACCOUNT).filter((d) => d.tags[TAG.uid] === uid);
 }
 
-/** Returns whether the resource correctly reports that it cannot prove which tagged database it owns. */
+/**
+ * Returns whether the resource is right to report Duplicate: databases are tagged with its UID, but the
+ * operator cannot determine which of them is the original.
+ */
 function isAmbiguous(world: World, object: ExternalDatabase): boolean {
   if (object.status?.providerId !== undefined || condition(object, "Synced") !== "False/Duplicate") {
     return false;
@@ -352,7 +360,7 @@ function isAmbiguous(world: World, object: ExternalDatabase): boolean {
   return !world.cloud.settings.clientTokens && (tagged.length > 1 || superseded);
 }
 
-/** Returns whether the resource reports that it may not use the database, and has a reason to. */
+/** Returns whether the resource reports a Conflict for this database, and that refusal is justified. */
 function isRefused(
   world: World,
   safety: SafetyOracle,
@@ -367,7 +375,7 @@ function isRefused(
       : status.providerId === id && !status.observeOnly || status.repointingTo === id)
   );
   if (owned || !safety.provenance.isEntitled(object, id)) return true;
-  // Without a grant, the operator needs proof that the database is an original.
+  // The refusal is also justified if no administrator granted access and the database could be a copy.
   return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
     (tags[TAG.uid] === undefined ||
       !world.cloud.settings.clientTokens &&
@@ -375,7 +383,10 @@ function isRefused(
           world.store.byUid(tags[TAG.uid] ?? "") !== undefined));
 }
 
-/** Checks an unfinished adoption or repointing, whose target must be missing, refused or unusable. */
+/**
+ * Checks a resource that requests database `id` but has not adopted it. That is acceptable only if the
+ * database is missing or unusable, or if the resource is not allowed to adopt it.
+ */
 function adoptionProblem(
   world: World,
   safety: SafetyOracle,
@@ -392,7 +403,7 @@ function adoptionProblem(
   return `does not adopt ${record.id} (${record.state}): ${condition(object, "Synced")}`;
 }
 
-/** Confirms every absence that the circuit breaker is holding, as an administrator would. */
+/** Acts as an administrator: annotates each resource in MassAbsence to confirm that its database is gone. */
 export function confirmAbsences(world: World, value: string): void {
   for (const object of world.store.all()) {
     if (!condition(object, "Synced").endsWith("/MassAbsence")) continue;
@@ -407,7 +418,7 @@ function expectReason(object: ExternalDatabase, ...reasons: readonly string[]): 
     : `reports ${synced}, not ${reasons.join(" or ")}`;
 }
 
-/** Distinguishes an account mismatch from an ownership conflict: its message names the other account. */
+/** Returns whether a condition names the other account. Only the message shows this cause of a Conflict. */
 function isAccountMismatch({ status }: ExternalDatabase): boolean {
   return status?.conditions?.some((c) => c.message.includes(`"${OTHER_ACCOUNT}"`)) ?? false;
 }

@@ -1,5 +1,6 @@
 /**
- * Checks each mutating cloud call as it is sent, against both the real state and the sender's view of it.
+ * Checks that each create, modify or delete is allowed at the moment the operator sends it. The checks use
+ * both the actual resource and the possibly stale copy that the operator has received.
  *
  * @module
  */
@@ -28,7 +29,8 @@ export class MutationOracle {
     const { clock, cloud } = this.world;
     const key = `${process.name} ${mutation.target}`;
     const other = this.#inFlight.get(key);
-    // Two adopting resources may write tags concurrently. The last write wins.
+    // Calls for one database may overlap only if both just write tags, as when two resources race to adopt
+    // it.
     if (other !== undefined && (mutation.changesValues || other.changesValues)) {
       this.fail(
         "concurrent-mutation",
@@ -43,7 +45,7 @@ export class MutationOracle {
     if (!this.ledger.wasTouched(mutation.target)) this.policies.mutation(process, mutation);
     if (mutation.verb === "delete") this.#onDelete(process, mutation.target);
     else if (mutation.changesValues) this.#checkWanted(mutation);
-    // Repeating a tag-only write is harmless.
+    // A modify must not be sent while an earlier one may still take effect, unless it only writes tags.
     if (mutation.verb === "modify" && mutation.changesValues) {
       const at = this.#unknownModify.get(key);
       if (at !== undefined && clock.monotonic() - at < cloud.settings.effectBoundMs) {
@@ -62,14 +64,15 @@ export class MutationOracle {
     };
   }
 
-  /** Fails if the version of the resource that the process has received forbids the mutation. */
+  /** Fails if the operator had already seen a change that forbids this call, such as a pause. */
   #checkProcessView(
     process: SimulatedProcess,
     { verb, target, changesValues: values, password = false }: Mutation,
   ): void {
     if (!values) return;
     const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
-    // A password is set without a fresh read, so only the actor's own version counts.
+    // Judge a password change by the actor's cached copy of the resource, which may be older than the newest
+    // copy that the process has received.
     const object = password ? process.view.heldByActor(uid ?? "") : process.view.known(uid ?? "");
     if (object === undefined || this.ledger.isTainted(uid ?? "", "restored")) return;
     const { metadata, spec } = object;
@@ -111,8 +114,8 @@ export class MutationOracle {
   }
 
   /**
-   * Returns whether a restore undid the deletion after the operator's last read of the resource. That race is
-   * unavoidable.
+   * Returns whether the operator read the resource as terminating just before a cluster restore undid the
+   * deletion. The operator cannot avoid deleting the database in that race.
    */
   #readBeforeRestore(process: SimulatedProcess, uid: string): boolean {
     const at = this.ledger.restoredAt(uid);
@@ -133,15 +136,15 @@ export class MutationOracle {
     const object = store.byUid(uid);
     if (this.ledger.wasChangedRecently(uid) || this.#readBeforeRestore(process, uid)) return;
     if (object === undefined) {
-      // If a restore or a racing DELETE removed the resource, a database that was never recorded may be
-      // deleted.
+      // The resource is gone. If it disappeared without being finalized, the operator may clean up a database
+      // whose ID never reached the status.
       const removedExternally = this.ledger.isTainted(uid, "restored") || this.ledger.vanished.has(uid);
       if (removedExternally && !this.ledger.recorded.get(uid)?.has(id)) return;
       return this.fail("S3", `delete of ${id}, whose resource no longer exists`);
     }
     const name = object.metadata.name;
     if (object.metadata.deletionTimestamp === undefined) {
-      // A database that failed before it had an endpoint may be deleted, even twice.
+      // While the resource is not being deleted, only a database that failed to provision may be deleted.
       const failed = record.state === "Failed" || record.state === "Deleting";
       if (!failed || record.endpoint !== undefined) {
         this.fail("S3", `delete of ${id} (${record.state}), but ${name} is not being deleted`);

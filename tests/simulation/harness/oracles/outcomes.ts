@@ -1,9 +1,8 @@
 /**
  * Checks that a run with faults ends in the same cloud and cluster state as the same run without faults.
  *
- * Only resources whose outcome is independent of timing are compared. This excludes manual changes in the
- * cloud, user actions that were rejected in only one run, shrinks, downgrades, pauses and policy changes
- * during deletion.
+ * Faults change the timing of a run, so resources whose final state depends on timing are not compared.
+ * Examples are resources that are paused, shrunk or downgraded.
  *
  * @module
  */
@@ -13,15 +12,17 @@ import { HEALTHY_CLUSTER } from "../../../support/kube/faults.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import type { World } from "../world/world.ts";
 
-/** The final state of the resources that had one name. */
+/** The final state of a run for one resource name, which may have been deleted and reused. */
 export interface Outcome {
-  /** The user's actions, marked if they were refused or too late. */
+  /**
+   * The user's actions, such as "edit". A suffix marks refused actions and policy edits made during deletion.
+   */
   readonly actions: readonly string[];
   /** The timing-independent fields of the resource as JSON, if it exists. */
   readonly resource: string | undefined;
   /** The resource exists and is not being deleted. */
   readonly live: boolean;
-  /** The databases of the live resource, or else those of every resource that had the name. */
+  /** The resource's databases. If it was deleted, the databases left by all resources with its name. */
   readonly databases: readonly string[];
   /** Number of databases created for each UID, oldest UID first. */
   readonly creates: readonly number[];
@@ -32,7 +33,7 @@ export interface Outcome {
 }
 
 const USER_ACTIONS: ReadonlySet<Action["do"]> = new Set(["create", "edit", "delete", "annotate", "label"]);
-/** Actions that make the whole run depend on timing. */
+/** Actions whose result depends on timing. A run that has one cannot be compared with a fault-free run. */
 const TIMING_DEPENDENT: ReadonlySet<Action["do"]> = new Set(
   [
     "restore",
@@ -73,9 +74,7 @@ export function withoutFaults(plan: Plan): Plan | undefined {
   };
 }
 
-/**
- * Returns whether an observe-only resource switches to Full. Timing decides who owns the database by then.
- */
+/** Returns whether a resource switches from observing a database to managing it, and so may adopt it. */
 function mayTakeOver({ actions }: Plan): boolean {
   const observers = new Set(actions.flatMap((a) => a.do === "observe" ? a.name : []));
   return actions.some((a) => a.do === "manage" && a.policy === "Full" && observers.has(a.name));
@@ -120,7 +119,7 @@ function isTimingIndependent(actions: readonly TimedAction[], { cloud }: Plan): 
     // These settings block a deletion only if the database already exists, which depends on timing.
     if (spec.deletionProtection !== undefined) return false;
     if (spec.deletionPolicy === "Snapshot" && cloud.snapshots === false) return false;
-    // A recreated resource must not shrink either, because its predecessor may still exist.
+    // The result of a shrink depends on timing, because the larger size may or may not have been applied yet.
     if (spec.sizeGb !== undefined && spec.sizeGb < sizeGb) return false;
     sizeGb = spec.sizeGb ?? sizeGb;
     if (spec.version === undefined) continue;
@@ -188,7 +187,7 @@ function outcomeOf(
       deleting: object.metadata.deletionTimestamp !== undefined,
       finalizers: object.metadata.finalizers,
       spec: object.spec,
-      // The status of a resource that is held by another finalizer depends on timing.
+      // Omit the status of a terminating resource, because its last value depends on timing.
       ...(object.metadata.deletionTimestamp === undefined
         ? {
           state: object.status?.state,
@@ -207,8 +206,8 @@ function outcomeOf(
           : d.tags[TAG.crName] === name && d.tags[TAG.uid] !== undefined
       )
       .map((d) =>
-        // Deletion takes priority over an edit, so the size and version of a retained database depend on
-        // timing.
+        // Omit the size and version of a retained database. Timing decides whether the last edit was applied
+        // before its resource was deleted.
         !live && d.tags[TAG.retained] !== undefined
           ? `${d.engine}, retained`
           : `${d.engine} ${d.version}, ${d.sizeGb} GiB, ${d.state}`
@@ -233,14 +232,14 @@ export function differences(name: string, faulty: Outcome, baseline: Outcome): s
     }
   };
   same("resource", faulty.resource, baseline.resource);
-  // A resource that was deleted early may have had a database in only one run.
+  // A quickly deleted resource may have gotten a database in only one of the two runs. Skip that case.
   if (faulty.live || faulty.creates.join() === baseline.creates.join()) {
     same("databases", faulty.databases, baseline.databases);
   }
   for (const n of faulty.creates) if (n > 1) problems.push(`${n} databases were created for ${name}`);
   const edits = faulty.actions.filter((d) => d === "edit").length;
-  // A lost response never causes a second change, but a crash can: the next process has no record of the call
-  // in flight.
+  // Allow one modify per spec edit, plus one per process exit: a restarted operator may repeat a modify that
+  // was in flight.
   if (faulty.modifies > edits + faulty.exits) {
     problems.push(
       `${faulty.modifies} changes for ${edits} edits of ${name} and ${faulty.exits} process exits`,

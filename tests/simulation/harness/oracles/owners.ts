@@ -1,5 +1,6 @@
 /**
- * Tracks changes to each database's UID tag, because a process may still act on the previous owner.
+ * Tracks which resource owns each database, according to its UID tag. The safety checks use this history to
+ * tolerate an operator that has not yet noticed a change of owner.
  *
  * @module
  */
@@ -18,14 +19,14 @@ export class Owners {
   readonly #tags = new Map<string, Readonly<Record<string, string>>>();
   /** Every pair of database ID and UID tag that has existed. */
   readonly #ever = new Set<string>();
-  /** When an API call last changed each database's owner, according to the cloud's ledger. */
+  /** When an API call last changed each database's owner tag, by database ID. */
   readonly #transferAt = new Map<string, number>();
-  /** When the oracle saw each database's owner change. */
+  /** When this class was last notified of a new owner, by database ID. */
   readonly #takenAt = new Map<string, number>();
   /** When each previous owner lost a database, by database ID and UID. */
   readonly #lostAt = new Map<string, number>();
 
-  /** `noticeMs` is how long a process may act on an earlier read. */
+  /** `noticeMs` is how long the operator may take to notice that a database has a new owner. */
   constructor(private readonly world: World, private readonly noticeMs: number) {}
 
   record(effect: Effect): TagChange {
@@ -61,7 +62,7 @@ export class Owners {
     return at !== undefined && this.world.clock.monotonic() - at < this.noticeMs;
   }
 
-  /** Returns when the call that set this owner was sent. */
+  /** Returns when the operator sent the modify call that tagged database `id` with `uid`. */
   #sentAt({ id, uid, at }: Effect): number {
     const calls = this.world.cloud.ledger.calls({ verb: "modify" });
     return calls.findLast((call) => call.id === id && call.tags?.[TAG.uid] === uid)?.at ?? at;

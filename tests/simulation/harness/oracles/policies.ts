@@ -47,7 +47,7 @@ export class PolicyOracle {
       mutation.password ? process.view.heldByActor(uid) : process.view.known(uid);
     const known = uid === undefined || this.restored(uid) ? undefined : viewOf(uid);
     if (known !== undefined) this.#checkPolicies(mutation, known, "although the process had seen that");
-    // A modify relies on the cached resource, which a stalled watch can leave out of date.
+    // Give a modify extra time to reflect a policy change, because a stalled watch can hide the change.
     const more = verb === "modify" ? STALLED_WATCH_MS : 0;
     const object = uid === undefined || this.#mayBeUnnoticed(uid, more)
       ? undefined
@@ -76,7 +76,8 @@ export class PolicyOracle {
   }
 
   /**
-   * Checks that the snapshot name is recorded first. A database that was never available needs no snapshot.
+   * Checks that a delete under the Snapshot policy requests the snapshot named in the status. A database that
+   * was never available needs no snapshot.
    */
   #onSnapshot({ verb, target, finalSnapshot }: Mutation, object: ExternalDatabase): void {
     if (verb !== "delete" || object.metadata.deletionTimestamp === undefined) return;
@@ -96,13 +97,13 @@ export class PolicyOracle {
     }
   }
 
-  /** Checks that an observed database is changed only if another resource manages it. */
+  /** Fails if the operator changes a database that only ObserveOnly resources refer to. */
   #onObserved(id: string, owner: string | undefined, verb: string, moreMs: number): void {
     const referencing = this.#referencing(id);
     const [observer] = referencing;
     if (observer === undefined) return;
     if (referencing.some((o) => !isObserveOnly(o) || this.#mayBeUnnoticed(o.metadata.uid, moreMs))) return;
-    if (owner !== undefined && owner !== observer.metadata.uid) return; // Checked against its owner instead.
+    if (owner !== undefined && owner !== observer.metadata.uid) return; // The owner's policies apply instead.
     this.fail(
       "observe-only",
       `${verb} of ${id}, which is referenced only by the observe-only resource ${observer.metadata.name}`,
@@ -114,7 +115,7 @@ export class PolicyOracle {
     return this.world.store.all().filter((o) => o.status?.providerId === id || o.spec.providerId === id);
   }
 
-  /** Checks a change in the cloud. */
+  /** Checks that a database deleted under the Snapshot policy has exactly one final snapshot. */
   effect({ kind, by, id, uid = "", detail }: Effect): void {
     if (kind !== "delete" || by !== "api") return;
     const { cloud, store } = this.world;

@@ -26,18 +26,20 @@ interface Resource {
   readonly name: string;
   /** UID of the namespace when the resource was created. */
   readonly tenant: string;
-  /** Every ID that its spec has named. */
+  /** Every value that the resource's `spec.providerId` has had. */
   readonly named: Set<string>;
-  /** Its spec has set `ifExists: Adopt`. */
+  /** Whether the resource's spec ever had `ifExists: Adopt`. */
   adoptsByName: boolean;
 }
 
 interface History {
   /** Resources that created the database or adopted it with authorization, oldest first. */
   readonly owners: Resource[];
-  /** For a copy, the owners of its source when it was copied. */
+  /** If this database is a copy, the resources that had owned the original by the time it was copied. */
   readonly sourceOwners: readonly Resource[];
-  /** The provider offers no proof of origin, and this copy was at some time the only database with its tags. */
+  /**
+   * Whether this copy was ever the only database with its tags, and so could be mistaken for the original.
+   */
   wasSoleCandidate?: boolean;
 }
 
@@ -45,7 +47,7 @@ interface History {
 export class Provenance {
   readonly #resources = new Map<string, Resource>();
   readonly #databases = new Map<string, History>();
-  /** The tenant that first received each password, by digest. */
+  /** The tenant that first received each password, keyed by a hash of the password. */
   readonly #passwords = new Map<string, string>();
 
   constructor(
@@ -65,12 +67,13 @@ export class Provenance {
     return resource !== undefined && this.#isEntitled(resource, id);
   }
 
-  /** Checks a change in the cloud. */
+  /** Checks that the operator changed only a database that it created or was allowed to adopt. */
   onEffect({ id, kind, by, uid = "", detail, caller }: Effect): void {
     const history = this.#history(id);
     const sender = this.#resources.get(uid);
     this.#markSoleCandidates();
-    // Scripts call the API as other people, and insert databases that an earlier operator process created.
+    // Tests insert databases with a client token to imitate a create by an earlier operator process. Treat
+    // the tagged resource as the owner of such a database.
     if (
       by === "console" && kind === "create" && sender !== undefined && this.world.cloud.get(id)?.clientToken
     ) {
@@ -87,7 +90,7 @@ export class Provenance {
     this.#checkPassword(id);
   }
 
-  /** Checks a change of a resource. */
+  /** Checks that a resource's status shows only a database ID and endpoint that its tenant may use. */
   onResource({ object: { metadata, spec, status }, before, by }: Change): void {
     const { uid, namespace, name } = metadata;
     const resource = this.#resources.get(uid) ??
@@ -106,7 +109,8 @@ export class Provenance {
     const id = status?.providerId;
     if (id !== undefined && id !== before?.status?.providerId && !status?.observeOnly) {
       const { owners, sourceOwners } = this.#history(id);
-      // With no ID recorded, spec.providerId chooses among the resource's own database and its copies.
+      // If its status has no database ID yet, a resource may select a copy of its own database in
+      // spec.providerId.
       const chosen = before?.status?.providerId === undefined && resource.named.has(id) &&
         owners.length === 0 && sourceOwners.at(-1) === resource;
       if (chosen) owners.push(resource);
@@ -122,7 +126,7 @@ export class Provenance {
     this.fail("credentials", `${namespace}/${name} shows the endpoint of ${shown} without authorization`);
   }
 
-  /** Checks a change of a Secret. */
+  /** Checks that the operator did not write another tenant's password or endpoint to a Secret. */
   onSecret({ object: { metadata, data = {} }, before, by, type }: SecretChange): void {
     if (by === "user" || type === "DELETED") return;
     const tenant = this.world.kube.namespaceUid(metadata.namespace);
@@ -158,7 +162,7 @@ export class Provenance {
     else this.fail("ownership", `${resource.namespace}/${resource.name} ${verb} ${id} without authorization`);
   }
 
-  /** `unrecorded` means that the resource had no ID in its status. */
+  /** Returns whether the resource may use database `id`. `unrecorded` means that its status had no ID. */
   #mayUse(resource: Resource, id: string, unrecorded = false): boolean {
     const { owners, sourceOwners, wasSoleCandidate } = this.#history(id);
     const requested = resource.named.has(id) || resource.adoptsByName &&
@@ -181,7 +185,10 @@ export class Provenance {
     return this.#history(id).owners.some((owner) => owner.tenant === tenant);
   }
 
-  /** The only exemption: without client tokens, a copy that is alone with its tags looks like the original. */
+  /**
+   * Marks the copied databases that the operator may mistake for the original. That is unavoidable if the
+   * provider has no client tokens and no other database has the same tags.
+   */
   #markSoleCandidates(): void {
     const { cloud } = this.world;
     if (cloud.settings.clientTokens) return;

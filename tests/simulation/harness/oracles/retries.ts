@@ -1,6 +1,6 @@
 /**
- * Identifies the statuses that report a failing operation. Each early retry updates such a status (L4), so the
- * idle check must allow those writes.
+ * Tracks which resources are retrying a failed operation. Retries can update the status, so the check that an
+ * idle operator writes nothing must ignore these resources.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { LogFields } from "../../../../src/telemetry/log.ts";
 
 export class RetryTracker {
-  /** UIDs with a failure that the status does not report yet. */
+  /** UIDs of resources with a failure that was logged but is not in their status yet. */
   readonly #unreported = new Set<unknown>();
   /** The Synced messages that were written in response to a failure. */
   readonly #messages = new Set<string | undefined>();
@@ -30,6 +30,6 @@ export class RetryTracker {
 
 function problemMessage(object: ExternalDatabase | undefined): string | undefined {
   const synced = object?.status?.conditions?.find((c) => c.type === "Synced" && c.status !== "True");
-  // Refusals are retried too, but their status must not change.
+  // Conflict and NotAllowed do not count as retries, because rechecking them must not rewrite the status.
   return synced?.reason === "Conflict" || synced?.reason === "NotAllowed" ? undefined : synced?.message;
 }

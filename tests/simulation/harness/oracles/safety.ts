@@ -31,9 +31,9 @@ export class SafetyOracle {
   /** The UID that each database was created for. */
   readonly #createdFor = new Map<string, string>();
   readonly #createdAt = new Map<string, number>();
-  /** When each resource first recorded an account, by UID. */
+  /** When each resource's `status.account` was set, by resource UID. */
   readonly #accountAt = new Map<string, number>();
-  /** The database ID that each resource last recorded, by UID. */
+  /** The `status.providerId` that the operator last wrote, by resource UID. */
   readonly #lastRecorded = new Map<string, string>();
 
   constructor(
@@ -110,7 +110,7 @@ export class SafetyOracle {
   #onTakeover(effect: Effect, before: Readonly<Record<string, string>>): void {
     const owner = before[TAG.uid];
     if (owner === undefined || before[TAG.retained] === owner) return;
-    if (this.provenance.isCopy(effect.id) || belongsToAnotherCluster(before)) return; // The ownership oracle checks grants.
+    if (this.provenance.isCopy(effect.id) || belongsToAnotherCluster(before)) return; // provenance.ts checks these adoptions.
     const { metadata, status } = this.world.store.byUid(owner) ?? {};
     if (metadata === undefined || (status?.providerId ?? effect.id) !== effect.id) return;
     if (metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes(FINALIZER)) return;
@@ -124,8 +124,8 @@ export class SafetyOracle {
   }
 
   /**
-   * Returns whether a recent account switch hid the existing databases from the lookup that preceded this
-   * create.
+   * Returns whether a duplicate create was unavoidable: the operator searched for an existing database while
+   * its credentials pointed to another account, and so found none.
    */
   #wereHiddenBySwitch(effect: Effect, live: readonly CloudRecord[]): boolean {
     const uid = effect.uid ?? "";
@@ -186,14 +186,16 @@ export class SafetyOracle {
       if (change.type === "DELETED" && had && object.metadata.deletionTimestamp === undefined) {
         this.ledger.vanished.set(uid, { object, writer: this.#writers.get(uid) ?? "" });
       }
-      // After a restart, nothing records which account holds the database.
+      // A user cleared `status.account` while the credentials pointed to another account. A restarted
+      // operator could not find the database, so relax the checks for this resource.
       if (
         before?.status?.account !== undefined && object.status?.account === undefined &&
         this.ledger.isAccountSwitched
       ) {
         this.ledger.taint(uid, "account");
       }
-      // After a restart, the resource is indistinguishable from a new one.
+      // A user removed the finalizer and status. A restarted operator would treat the resource as new, so
+      // relax the checks for it.
       if (before !== undefined && isNew(object) && this.#hadFinalizer.has(uid)) {
         this.ledger.taint(uid, "looksNew");
       }
@@ -209,7 +211,7 @@ export class SafetyOracle {
     }
     const { generation } = object.metadata;
     const { observedGeneration, conditions = [] } = object.status ?? {};
-    // A write in flight during a restore can refer to a generation that was rolled back.
+    // observedGeneration must not exceed the generation, unless a cluster restore rolled the generation back.
     const ahead = !this.ledger.isTainted(uid, "restored") &&
       ((observedGeneration ?? 0) > generation ||
         conditions.some((c) => (c.observedGeneration ?? 0) > generation));
@@ -218,7 +220,10 @@ export class SafetyOracle {
     if (had && !has && before !== undefined) this.#onFinalizerRemoved(before, by);
   }
 
-  /** Checks that a newly recorded database is owned (S3), and that the previous one is gone (S6). */
+  /**
+   * When `status.providerId` changes, checks that the new database is owned and that the old one is not
+   * leaked.
+   */
   #onRecord(before: ExternalDatabase, after: ExternalDatabase, by: string): void {
     const lost = before.status?.providerId;
     const id = after.status?.providerId;
@@ -229,8 +234,8 @@ export class SafetyOracle {
     const owner = recorded?.tags[TAG.uid];
     const known = this.ledger.recorded.get(uid) ?? new Set();
     this.ledger.recorded.set(uid, known);
-    // A resource may record its own database even if the tags were removed, or if another resource adopted it
-    // too recently to notice.
+    // A database still counts as the resource's own if someone removed its tags, or if another resource
+    // adopted it too recently for the operator to notice.
     const itsOwn = this.#lastRecorded.get(uid) === id || this.#createdFor.get(id ?? "") === uid;
     const own = owner === uid || (itsOwn && this.#owners.wasTakenRecently(id ?? "")) ||
       this.#owners.wasLostRecently(id ?? "", uid) ||
@@ -258,13 +263,14 @@ export class SafetyOracle {
     if (this.ledger.isInOtherAccount("S6", left, before.status)) return;
     const newOwner = left.tags[TAG.uid];
     if (newOwner !== undefined && newOwner !== uid) return; // Another resource has adopted it.
-    // Repointing retains the previous database first, unless it lost its tags or has failed and accepts none.
+    // A resource may switch to another database after tagging the old one as retained. The tag is not
+    // required if the old database has no owner tag, or has failed and rejects tag changes.
     const kept = left.tags[TAG.retained] === uid || newOwner === undefined || left.state === "Failed";
     if (kept && id !== undefined && id === before.status?.repointingTo) return;
     this.fail("S6", `${by} removed ${lost} from the status of ${name}, but the database is ${left.state}`);
   }
 
-  /** Checks that the finalizer is removed only if every database is gone or kept on purpose (S4). */
+  /** Checks that the finalizer is removed only if the resource's databases are gone or kept on purpose. */
   #onFinalizerRemoved(before: ExternalDatabase, by: string): void {
     const { cloud, store } = this.world;
     const { uid, name, annotations, deletionTimestamp } = before.metadata;

@@ -39,7 +39,7 @@ export function secretProblem(world: World, object: ExternalDatabase): string | 
   const held = passwordOf(secret);
   if (held === undefined) return `the password in the Secret ${name} is damaged`;
   const record = world.cloud.get(object.status?.providerId ?? "");
-  if (record === undefined) return undefined; // The liveness oracle reports missing databases.
+  if (record === undefined) return undefined; // liveness.ts reports missing databases.
   const facts: ConnectionDetails = connectionDetails("simulated", record.engine, {
     access: accessOf(record.engine, record.name),
     endpoint: record.endpoint ?? undefined,
@@ -125,12 +125,13 @@ export class SecretOracle {
     this.checkForPasswords(`the status of ${object.metadata.name}`, () => JSON.stringify(object));
     const ready = readyOf(object);
     if (ready === undefined || (before !== undefined && readyOf(before) !== undefined)) return;
-    // The condition describes an older spec, which may not have requested a Secret.
+    // Skip a Ready condition from an older generation, whose spec may not have requested a Secret.
     if (ready.observedGeneration !== object.metadata.generation) return;
     if (!requestsSecret(this.world, object) || this.changedRecently(object)) return;
     const tamperedAt = this.#tamperedAt.get(secretName(object) ?? "") ?? Number.NEGATIVE_INFINITY;
     if (this.world.clock.monotonic() - tamperedAt < this.noticeMs + STALLED_WATCH_MS) return;
-    // A state such as storage-full hides a pending password change from the operator.
+    // Skip a database in a special state such as storage-full. The provider reports only that state, so the
+    // operator cannot see that a password change is still pending.
     if (this.world.cloud.get(object.status?.providerId ?? "")?.word !== undefined) return;
     const problem = secretProblem(this.world, object);
     if (problem !== undefined) {

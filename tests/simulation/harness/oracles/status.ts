@@ -1,4 +1,8 @@
-/** Checks that every status write is accurate, explained and necessary (L4). @module */
+/**
+ * Checks that every status write is accurate, gives reasons for its conditions, and changes something.
+ *
+ * @module
+ */
 import { TAG } from "../../../../src/api/constants.ts";
 import { newerOf } from "../../../../src/api/resource_version.ts";
 import type {
@@ -14,7 +18,7 @@ import type { World } from "../world/world.ts";
 import { isBehind } from "./liveness.ts";
 
 export class StatusOracle {
-  /** The specs of each UID by generation. */
+  /** Every spec that a resource has had, by resource UID and then by generation. */
   readonly #specs = new Map<string, Map<number, readonly ExternalDatabaseSpec[]>>();
   /** The version of a resource that each process had when it sent its last patch. */
   readonly #sent = new Map<string, ExternalDatabase | undefined>();
@@ -49,7 +53,8 @@ export class StatusOracle {
     const known = this.#sent.get(`${by} ${object.metadata.name}`);
     this.#onClaim(object, before, by, known);
     for (const condition of object.status?.conditions ?? []) this.#onCondition(object, condition);
-    // A redundant write is allowed if it was based on a stale version, or may have been delayed.
+    // A write that changes nothing is a violation, unless the writer's copy was stale or the request was
+    // delayed.
     const late = (this.world.plan.kube.late ?? 0) > 0;
     const stale = late || known?.metadata.resourceVersion !== before?.metadata.resourceVersion;
     if (before === undefined || stale || this.restored(uid) || !isRewrite(before, object)) return;
@@ -79,7 +84,7 @@ export class StatusOracle {
     }
     const synced = status?.conditions?.find((c) => c.type === "Synced");
     if (synced?.status !== "True") return;
-    // A restore can bring back a condition that the writer had already replaced and so does not patch.
+    // Do not blame the writer for an old Synced condition that a cluster restore brought back unnoticed.
     const hasCondition = (object: ExternalDatabase | undefined) =>
       object?.status?.conditions?.some((c) => equal(c, synced)) ?? false;
     if (this.restored(uid) && hasCondition(before) && !hasCondition(known)) return;

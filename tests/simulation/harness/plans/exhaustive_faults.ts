@@ -1,6 +1,6 @@
 /**
- * The faults that exhaustive mode combines with a crash. Probabilities apply throughout the fault phase.
- * One-time faults follow the script's last action.
+ * The faults that `simulate --exhaustive` combines with an operator crash. A fault either affects random
+ * calls, or happens once after the last scripted user action.
  *
  * @module
  */
@@ -9,9 +9,9 @@ import { type Action, OUTAGES, type Plan, type TimedAction } from "./plan.ts";
 
 type Change = (plan: Plan) => Plan;
 
-/** The operator is still handling the last action at this point. */
+/** A delay short enough that a fault hits while the operator is still handling the last user action. */
 const SOON_MS = 50;
-/** The operator has finished handling the last action at this point. */
+/** A delay long enough that a fault hits after the operator has handled the last user action. */
 const LATER_MS = 3_500;
 const OUTAGE_MS = 2_000;
 

@@ -64,7 +64,7 @@ function drawCloud(rng: Rng): Partial<CloudSettings> {
     clientTokens: rng.chance(0.5),
     describesItself: rng.chance(0.95),
     tokenMemoryMs: rng.chance(0.5) ? 0 : bound,
-    // Stay within the 15 s read lag that the operator assumes for a provider that reports none.
+    // If a provider does not report its read lag, the operator assumes 15 s. Do not exceed that.
     readLagMs: rng.pick([0, 1_000, 5_000, 15_000]),
     effectBoundMs: bound,
     latencyMs: rng.pick([5, 50, 500, 2_000]),
@@ -191,7 +191,7 @@ function drawActions(rng: Rng, names: readonly string[], chaosMs: number, replic
   for (let n = swarm(0.15, 2); n > 0; n--) {
     const then = at();
     actions.push({ at: then, do: "switchAccount", ms: duration() });
-    // Delete a resource before the operator notices the switch.
+    // Delete a resource before the operator notices that its credentials point to another account.
     if (rng.chance(0.6)) {
       actions.push({ at: then + rng.int(0, 20_000), do: "delete", name: rng.pick(names) });
     }

@@ -1,4 +1,4 @@
-/** Pins override the cloud settings that a seed generates, to test one kind of provider. @module */
+/** A pin fixes a setting of the simulated cloud that would otherwise be chosen at random. @module */
 import { UNKNOWN_ACCOUNT } from "../../../../src/providers/info.ts";
 import {
   checkSetting,
@@ -10,8 +10,8 @@ import type { Plan } from "./plan.ts";
 export type Pins = Partial<CloudSettings>;
 
 /**
- * Applies the pins and keeps the cloud within the provider contract (docs/cloud-api.md): it reports any delay
- * that exceeds the defaults, and remembers client tokens for as long as a call can take effect.
+ * Overrides the plan's cloud settings with `pins`. Related settings are adjusted so that the cloud still
+ * follows docs/cloud-api.md. For example, a cloud with unusually long delays must report them.
  */
 export function pinned(plan: Plan, pins: Pins): Plan {
   if (Object.keys(pins).length === 0) return plan;
@@ -41,7 +41,7 @@ export function parsePin(text: string): Pins {
   return { [key]: value };
 }
 
-/** Formats pins as command-line flags. */
+/** Formats overridden cloud settings as flags of `deno task simulate`. */
 export function pinFlags(pins: Pins): string {
   return Object.entries(pins).map(([key, value]) => {
     if (key === "clientTokens") return ` --tokens ${value ? "yes" : "no"}`;

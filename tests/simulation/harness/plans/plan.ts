@@ -35,7 +35,7 @@ export const SECRET_CHANGES = [
 
 /** An action or fault. `name` is `namespace/name`, or a name in `default`. Names must be unique across namespaces. */
 export type Action =
-  // Users.
+  // Actions of users.
   | {
     readonly do: "create";
     readonly name: string;
@@ -50,13 +50,14 @@ export type Action =
   | { readonly do: "stripFinalizers"; readonly name: string }
   | { readonly do: "stripStatus"; readonly name: string }
   /**
-   * Sets the recorded ID to a former or nonexistent database, or clears it and increments the incarnation.
+   * Tampers with `status.providerId`. "former" sets an earlier database's ID, "nowhere" sets a nonexistent
+   * ID, and "next" clears the ID as if the database were being replaced.
    */
   | { readonly do: "editStatus"; readonly name: string; readonly to: "former" | "nowhere" | "next" }
   /** A DELETE that races with the write of the finalizer and removes the resource anyway, within `ms`. */
   | { readonly do: "crossDelete"; readonly name: string; readonly ms: number }
   | { readonly do: "adopt"; readonly name: string; readonly nth: number; readonly spec: ExternalDatabaseSpec }
-  /** Like `adopt`, with forged annotations and labels that claim the consent and identity of the owner. */
+  /** A hostile adoption: the new resource forges annotations and labels to pose as the database's owner. */
   | {
     readonly do: "takeOver";
     readonly name: string;
@@ -74,8 +75,10 @@ export type Action =
   | { readonly do: "secret"; readonly name: string; readonly change: (typeof SECRET_CHANGES)[number] }
   /** Sets `spec.providerId` to the `nth` database. */
   | { readonly do: "repoint"; readonly name: string; readonly nth: number }
-  // The cluster.
-  /** Grants the `nth` database to a namespace. Needs `adoption: "class"`. */
+  // Changes and faults in the cluster.
+  /**
+   * Allows a namespace to adopt the `nth` database. Has no effect unless the plan sets `adoption: "class"`.
+   */
   | { readonly do: "grant"; readonly namespace: string; readonly nth: number }
   /** Deletes a namespace that has no resources left, and gives its name to a new tenant. */
   | { readonly do: "recreateNamespace"; readonly namespace: string }
@@ -97,12 +100,12 @@ export type Action =
   | { readonly do: "restore"; readonly ms: number; readonly bump: number }
   | { readonly do: "deleteCrd" }
   | { readonly do: "installCrd" }
-  // The operator's processes.
+  // Faults in the operator's processes.
   | { readonly do: "crash"; readonly nth: number }
   | { readonly do: "freeze"; readonly nth: number; readonly ms: number }
   | { readonly do: "stop"; readonly nth: number }
   | { readonly do: "skew"; readonly nth: number; readonly ms: number }
-  // The cloud.
+  // Changes and faults in the cloud.
   | {
     readonly do: "cloudOutage";
     readonly kind:
@@ -140,10 +143,12 @@ export const CRASH_MOMENTS = ["before", "sent", "answered"] as const;
 
 /** The call at which a process crashes. */
 export interface CrashPoint {
-  /** Zero-based index of the call. Lease calls are counted separately. */
+  /**
+   * Zero-based index of the call to crash at. Counts only Lease calls if `of` is set, and other calls if not.
+   */
   readonly call: number;
   readonly of?: "lease";
-  /** Before the call is sent, right after it is sent, or when its response arrives. */
+  /** When to crash: before the call is sent, right after it is sent, or when its response arrives. */
   readonly when: (typeof CRASH_MOMENTS)[number];
 }
 
@@ -152,7 +157,10 @@ export interface Plan {
   readonly replicas: 1 | 2;
   /** Enables leader election. Defaults to true with two replicas. */
   readonly lease?: boolean;
-  /** How adoption is granted: never, by `--allow-adoption`, or by `grant` actions on a default class. @default "none" */
+  /**
+   * Which databases may be adopted: none, all (`--allow-adoption`), or those that the default class lists.
+   * @default "none"
+   */
   readonly adoption?: "none" | "flag" | "class";
   readonly missingGraceMs?: number;
   readonly pollMs: number;
@@ -162,11 +170,11 @@ export interface Plan {
   readonly pageSize: number;
   readonly cloud: Partial<CloudSettings>;
   readonly kube: KubeFaults;
-  /** Length of the fault phase. */
+  /** How long faults are injected, in milliseconds from the start of the run. */
   readonly chaosMs: number;
   /** Maximum delay before a crashed process restarts. */
   readonly restartMs: number;
-  /** The crash point of each process, in start order. Later processes do not crash. */
+  /** Where each operator process crashes, in start order. A process without an entry has no planned crash. */
   readonly crashes: readonly (CrashPoint | null)[];
   /** The wall clock error of each process in milliseconds, in start order. Defaults to 0. */
   readonly skews?: readonly number[];

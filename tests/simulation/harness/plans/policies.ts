@@ -30,7 +30,8 @@ export function drawPolicies(plan: Plan, names: readonly string[]): Plan {
     cloud: {
       ...plan.cloud,
       protectable: rng.chance(0.5),
-      // If a provider neither supported snapshots nor reported that, the operator would retry forever.
+      // Only a cloud that reports its capabilities may lack snapshots. Otherwise the operator would retry the
+      // final snapshot forever.
       snapshots: rng.chance(0.85) || plan.cloud.describesItself === false,
       snapshotFailures: rng.chance(0.4) ? rng.between(0.05, 0.6) : 0,
     },

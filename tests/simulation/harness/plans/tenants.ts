@@ -1,6 +1,6 @@
 /**
- * Draws adoption grants, copies, repointing and hostile tenants. They use their own random stream, so they do not
- * change the rest of a seed's plan.
+ * Adds random multi-tenant actions to a simulation plan: permissions to adopt, database copies, edits of
+ * `spec.providerId`, and attempts to take another tenant's database.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import { Rng } from "../random.ts";
 import { type Action, keyOf, type Plan, type TimedAction } from "./plan.ts";
 
-/** Adds an adoption mode to every plan, and tenants to some. */
+/** Chooses how the plan authorizes adoption. In 40% of plans, also adds the actions of a hostile tenant. */
 export function drawTenants(plan: Plan, names: readonly string[]): Plan {
   const rng = new Rng(plan.seed, "tenants");
   const adoption = rng.pick(["none", "flag", "class"] as const);
@@ -45,7 +45,9 @@ export function drawTenants(plan: Plan, names: readonly string[]): Plan {
   return { ...plan, adoption, missingGraceMs, actions: actions.sort((a, b) => a.at - b.at) };
 }
 
-/** A resource is repointed, often to a new copy that is granted, and often interrupted. */
+/**
+ * Generates actions that point a resource at another database. An edit, deletion or crash may interrupt them.
+ */
 function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[] {
   const at = rng.int(0, chaosMs - 10_000);
   const nth = rng.chance(0.5) ? -1 : rng.int(0, 19);
@@ -68,7 +70,8 @@ function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[
 function drawNamespaceReuse(rng: Rng, { chaosMs, actions }: Plan): TimedAction[] {
   const name = "reused/shop";
   const at = rng.int(chaosMs / 2, chaosMs - 2);
-  // A simulated restore does not roll back namespaces.
+  // Recreate the namespace only in runs without a cluster restore, which the simulation cannot apply to
+  // namespaces.
   const reused = rng.chance(0.6) && !actions.some((a) => a.do === "restore");
   return [
     { at: 0, do: "create", name, spec: { ...drawSpec(rng), deletionPolicy: "Retain" } },

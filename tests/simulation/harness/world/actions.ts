@@ -16,7 +16,7 @@ import { secretName } from "../../../../src/statechart/model/spec.ts";
 
 const FOREIGN_FINALIZER = "example.com/keep";
 
-/** Edits the database ID or the incarnation in a status, as a user might. */
+/** Replaces or clears the database ID in a resource's status, as a user might. */
 function editStatus(
   { store, cloud }: World,
   { metadata, status = {} }: ExternalDatabase,
@@ -169,7 +169,7 @@ function act(world: World, action: Action): void {
       cloud.faults.add(outage(action));
       return;
     case "switchAccount":
-      if (!cloud.settings.describesItself) return; // The operator could not detect the switch.
+      if (!cloud.settings.describesItself) return; // This cloud hides its account ID, so a switch is undetectable.
       cloud.configure({ account: OTHER_ACCOUNT });
       world.observer.accountSwitched();
       clock.setTimeout(() => {

@@ -28,8 +28,8 @@ function turn(): Promise<void> {
 }
 
 /**
- * Calls `step` until it returns `false`. Rejects if `step` throws or a nondeterministic global is used.
- * `fast: false` selects the fallback.
+ * Calls `step` until it returns `false`. Rejects if `step` throws or uses a nondeterministic global such as
+ * `Math.random`. With `fast: false`, yields to the event loop between steps instead of using Deno internals.
  */
 export async function drive(step: () => boolean, options: { readonly fast?: boolean } = {}): Promise<void> {
   const runMicrotasks = options.fast === false ? undefined : core()?.runMicrotasks;

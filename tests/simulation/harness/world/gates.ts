@@ -100,7 +100,9 @@ export function gatedWatch<T extends Watched>(
   return { [Symbol.asyncIterator]: () => ({ next }) };
 }
 
-/** Wraps a provider. Each mutation is reported to the gate in the tick that sends it. */
+/**
+ * Wraps a provider so that its calls pass through `gate`, which is notified just as each mutation is sent.
+ */
 export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProvider {
   const mutate = <T>(
     mutation: Mutation,

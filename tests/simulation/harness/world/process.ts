@@ -44,7 +44,7 @@ export interface ProcessOptions {
   readonly kube: SimulatedKube;
   readonly cloud: SimulatedCloud;
   readonly lease: SimulatedLease | undefined;
-  /** Classes that all use `cloud`. */
+  /** The ExternalDatabaseClasses of the run, if any. Every class connects to the same simulated cloud. */
   readonly classes: ClassesPort | undefined;
   readonly rng: Rng;
   readonly crashPoint: CrashPoint | undefined;

@@ -1,5 +1,6 @@
 /**
- * Tracks which version of each resource a process has received, so that oracles can check its decisions.
+ * Tracks which version of each resource an operator process has received, so that its decisions are judged by
+ * the information that it had.
  *
  * @module
  */
@@ -15,7 +16,7 @@ import type { ManualClock } from "../../../support/manual_clock.ts";
 import { type Gate, gatedWatch, summarizePatch } from "./gates.ts";
 import type { Subject } from "./subject.ts";
 
-/** The result of a read, and the monotonic time at which it was sent. */
+/** A resource that the operator read, and the monotonic time at which it sent the request. */
 export interface Read {
   readonly object: ExternalDatabase;
   readonly sentAt: number;
@@ -26,10 +27,13 @@ export class ProcessView {
   readonly #lastReads = new Map<string, Read>();
   /** Number of status writes in flight, by resource key. */
   readonly #writing = new Map<string, number>();
-  /** UIDs for which a write of the database ID got no response. */
+  /**
+   * UIDs of resources whose `status.providerId` patch got no definite response, and so may have been applied.
+   */
   readonly #unanswered = new Set<string>();
   /**
-   * UIDs for which a write of the database ID was rejected, by resource key. The next read clears the entry.
+   * Resources whose `status.providerId` patch the API server rejected. Maps `namespace/name` to the UID. An
+   * entry is removed when the operator reads the resource again.
    */
   readonly #refused = new Map<string, string>();
 
@@ -54,7 +58,7 @@ export class ProcessView {
     return this.#lastReads.get(uid);
   }
 
-  /** Returns whether a write of the resource's database ID has an unknown outcome. */
+  /** Returns whether a failed patch left the operator unsure if the resource's `status.providerId` is set. */
   mayHaveRecordedId(uid: string): boolean {
     return this.#unanswered.has(uid) || [...this.#refused.values()].includes(uid);
   }
@@ -96,7 +100,7 @@ export class ProcessView {
     return [...this.supervisor().runners].find((k) => k.object.metadata.uid === uid)?.object;
   }
 
-  /** Records a response, unless the resource has no runner to receive it. */
+  /** Stores the returned resource as seen by the operator, if the operator is reconciling that resource. */
   async #record(response: Promise<ExternalDatabase>): Promise<ExternalDatabase> {
     const object = await response;
     const { uid } = object.metadata;
@@ -116,7 +120,7 @@ export class ProcessView {
     }
   }
 
-  /** Records a failed write of a database ID, then rethrows the error. */
+  /** Remembers a failed status patch if it tried to set `status.providerId`. Always rethrows the error. */
   #onWriteFailed(of: ObjectKey, operations: readonly JsonPatchOperation[], error: unknown): never {
     const uid = operations.find((o) => o.op === "test" && o.path === "/metadata/uid");
     const records = operations.some((o) => o.op === "add" && o.path === "/status/providerId");
@@ -130,8 +134,8 @@ export class ProcessView {
   }
 
   /**
-   * Returns whether a read comes from another component, such as an adopting actor or the orphan detector.
-   * The resource's own actor does not read while it is idle, hibernating or waiting for another response.
+   * Returns whether a GET of this resource comes from something other than its own actor, such as the orphan
+   * detector. That must be so if the actor is idle or is already waiting for another response.
    */
   #isReadByOther(key: ObjectKey): boolean {
     if ((this.#writing.get(keyText(key)) ?? 0) > 0) return true;

@@ -14,7 +14,7 @@ export interface Subject {
     /** One entry per resource, with the newest version that the watch delivered. */
     readonly runners: Iterable<{
       readonly object: ExternalDatabase;
-      /** Undefined while the actor hibernates. */
+      /** The state of the resource's actor. Undefined while the actor is stopped for being idle. */
       readonly snapshot?: { hasTag(tag: "waiting" | "mutating"): boolean } | undefined;
     }>;
     readonly size: number;
@@ -34,7 +34,10 @@ export interface Subject {
 
 export type SubjectFactory = (deps: OperatorDeps) => Subject;
 
-/** The type requires the optional members, so that renaming one cannot silently disable an oracle. */
+/**
+ * Creates the real operator. Invariant checks skip optional members that are missing, so `Required` makes
+ * renaming such a member a compile error.
+ */
 export const operatorSubject: (deps: OperatorDeps) => Required<Subject> & {
   readonly supervisor: Required<Subject["supervisor"]>;
 } = createOperator;

@@ -14,7 +14,7 @@ import type { SubjectFactory } from "./subject.ts";
 
 /** The cloud account that the credentials normally point to. */
 export const ACCOUNT = "simulated";
-/** The account that they point to during an account switch. */
+/** The cloud account that the credentials point to during a `switchAccount` fault. */
 export const OTHER_ACCOUNT = "another";
 
 export interface WorldObserver extends ProcessObserver {
@@ -101,7 +101,10 @@ export class World {
     return alive[nth % Math.max(1, alive.length)];
   }
 
-  /** Copies a database with its tags and password, and returns the ID of the copy. It is not listed before its source. */
+  /**
+   * Copies a database with its tags and password, and returns the new ID. The copy never appears in list
+   * responses earlier than the original does.
+   */
   copy(source: string): string {
     const listedFrom = Math.max(this.clock.monotonic(), this.cloud.get(source)?.listedFrom ?? 0);
     const { id } = this.cloud.copy(source, { listedFrom });
@@ -109,7 +112,9 @@ export class World {
     return id;
   }
 
-  /** Adds an adoption grant to the default class, if there is one. */
+  /**
+   * Allows `namespace` to adopt database `id`, by editing the default class. Does nothing without classes.
+   */
   grant(namespace: string, id: string): void {
     if (this.#classes === undefined) return;
     this.#grants.push({ namespace, providerIds: [id] });

@@ -158,7 +158,7 @@ Deno.test("concurrent requests share a review, and the number waiting is limited
   const held = Promise.withResolvers<void>();
   cluster.hold = held.promise;
   const same = Array.from({ length: 40 }, () => status("/metrics", "Bearer good"));
-  while (gate.waiting < same.length) await delay(0); // Hashing is asynchronous.
+  while (gate.waiting < same.length) await delay(0); // Each request first hashes its token.
   const others = Array.from({ length: 60 }, (_, i) => status("/metrics", `Bearer guess-${i}`));
   const first = await Promise.race(others);
   assertEquals(first, 429);
@@ -175,7 +175,7 @@ Deno.test("a flood of unauthorized tokens is rate limited and does not evict a t
   const mayGet = cluster.mayGet.bind(cluster);
   cluster.mayGet = async (identity, path) => await mayGet(identity, path) && identity.username !== "nobody";
   assertEquals(await status("/metrics", "Bearer good"), 200);
-  const seconds = 70; // Enough to expire a review and to overflow the cache.
+  const seconds = 70; // Long enough for cached token reviews to expire and for the cache to fill.
   for (let second = 0; second < seconds; second++) {
     for (let i = 0; i < 20; i++) {
       await status("/metrics", `Bearer guess-${second}-${i}`);

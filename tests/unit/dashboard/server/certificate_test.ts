@@ -69,7 +69,7 @@ async function withListener(
 Deno.test("an invalid key pair error identifies the file", () =>
   inFolder(async ({ write, ...files }) => {
     const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-    for (let i = 0; i < 50; i++) { // The two reads can finish in either order.
+    for (let i = 0; i < 50; i++) { // Repeat, because the certificate and key reads race.
       await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
     }
     await write(one);
@@ -161,7 +161,7 @@ Deno.test({
         handleError: () => new Response("failed", { status: 500 }),
       });
     await assertRejects(() => listening("0.0.0.0"), Deno.errors.NotCapable);
-    // Permission is checked for the resolved address, not the name.
+    // Deno checks --allow-net against the resolved IP address, not the host name.
     await assertRejects(() => listening("localhost"), Deno.errors.NotCapable, `--allow-net=`);
     await assertRejects(() => listening("192.0.2.1"), Deno.errors.AddrNotAvailable);
     const listener = await listening("127.0.0.2");

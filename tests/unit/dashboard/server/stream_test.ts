@@ -31,7 +31,7 @@ class Fleet {
   readonly rows = new Map<string, FleetRow>();
   /** Number of rows that the stream requested from the view. */
   rowsBuilt = 0;
-  /** The UID for which the view throws. */
+  /** Building the row of the resource with this UID throws an error. */
   poisoned: string | undefined;
   readonly errors: unknown[] = [];
   listeners = new Set<Parameters<FleetView["listen"]>[0]>();
@@ -153,7 +153,7 @@ Deno.test("resumes from a cursor, or sends reset if the missed events are not bu
   const fleet = new Fleet();
   const snapshot = JSON.parse(fleet.stream.snapshot().join(""));
   assertEquals([snapshot.rows.length, snapshot.summary.total], [3, 3]);
-  fleet.change(0, { sizeGb: 99 }); // A change between the snapshot and the connection.
+  fleet.change(0, { sizeGb: 99 }); // Happens after the client's snapshot, before it connects.
   const first = fleet.connect(snapshot.cursor);
   await fleet.clock.advance(STREAM_INTERVAL_MS);
   assertEquals([first.of("reset").length, first.of("rows").map(changedSizes)], [0, [["db-0 99"]]]);
@@ -254,7 +254,7 @@ Deno.test("sends a subscribed resource's detail on change, and null on deletion"
 Deno.test("disconnects a stalled client without affecting others", async () => {
   const fleet = new Fleet();
   const reader = fleet.connect();
-  const silent = fleet.stream.connect(undefined); // Never read.
+  const silent = fleet.stream.connect(undefined); // This client never reads its stream.
   assert(silent !== undefined);
   const message = "x".repeat(10_000);
   const most = MAX_QUEUED_BYTES / 10_000 + 2;

@@ -35,7 +35,7 @@ class FakeBrowser {
   readonly timers: { work: () => void; ms: number }[] = [];
   snapshots: FleetRow[][] = [];
   fails = false;
-  /** Delays snapshot responses until it resolves. */
+  /** If set, snapshot responses wait for this promise. */
   hold: Promise<void> | undefined;
   rows: FleetRow[] = [];
   rowUpdates = 0;
@@ -140,7 +140,7 @@ Deno.test("reports a lost connection and resumes without a new snapshot", async 
   const browser = await connected([sampleRow()]);
   browser.now += 5_000;
   browser.source.emit("error");
-  // Each failed reconnect raises another error, which must not restart the grace period.
+  // Each failed reconnect raises another error. That must not postpone reporting the lost connection.
   browser.now += 2_000;
   browser.source.emit("error");
   assertEquals([browser.connections.length, browser.timers.length], [1, 1]);
@@ -201,7 +201,7 @@ Deno.test("loads a new snapshot after a reset", async () => {
   assertEquals(browser.rows.map((row) => row.uid), ["2"]);
   assertEquals(browser.sources.length, 2);
   assert(browser.sources[0]?.closed);
-  // An immediate second reset causes a backoff.
+  // If the server resets the stream again right away, the client waits before it reconnects.
   browser.source.emit("reset");
   await flush();
   assertEquals([browser.sources.length, browser.timers.map((timer) => timer.ms)], [2, [1_000]]);

@@ -182,7 +182,7 @@ export function sampleSummary(
   };
 }
 
-/** One orphan. */
+/** A sample database whose resource no longer exists. */
 export const sampleOrphans: readonly OrphanRow[] = [{
   providerId: "db-9f31aa",
   namespace: "shop",
