@@ -9,7 +9,7 @@ import type { Clock } from "../util/clock.ts";
 import { isObserveOnly } from "../statechart/model/spec.ts";
 
 /**
- * The breaker opens when the databases missing within one period exceed both this count and this fraction.
+ * The breaker opens when more than 3 databases, and more than 5% of all, go missing within one poll interval.
  */
 const THRESHOLD_COUNT = 3;
 const THRESHOLD_FRACTION = 0.05;
@@ -63,7 +63,7 @@ export class CircuitBreaker {
     this.#evaluate();
   }
 
-  /** Records that a list omitted the databases of these resources. */
+  /** Records that the databases of these resources were missing from the provider's list. */
   recordUnlisted(uids: readonly string[]): void {
     if (uids.length === 0) return;
     const since = this.options.clock.monotonic();
@@ -72,9 +72,11 @@ export class CircuitBreaker {
   }
 
   /**
-   * Records that the resource's database exists. If only a list had omitted it, the list was stale, and the
-   * breaker closes once the count is within the threshold. Otherwise the breaker stays open until all the
-   * databases return.
+   * Records that the resource's database exists.
+   *
+   * An open breaker normally closes only when all missing databases are back. But if no read by ID confirmed
+   * that this database was missing, the provider's list was probably stale. The breaker then closes as soon
+   * as the number of missing databases is within the threshold.
    */
   recordPresent(uid: string): void {
     const missed = this.#absent.get(uid);
@@ -109,7 +111,7 @@ export class CircuitBreaker {
     for (const { since } of this.#absent.values()) if (since >= from) recent++;
     if (!this.isOpen && recent <= this.#threshold()) return;
     const before = this.#blocked.size;
-    // Databases that went missing before this window are unrelated and must not keep the breaker open.
+    // Block only the recent losses. Older ones are unrelated and must not keep the breaker open.
     for (const [uid, { since }] of this.#absent) if (since >= from) this.#blocked.add(uid);
     if (before === 0) onChange(true, this.#blocked.size);
   }

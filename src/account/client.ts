@@ -67,21 +67,26 @@ export interface ProviderClientOptions {
   readonly effectBoundMs?: (() => number) | undefined;
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  /** Throws if the account does not allow a mutation that is based on a read sent at `readAt`. */
+  /**
+   * Throws if changes are blocked, or if the account may have changed since the database was read at
+   * `readAt`.
+   */
   readonly assertMutable?: ((readAt?: number) => void) | undefined;
   /** Called when the provider rejects the credentials. */
   readonly onUnauthorized?: (() => void) | undefined;
-  /** Updated with every response about a single database. */
+  /**
+   * The index of the account's databases. The client updates it after each get, create, modify and delete.
+   */
   readonly inventory?: Inventory | undefined;
   /** Called after each call, whether it succeeded or failed. */
   readonly onCall?: ((call: ProviderCall) => void) | undefined;
-  /** Called when the provider is still throttling after a pause. */
+  /** Called when the provider throttles a call again, although the rate limiter has already paused once. */
   readonly onThrottled?: (error: ProviderError) => void;
 }
 
 /**
- * Maximum number of non-empty pages in a lookup by UID. Empty pages do not count, because a provider that
- * filters each page returns many of them for a large account.
+ * Maximum number of non-empty pages when searching for one resource's databases by tag. Empty pages do not
+ * count: some providers filter after paginating, so a large account yields many empty pages.
  */
 const MAX_LOOKUP_PAGES = 50;
 
@@ -109,10 +114,16 @@ export class ProviderClient {
   readonly #o: ProviderClientOptions;
   #provider: DatabaseProvider;
   readonly #lock: MutationLock;
-  /** Identifiers by database ID, as each operation last read them. They are preconditions of its mutations. */
+  /**
+   * The database names that each operation has read, by database ID. The operation's updates and deletes pass
+   * the name along, so that the provider can refuse them if the database was renamed in between.
+   */
   readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   #mutations = 0;
-  /** How long each operation waited for its slot, until its first call reports that in its span. */
+  /**
+   * How long each operation waited for a concurrency slot. The trace span of its first call reports this
+   * time.
+   */
   readonly #slotWaitMs = new WeakMap<AbortSignal, number>();
 
   constructor(options: ProviderClientOptions) {
@@ -146,7 +157,7 @@ export class ProviderClient {
     return this.#mutations;
   }
 
-  /** Runs `work` in one concurrency slot, which all calls with the same signal share. */
+  /** Runs `work` in one of the rate limiter's concurrency slots. Calls made with `signal` reuse that slot. */
   withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { clock, limiter, tracing = noTracing } = this.#o;
     const queuedAt = clock.monotonic();
@@ -163,7 +174,7 @@ export class ProviderClient {
     return (await this.#traced({ verb: "info", priority: "urgent", signal, call })).value;
   }
 
-  /** Reads a database by ID. `onSend` receives the send time, which an error would not include. */
+  /** Reads a database by ID. `onSend` gives the caller the time of the request even if the read fails. */
   get(
     id: string,
     priority: Priority,
@@ -340,7 +351,8 @@ export class ProviderClient {
     const { databaseClass } = this;
     const queuedAt = clock.monotonic() - (this.#slotWaitMs.get(signal) ?? 0);
     this.#slotWaitMs.delete(signal);
-    // Bind the trace context, because the limiter starts this call from the context of an unrelated one.
+    // Keep the caller's trace context. Otherwise, a queued call would join the trace of the call that ran
+    // before it.
     return limiter.run(
       priority,
       signal,
@@ -392,7 +404,8 @@ export class ProviderClient {
           );
         }
       }),
-      // Operations wait for the account check while they hold a slot, so it must not need one.
+      // `info` takes no concurrency slot. Operations hold slots while they wait for its result, which could
+      // deadlock.
       { needsSlot: verb !== "info" },
     ).catch(retryIfFull);
   }
@@ -404,7 +417,7 @@ function retryIfFull(error: unknown): never {
     : error;
 }
 
-/** Classifies a modification for the mutation lock. */
+/** Returns `values` if the request changes the version, size or password, and `metadata` otherwise. */
 function kindOf({ version, sizeGb, password }: ModifyRequest): MutationKind {
   return version === undefined && sizeGb === undefined && password === undefined ? "metadata" : "values";
 }

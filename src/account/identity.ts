@@ -18,9 +18,9 @@ import type { ProviderClient } from "./client.ts";
 /** Interval between successful checks, in milliseconds. */
 const REFRESH_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
-/** Minimum interval between requested checks, in milliseconds. */
+/** Minimum interval between account checks when callers request an early one, in milliseconds. */
 const MIN_INTERVAL_MS = 1_000;
-/** Number of confirmation times to keep. */
+/** Number of successful account checks whose timestamps are kept. */
 const MAX_CONFIRMATIONS = 64;
 
 /** Tracks which account the provider's credentials belong to. Times are monotonic milliseconds. */
@@ -35,13 +35,14 @@ export class AccountIdentity {
   #pending: Promise<boolean> | undefined;
   /** Number of consecutive failed checks. */
   #failures = 0;
-  /** End of the current backoff. */
+  /** Earliest time at which a failed account check can be retried. */
   #retryAt = Number.NEGATIVE_INFINITY;
   /** Send time of the last check that returned a non-empty response. */
   #describedAt = Number.NEGATIVE_INFINITY;
   #replacedAt = Number.NEGATIVE_INFINITY;
   /**
-   * Signal of the current run. Shared requests use it, so that one caller cannot cancel them for the others.
+   * The signal passed to `run`. A check that several callers share uses it, so that no single caller can
+   * cancel it.
    */
   #running: AbortSignal | undefined;
   readonly #trigger: PollTrigger;
@@ -52,14 +53,17 @@ export class AccountIdentity {
       readonly clock: Clock;
       readonly random: Random;
       readonly log: Logger;
-      /** Called when the account ID, the capabilities or the initial error changes. */
+      /**
+       * Called when the account ID or capabilities change. Until a check first succeeds, also called for each
+       * new error.
+       */
       readonly onChange: () => void;
     },
   ) {
     this.#trigger = new PollTrigger(options.clock, MIN_INTERVAL_MS);
   }
 
-  /** The latest response, if any. */
+  /** The account ID and capabilities that the provider last returned, if any. */
   get info(): ProviderInfo | undefined {
     return this.#info;
   }
@@ -84,14 +88,16 @@ export class AccountIdentity {
     return this.#previous;
   }
 
-  /** Requests an early check. A database counts as missing only after the account ID is confirmed again. */
+  /**
+   * Requests an early account check, for example to rule out a wrong account when a database is not found.
+   */
   requestRefresh(): void {
     this.#trigger.request();
   }
 
   /**
-   * Waits for a response to a check sent at or after `since`. Also resolves if a check fails or the signal
-   * aborts. Concurrent callers share one request and respect the backoff.
+   * Waits until an account check that started at or after `since` succeeds. Also resolves if a check fails or
+   * the signal aborts. Concurrent callers share one request.
    */
   async confirmSince(since: number, signal: AbortSignal): Promise<void> {
     while (this.#infoAt < since && !signal.aborted) {
@@ -137,7 +143,9 @@ export class AccountIdentity {
     }
   }
 
-  /** Joins the pending check, or starts one after the backoff. */
+  /**
+   * Returns the result of the account check in progress. If there is none, starts one after any retry delay.
+   */
   #sharedRefresh(signal: AbortSignal): Promise<boolean> {
     this.#pending ??= this.#refreshAfterBackoff(signal).finally(() => this.#pending = undefined);
     return this.#pending;
@@ -150,7 +158,7 @@ export class AccountIdentity {
     return !signal.aborted && await this.refresh(signal);
   }
 
-  /** Checks once and returns whether the check succeeded. */
+  /** Asks the provider for its account ID and capabilities once. Returns whether the request succeeded. */
   async refresh(signal: AbortSignal): Promise<boolean> {
     const { client, clock, log, random, onChange } = this.options;
     const sentAt = clock.monotonic();
@@ -202,9 +210,10 @@ export class AccountIdentity {
   }
 
   /**
-   * Fills in omitted fields from the previous response. An empty response after a non-empty one probably
-   * comes from a proxy. It is rejected, because creates in flight rely on the earlier guarantees to avoid
-   * duplicates.
+   * Fills in the fields that a response omits from the previous response.
+   *
+   * Throws if the response is suddenly empty, because it then probably comes from a proxy. Accepting it would
+   * discard the provider's timing guarantees, which the operator needs to avoid creating a database twice.
    */
   #mergeWithPrevious(response: ProviderInfo, sentAt: number): ProviderInfo {
     const before = this.#describedAt > this.#replacedAt ? this.#info : undefined;

@@ -1,6 +1,6 @@
 /**
- * Indexes an account's live databases by the namespace and name in their tags, so that `spec.ifExists` costs no
- * provider call.
+ * Indexes an account's databases by the namespace and name of the resource that they are tagged with. For
+ * `spec.ifExists`, this finds the database of an earlier resource with the same name without a provider call.
  *
  * @module
  */
@@ -8,15 +8,17 @@ import { TAG } from "../api/constants.ts";
 import { keyText, type ObjectMeta } from "../api/schema.ts";
 import type { Database } from "../providers/provider.ts";
 
-/** The last complete list of an account, overlaid with the responses that the list may not reflect yet. */
+/** An account's databases from the last complete list, updated with the results of more recent calls. */
 export class Inventory {
-  /** Owner UID by database ID, for each `namespace/name`. */
+  /** Maps a resource's `namespace/name` to the databases tagged with it: database ID to owner UID. */
   readonly #byName = new Map<string, Map<string, string>>();
   readonly #nameById = new Map<string, string>();
   /** Monotonic time of the last response about each database, in milliseconds. */
   readonly #updatedAt = new Map<string, number>();
 
-  /** Replaces the contents with a list that reflects every change made before `asOf` (monotonic milliseconds). */
+  /**
+   * Replaces the index with a new list. Entries updated since `asOf` are kept, because the list may be older.
+   */
   replace(databases: Iterable<Database>, asOf: number): void {
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
     for (const id of this.#nameById.keys()) if (!this.#updatedAt.has(id)) this.#set(id, undefined);

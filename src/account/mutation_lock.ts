@@ -8,13 +8,14 @@ import type { Clock } from "../util/clock.ts";
 import { ProviderError } from "../providers/provider.ts";
 
 /**
- * The kind of a mutation. `metadata` covers tags and deletion protection. `values` covers version, size and
- * password, which a delayed earlier call could overwrite.
+ * What a mutation changes: `metadata` is tags or deletion protection, and `values` is version, size or
+ * password.
  */
 export type MutationKind = "metadata" | "values" | "delete";
 
 /**
- * How long to remember a tag write, in milliseconds. This exceeds the time that any call spends in the queue.
+ * How long to remember that a database's tags were changed. This must exceed the time that a call can be
+ * queued.
  */
 const TAGGED_MS = 3_600_000;
 
@@ -22,11 +23,11 @@ const TAGGED_MS = 3_600_000;
 export interface PermitOptions {
   /** Whether the mutation writes tags, which determine the database's owner. */
   readonly tags?: boolean | undefined;
-  /** The operation's signal, which links the mutation to the operation's earlier read. */
+  /** Identifies the calling operation, so that the lock can look up when that operation read the database. */
   readonly reader?: AbortSignal | undefined;
 }
 
-/** One mutation's claim on the lock. */
+/** A handle with which one mutation acquires and releases the lock on a database. */
 export interface Permit {
   /** Send time of the read that the mutation is based on, in monotonic milliseconds. */
   readonly readAt: number;
@@ -46,11 +47,11 @@ export interface Permit {
 export class MutationLock {
   /** IDs of the databases that have a mutation in flight. */
   readonly #inFlight = new Set<string>();
-  /** Until when an update with an unknown outcome can take effect. */
+  /** For each database, the time until which an update that got no clear response may still be applied. */
   readonly #pendingUpdates = new Map<string, number>();
-  /** Until when a delete with an unknown outcome can take effect. */
+  /** For each database, the time until which a delete that got no clear response may still be applied. */
   readonly #pendingDeletes = new Map<string, number>();
-  /** Until when a tag write with an unknown outcome can take effect. */
+  /** For each database, the time until which a tag change that got no clear response may still be applied. */
   readonly #pendingTags = new Map<string, number>();
   /** Time of the last tag write that succeeded or may have succeeded. */
   readonly #taggedAt = new Map<string, number>();
@@ -79,9 +80,11 @@ export class MutationLock {
         if (kind === "values" && this.#isWithin(this.#pendingUpdates, id)) {
           throw conflict("may still take effect");
         }
-        // Do not retain or adopt a database that an earlier call may still delete.
+        // Adopting or retaining a database writes its tags. Refuse that while an earlier delete may still be
+        // applied.
         if (tags && this.#isWithin(this.#pendingDeletes, id)) throw conflict("may still take effect");
-        // Another resource may have adopted the database, even if reads do not show its tags yet.
+        // An unconfirmed tag change may have given the database a new owner, so refuse updates and deletes
+        // for now.
         if (kind !== "metadata" && this.#isWithin(this.#pendingTags, id)) {
           throw conflict("may still take effect");
         }

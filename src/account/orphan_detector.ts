@@ -14,7 +14,9 @@ import { isRetained } from "../statechart/model/database.ts";
 /** Maximum number of API server reads per poll. This limits the load when many resources are lost at once. */
 const MAX_CHECKS = 20;
 
-/** Reports a database that has no resource in two consecutive polls, once the API server confirms it. */
+/**
+ * Reports a database as orphaned if its resource is missing in two consecutive polls and in a direct read.
+ */
 export class OrphanDetector {
   /** IDs of the databases that had no resource in the previous poll. */
   #suspects = new Set<string>();
@@ -49,7 +51,7 @@ export class OrphanDetector {
       0,
       MAX_CHECKS,
     );
-    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // an unreadable database stays a suspect
+    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // a database that cannot be parsed may still be an orphan
     this.#suspects = new Set([...ownerless.map((d) => d.id), ...unread]);
     for (const [id] of this.#orphans) if (!this.#suspects.has(id)) this.#orphans.delete(id);
     for (const database of repeated) await this.#check(database, signal);

@@ -25,8 +25,8 @@ export class PollTrigger {
   }
 
   /**
-   * Waits `ms` milliseconds. A request ends the wait once the minimum interval has passed. Resolves at once
-   * if the signal aborts.
+   * Waits `ms` milliseconds, or until the signal aborts. A call to `request` ends the wait early, but never
+   * before the minimum interval has passed.
    */
   async wait(ms: number, signal: AbortSignal): Promise<void> {
     try {

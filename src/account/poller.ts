@@ -31,7 +31,8 @@ export interface ListResult {
   /** Error messages, by ID, for databases that exist but could not be parsed. */
   readonly unreadable: ReadonlyMap<string, string>;
   /**
-   * Error message for an entry without a readable ID. It could be any database, so none counts as missing.
+   * The parse error of a list entry whose ID is unreadable. That entry could be any database, so this list
+   * cannot show that a database is missing.
    */
   readonly unidentified?: string | undefined;
 }
@@ -43,11 +44,11 @@ export function parseErrorFor({ unreadable, unidentified }: ListResult, id: stri
 
 /** Receives the results of a {@linkcode Poller}. */
 export interface PollerSink {
-  /** Receives the databases of all clusters in the account. A {@linkcode ListResult} holds only those of this cluster. */
+  /** Receives every listed database, including those that belong to other Kubernetes clusters. */
   onInventory?(databases: readonly Database[], sentAt: number): void;
   /** Called with each complete list. */
   onList(list: ListResult): Promise<void> | void;
-  /** Called from the second consecutive failure onward. */
+  /** Called for each failed poll once two or more have failed in a row. */
   onUnreadable(error: ProviderError): void;
 }
 
@@ -59,7 +60,7 @@ export interface PollerOptions {
   readonly log: Logger;
   readonly periodMs: number;
   readonly clusterId: () => string;
-  /** Returns whether the next poll should follow after the minimum interval. */
+  /** Returns whether to poll again as soon as allowed, instead of waiting for the full poll interval. */
   readonly pollSoon: () => boolean;
   readonly sink: PollerSink;
 }
@@ -121,7 +122,7 @@ export class Poller {
       if (signal.aborted) return;
       failures = ok ? 0 : failures + 1;
       if (ok && this.#o.pollSoon()) this.#trigger.request();
-      // Ignore requests during backoff, or many waiting resources would cause a tight retry loop.
+      // After a failure, ignore requests for an early poll. They would defeat the backoff.
       if (ok) await this.#trigger.wait(jitter(random, periodMs, 0.05), signal);
       else await sleep(this.#o.clock, backoffMs(RETRY, failures - 1, random), signal).catch(() => {});
     }

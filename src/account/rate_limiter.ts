@@ -1,9 +1,9 @@
 /**
  * Limits the concurrency and rate of calls to one provider account.
  *
- * Calls start in priority order, but each priority gets at least one start in ten. When the provider
- * throttles a call, the whole account pauses and its concurrency drops. Concurrency then grows with each
- * success, which avoids a burst after the pause.
+ * Calls start in priority order. To prevent starvation, each waiting priority gets at least one of every ten
+ * calls. When the provider throttles a call, all calls pause and the concurrency limit drops. The limit then
+ * grows with each success, which avoids a burst after the pause.
  *
  * @module
  */
@@ -19,8 +19,8 @@ export const PRIORITIES = ["urgent", "create", "followUp", "poll"] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
 /**
- * How often a non-empty queue can be skipped before it goes first. The value guarantees one start in ten even
- * if all queues reach it together.
+ * How many times a waiting queue can be passed over before it is served first. With this value, each priority
+ * gets at least one of every ten calls.
  */
 const MAX_SKIPS = 10 - PRIORITIES.length;
 
@@ -68,11 +68,14 @@ export class RateLimiter {
   };
   /** Current concurrency limit, which is below the configured one after throttling. */
   #window: number;
-  /** Pauses since the last call that succeeded. */
+  /** How many times throttling has paused the limiter since the last successful call. */
   #pauses = 0;
-  /** Calls that need no slot of their own. They go first, so that started work finishes. */
+  /** Calls that need no new concurrency slot, usually because their operation holds one. They start first. */
   readonly #slotted = new Queue();
-  /** The operations that hold a slot, identified by their signals. Taking the slot pays for the first call. */
+  /**
+   * The operations that hold a concurrency slot, keyed by their signals. Taking a slot uses one rate limit
+   * token, so the operation's first call is `prepaid` and needs no further token.
+   */
   readonly #holders = new WeakMap<AbortSignal, { prepaid: boolean }>();
   #slots = 0;
   #running = 0;
@@ -164,7 +167,8 @@ export class RateLimiter {
    */
   pause(ms?: number): void {
     const now = this.#clock.monotonic();
-    // Calls in flight are throttled together, so reduce the concurrency only once per pause.
+    // One episode of throttling fails many concurrent calls. Reduce the concurrency only for the first of
+    // them.
     if (now >= this.#pausedUntil) {
       this.#window = Math.max(1, Math.floor(this.#window / THROTTLE_DIVISOR));
       this.#pauses++;
@@ -201,7 +205,10 @@ export class RateLimiter {
     return this.#enqueue(needsSlot && !holder ? priority : undefined, signal, call);
   }
 
-  /** Waits for a slot and holds it during `work`. Calls with the same signal use it, and still obey the rate limit. */
+  /**
+   * Holds one concurrency slot while `work` runs. Calls made with `signal` share it, but are still rate
+   * limited.
+   */
   withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.#enqueue(priority, signal, async () => {
       this.#holders.set(signal, { prepaid: true });
@@ -213,7 +220,7 @@ export class RateLimiter {
     });
   }
 
-  /** Queues `work`, which takes a slot if it has a priority. */
+  /** Queues `work`. Without a priority, it goes ahead of the other queues and takes no concurrency slot. */
   #enqueue<T>(priority: Priority | undefined, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const queue = priority ? this.#queues[priority] : this.#slotted;
     return new Promise<T>((resolve, reject) => {
@@ -342,10 +349,7 @@ class Queue {
     this.#jobs.push(job);
   }
 
-  /**
-   * Counts a canceled job and compacts the array if there are many, so that memory stays bounded during a
-   * pause.
-   */
+  /** Counts a canceled job. Once many have piled up, removes them from the array to free their memory. */
   noteCanceled(): void {
     this.#canceled++;
     if (this.#canceled < 1_024 || this.#canceled * 2 < this.size) return;

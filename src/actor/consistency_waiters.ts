@@ -1,5 +1,6 @@
 /**
- * Tracks the resources that are waiting for a consistency window.
+ * Counts the resources that are waiting to see whether an earlier request created their database. When there
+ * are many, the poller lists the account once for all of them.
  *
  * @module
  */
@@ -7,7 +8,7 @@ import type { ProviderAccount } from "../account/account.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { ActorRunner } from "./runner.ts";
 
-/** Counts waiting resources per account. */
+/** Counts, per account, the resources that are waiting for an earlier request to show up at the provider. */
 export class ConsistencyWaiters {
   readonly #waiting = new Map<ProviderAccount, number>();
   /**
@@ -15,12 +16,15 @@ export class ConsistencyWaiters {
    */
   readonly #countedAt = new WeakMap<ActorRunner, ProviderAccount>();
 
-  /** Returns the number of waiting resources in an account. */
+  /**
+   * Returns how many of the account's resources are waiting for an earlier request to show up at the
+   * provider.
+   */
   of(account: ProviderAccount): number {
     return this.#waiting.get(account) ?? 0;
   }
 
-  /** Records that a runner started (1) or stopped (-1) waiting. */
+  /** Adds a resource to its account's count (`delta` is 1) or removes it (`delta` is -1). */
   follow(runner: ActorRunner, delta: 1 | -1, accountOf: (object: ExternalDatabase) => ProviderAccount): void {
     const account = this.#countedAt.get(runner) ?? accountOf(runner.object);
     if (delta === 1) this.#countedAt.set(runner, account);

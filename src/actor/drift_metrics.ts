@@ -8,7 +8,7 @@ import type { Transition } from "./runner.ts";
 
 /** Derives drift metrics from the state transitions of all actors. */
 export class DriftMetrics {
-  /** The counted reason for each drifted resource, by UID. */
+  /** The reason reported when each resource drifted, by UID. The repair is counted under the same reason. */
   readonly #open = new Map<string, string>();
 
   constructor(private readonly metrics: Pick<Metrics, "drift">) {}

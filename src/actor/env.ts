@@ -27,12 +27,12 @@ import type { ActorStores } from "./stores.ts";
 export interface AccountEnv {
   readonly client: ProviderClient;
   readonly view: (uid: string) => View;
-  /**
-   * Requests a poll. The circuit breaker needs a complete list before a missing database is treated as
-   * deleted.
-   */
+  /** Requests an early list of all databases, which shows whether one database is missing or many are. */
   readonly requestPoll: () => void;
-  /** Requests an account check. "Not found" is trusted only from the account that holds the database. */
+  /**
+   * Requests a check of which account the credentials belong to. "Not found" from the wrong account proves
+   * nothing.
+   */
   readonly requestAccountCheck: () => void;
   /** Resolves when an account check sent at or after `since` succeeds or fails. */
   readonly awaitAccountCheck: (since: number, signal: AbortSignal) => Promise<void>;
@@ -40,7 +40,7 @@ export interface AccountEnv {
   readonly noteAbsent: (uid: string) => void;
   /** Reports that a read by ID found the resource's database, which overrides a poll that missed it. */
   readonly notePresent: (uid: string) => void;
-  /** Records that a database is confirmed to be gone, before the next list shows that. */
+  /** Removes a deleted database from the account's index without waiting for the next poll. */
   readonly noteDeleted: (id: string) => void;
   /** Returns the resources that manage the database `id` in this account, according to the watch cache. */
   readonly recordedBy: (id: string) => readonly ExternalDatabase[];
@@ -66,7 +66,7 @@ export interface OperationEnv extends AccountEnv {
   readonly requestRelist: () => void;
   /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
-  /** Returns the class to pin when adding the finalizer, or "" for the account configured by flags. */
+  /** Returns the name of the resource's class, or "" for the account configured by flags. */
   readonly classOf: (object: ExternalDatabase) => string;
 }
 
@@ -86,7 +86,7 @@ export interface OperationRun {
   readonly stores: ActorStores;
   /** The context in which the statechart started the operation. */
   readonly ctx: Context;
-  /** The conditions of the state that started it. */
+  /** The state that started the operation, with its `Ready` and `Synced` conditions. */
   readonly report: StateReport;
   readonly signal: AbortSignal;
 }
@@ -106,7 +106,7 @@ export function precondition(holds: unknown): asserts holds {
   if (!holds) throw new SupersededError("The resource or its database changed before the request was sent");
 }
 
-/** Classifies any error. One of an unexpected type is a `bug`. */
+/** Converts any error to an `OperationError`. An unexpected type of error gets the class `bug`. */
 export function toOperationError(cause: unknown): OperationError {
   if (cause instanceof OperationError) return cause;
   if (cause instanceof ProviderError) {

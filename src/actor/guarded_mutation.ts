@@ -1,7 +1,8 @@
 /**
- * The only way in which an actor changes a database.
+ * Sends every change to a database, after checking again that the change is still wanted.
  *
- * A guard in the statechart is not enough, because a call can wait minutes in the rate limiter and a watch can lag.
+ * The statechart's own check can be outdated by then, because a call can wait minutes in the rate limiter and
+ * a watch can lag.
  *
  * @module
  */
@@ -25,22 +26,27 @@ import type { LogEntry } from "../statechart/stores/operation_log.ts";
 import { type OperationRun, precondition } from "./env.ts";
 import { readRecorded, readResource, storeRead } from "./requests.ts";
 
-/** Maximum age of the live read of the resource when a mutation is sent, in milliseconds. */
+/**
+ * Before a database is changed, its resource must have been read from the API server within this many
+ * milliseconds.
+ */
 export const MAX_READ_AGE_MS = 10_000;
 
 /** Options for {@linkcode guardedMutation}. */
 export interface MutationOptions {
   readonly priority: Priority;
-  /** The operation's own precondition. It is checked after the live read and again as each request is sent. */
+  /**
+   * Returns whether the change is still wanted. Checked after rereading the resource, and again before each
+   * request.
+   */
   readonly isWanted: (ctx: Context) => boolean;
-  /** When the API server last returned the resource, if the operation can rely on that instead of a new read. */
+  /** When the API server last returned the resource. If that was recent, the resource is not read again. */
   readonly readAt?: number;
 }
 
 /**
- * Takes a concurrency slot, reads the resource, checks the preconditions and runs `work`. All provider calls of `work`
- * use that slot, so their results do not expire in a queue.
- *
+ * Waits for a slot in the rate limiter, rereads the resource, checks the preconditions and runs `work`. The
+ * slot is held throughout, so that `work` does not queue again between reading a database and changing it.
  * @throws {SupersededError} If a precondition fails.
  */
 export function guardedMutation(
@@ -137,7 +143,10 @@ export class Mutation {
     stores.backoff.acceptedDeletes++;
   }
 
-  /** Appends to the operation log. Operations call this for a step that needed no request. */
+  /**
+   * Adds a mutation's outcome to the operation log. Call it directly for a step that completed without a
+   * request.
+   */
   log(kind: LogEntry["kind"], id: string | undefined, outcome: LogEntry["outcome"], code?: string): void {
     const { env, stores, ctx } = this.run;
     stores.log.append({
@@ -175,7 +184,7 @@ export class Mutation {
   ): Promise<T> {
     const { run } = this;
     let sentAt: number | undefined;
-    // The client calls this in the tick in which it sends, together with the leadership check.
+    // The client calls this synchronously just before it sends, so nothing can change after the check.
     const beforeSend = () => {
       precondition(isAllowed(this.#check()));
       sentAt = run.env.clock.monotonic();
@@ -186,7 +195,7 @@ export class Mutation {
       return response;
     } catch (error) {
       if (!(error instanceof ProviderError)) {
-        // An aborted request may already have left the process.
+        // The provider may have received the request before it was aborted, so the outcome is unknown.
         if (sentAt !== undefined && !(error instanceof NotSentError)) this.log(kind, id, "unknown");
         throw error;
       }

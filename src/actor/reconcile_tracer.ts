@@ -38,7 +38,9 @@ export class ReconcileTracer {
     return pass === undefined ? work() : pass.within(work);
   }
 
-  /** Ends the span when the actor waits or stops. A crashed actor has no report. */
+  /**
+   * Ends the reconcile span when the actor waits or stops. Without `report`, the span is marked as crashed.
+   */
   end(uid: string, report?: Conditions & { readonly state: string }): void {
     const pass = this.#open.get(uid);
     this.#open.delete(uid);

@@ -17,7 +17,10 @@ import { hasFinalizer, incarnationOf, isTerminating } from "../statechart/model/
 import { isObserveOnly, specOf } from "../statechart/model/spec.ts";
 import { presentDatabase } from "../statechart/queries/observation.ts";
 
-/** Returns a terminating copy of the removed resource, for which Deleting cleans up, if that is safe. */
+/**
+ * Returns a stand-in for a vanished resource, marked for deletion so that the statechart deletes its new
+ * database. Returns `undefined` if the database must be kept.
+ */
 export function placeholderFor(ctx: Context): ExternalDatabase | undefined {
   const { object, resource, cache: { observation, lookup }, log } = ctx;
   const { metadata, status } = object;

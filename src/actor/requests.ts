@@ -18,7 +18,7 @@ import { OperationError } from "../statechart/stores/backoff.ts";
 import type { Source } from "../statechart/stores/resource_store.ts";
 import { keyOf, type OperationRun, precondition } from "./env.ts";
 
-/** Maximum age of an account check that is reused before a read, in milliseconds. */
+/** How long the last check of the provider account stays recent enough to skip another, in milliseconds. */
 const ACCOUNT_CHECK_MAX_AGE_MS = 1_000;
 
 /** Reads the resource from the API server. Returns `undefined` if it was deleted or replaced. */
@@ -42,7 +42,8 @@ export async function patchResource(
     return await request(run, "write", () => env.cluster[verb](keyOf(ctx.object), operations, { signal }));
   } catch (error) {
     if (!isConflict(error)) throw error;
-    // If the read fails too, report the original error, which mayHaveSucceeded recognizes.
+    // Refresh the resource after a conflict. If that fails, throw the patch's error, since the patch may have
+    // been applied.
     if (await readResource(run).catch(() => Promise.reject(error)) === undefined) return undefined;
     throw new OperationError("conflict", error.message, { cause: error });
   }
@@ -69,14 +70,16 @@ async function request(
     throw error;
   });
   signal.throwIfAborted();
-  // A response from before a restore would look newer than the restored resource.
+  // Discard the response if the cluster was restored meanwhile. Its higher resourceVersion would hide the
+  // restored copy.
   precondition(resource.restores === restores);
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
     return undefined;
   }
   if (removed) resource.reappear();
-  // Removing the last finalizer returns changed content under the same resourceVersion, which is not a restore.
+  // Different content with the same resourceVersion normally means that etcd was restored. The exception is
+  // the response to removing the last finalizer.
   const finalized = isTerminating(object) && !object.metadata.finalizers?.length;
   if (!finalized && provesRestore(object, before)) {
     env.requestRelist();
@@ -97,7 +100,7 @@ export async function readById(
   priority = priorityOf(run),
 ): Promise<Observation> {
   const { env, signal } = run;
-  // The request can wait in the rate limiter, and account checks are compared with the actual send time.
+  // Track when the request leaves the rate limiter. That time later determines which account it reached.
   let sentAt = env.clock.monotonic();
   try {
     const { value: database } = await env.client.get(id, priority, signal, (at) => sentAt = at);
@@ -119,7 +122,9 @@ export async function readRecorded(run: OperationRun): Promise<ExternalState | u
   return observation.kind === "present" ? observation.database : undefined;
 }
 
-/** Caches a read of the recorded database, and starts the account-wide checks that an absence requires. */
+/**
+ * Caches a read of the database. If it was not found, also checks the account and whether others are missing.
+ */
 export function storeRead({ env, stores, ctx }: OperationRun, observation: Observation): void {
   const { uid } = ctx.object.metadata;
   stores.putObservation(observation);
@@ -144,9 +149,12 @@ export async function lookUp(run: OperationRun): Promise<Lookup> {
   return { found, sentAt };
 }
 
-/** Waits for a recent account check. "Not found" is trusted only between two checks. */
+/**
+ * Waits until the provider has recently confirmed its account ID, so that a following "not found" can be
+ * trusted.
+ */
 export async function checkAccount({ env, stores, ctx, signal }: OperationRun): Promise<void> {
-  // While checks fail, waiting for their backoff would only delay the status. The read is repeated later.
+  // Do not wait if account checks are failing, because that would only delay reporting the error.
   if (expectedAccount(ctx) !== undefined && stores.context().view.providerError === undefined) {
     await env.awaitAccountCheck(env.clock.monotonic() - ACCOUNT_CHECK_MAX_AGE_MS, signal);
   }

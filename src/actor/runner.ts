@@ -48,7 +48,7 @@ export interface Transition {
 
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
-  /** Returns the state that the resource shares with others. */
+  /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
   /** Returns the dependencies of the resource's operations. */
   readonly operationEnv: (object: ExternalDatabase) => OperationEnv;
@@ -62,7 +62,9 @@ export interface RunnerEnv {
   readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
-  /** Called when an actor starts (1) or stops (-1) waiting for a consistency window. */
+  /**
+   * Called when an actor starts (1) or stops (-1) waiting for an earlier request to show up at the provider.
+   */
   readonly onSettling: (runner: ActorRunner, delta: 1 | -1) => void;
   /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
@@ -78,13 +80,16 @@ const HEALTHY_MS = 300_000;
 
 /** Manages the actor of one resource. */
 export class ActorRunner implements Host {
-  /** After changing a store, call {@linkcode resync}. */
+  /**
+   * The data about the resource and its database. After changing it, call {@linkcode resync} so that the
+   * actor reacts.
+   */
   readonly stores: ActorStores;
   /** The top-level state and its conditions, as of the actor's last step. */
   report: StateReport | undefined;
   /** The operation in progress. */
   operation: Operation | undefined;
-  /** When the actor next resyncs without an event, in monotonic milliseconds. */
+  /** When the actor's timer next wakes it, in monotonic milliseconds. */
   wakeAt = Infinity;
   /** Whether the actor was stopped because it is idle. The next relevant change starts a new one. */
   hibernating = false;
@@ -135,7 +140,8 @@ export class ActorRunner implements Host {
   async run(operation: Operation, signal: AbortSignal): Promise<void> {
     this.operation = operation;
     const ctx = this.context();
-    // XState starts an invocation before it publishes the state, whose conditions the operation may write.
+    // Yield once, so that `this.report` describes the new state. XState calls this method before it notifies
+    // subscribers.
     await undefined;
     if (signal.aborted) return;
     const run = {
@@ -154,7 +160,10 @@ export class ActorRunner implements Host {
     else if (error) throw error;
   }
 
-  /** Starts a new actor from the stores. This is the one recovery path for every discontinuity. */
+  /**
+   * Starts a new actor, replacing any running one. This is also how the runner recovers from a crash or
+   * cluster restore.
+   */
   start(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
@@ -180,7 +189,10 @@ export class ActorRunner implements Host {
     actor.start();
   }
 
-  /** Makes the actor react to its stores. While an operation or a crash delays that, a later resync covers it. */
+  /**
+   * Makes the actor reevaluate its state. During a write or after a crash, does nothing: the actor
+   * reevaluates afterward.
+   */
   resync(type: "resync" | "read.due" | "resource.specChanged" = "resync"): void {
     if (this.finished || this.busy || (this.#actor === undefined && !this.hibernating)) return;
     if (this.hibernating || this.stores.resource.discontinuity) this.start();
@@ -205,7 +217,8 @@ export class ActorRunner implements Host {
       return this.#crashed(error);
     }
 
-    // Only the first of several edits cancels a read, so that frequent edits cannot starve it.
+    // A deletion or a spec edit cancels a read in progress. Further edits do not, or the read might never
+    // finish.
     const urgent = isTerminating(this.object) !== isTerminating(before) ||
       (isEdited(this.object) && !isEdited(before));
     if (resource.discontinuity || isRelevantChange(before, this.object)) {
@@ -348,7 +361,10 @@ export class ActorRunner implements Host {
 
 const SECRET_OUTDATED = { type: "secret.outdated" } as const;
 
-/** Labels, unrelated annotations and the echo of the actor's own write need no resync. */
+/**
+ * Returns whether a change needs a reconcile. Labels, unrelated annotations and the actor's own writes do
+ * not.
+ */
 function isRelevantChange(before: ExternalDatabase, after: ExternalDatabase): boolean {
   return isUserChange(before, after) || hasFinalizer(before) !== hasFinalizer(after) ||
     !equal(before.status, after.status) ||

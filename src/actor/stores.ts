@@ -79,14 +79,16 @@ export class ActorStores implements Stores {
     if (state !== "Available") return;
     this.secret.databaseAvailable(id, observation.sentAt);
     const { log, resource: { object } } = this;
-    // An update that took effect does not count toward the limit if the same drift returns.
+    // Reset the attempt count of updates that took effect, so that the same drift can be repaired again
+    // later.
     if (log.updateAttempts.length > 0 && pending === undefined && specProblem(object) === undefined) {
       log.updateAttempts = pendingAttempts(
         log.updateAttempts,
         driftOf(object.spec, observation.database).change,
       );
     }
-    // A failed database can recover after the operator asked to delete it.
+    // A failed database recovered after the operator asked to delete it. Forget that request, because the
+    // database is kept.
     if (!isTerminating(object) && !this.resource.removed && log.sent("delete", id)) log.revokeCleanup();
   }
 
@@ -95,13 +97,17 @@ export class ActorStores implements Stores {
     const { secret, backoff } = this;
     const before = secret.observed;
     secret.watched(event, secretName(this.resource.object), this.env.clock.monotonic());
-    // Deleting an immutable Secret resolves its conflict.
+    // The Secret that could not be updated, for example because it was immutable, is gone. Retry the write
+    // now.
     if (
       before?.kind === "ours" && secret.observed?.kind === "absent" && isRefusal(backoff.failures.writeSecret)
     ) backoff.clear("writeSecret");
   }
 
-  /** Prepares for a new actor after a discontinuity. The operation log is kept. */
+  /**
+   * Invalidates cached data before the actor restarts, for example after a crash. The log of sent requests is
+   * kept.
+   */
   recover(): void {
     const { resource, cache, log, backoff } = this;
     const now = this.env.clock.monotonic();

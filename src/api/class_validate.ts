@@ -13,7 +13,10 @@ import { invalidFieldMessage, valueAt } from "./validate.ts";
 export interface ClassCheck {
   /** A message that names the invalid field. If set, the class's databases must not be created or changed. */
   readonly problem?: string | undefined;
-  /** The valid fields, or `undefined` if a field that selects the account is invalid. */
+  /**
+   * The spec without its invalid fields. Undefined if the provider, parameters or Secret reference is
+   * invalid.
+   */
   readonly spec?: ClassSpec | undefined;
   /** The poll interval in milliseconds, if the class sets a valid one. */
   readonly pollMs?: number | undefined;
@@ -50,7 +53,10 @@ export function checkClass(value: unknown): ClassCheck {
   return { ...adjusted, spec: rest.success ? rest.data : undefined, problem: `${why}${HINT}` };
 }
 
-/** Clamps out-of-range values, and moves the poll interval from the draft to the result. */
+/**
+ * Clamps the rate limits in `draft`. Also removes the poll interval from `draft` and returns it parsed and
+ * clamped.
+ */
 function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "problem"> {
   const limits = draftOf(draft["rateLimit"]);
   for (const [field, most] of Object.entries(MAXIMUMS)) {

@@ -43,7 +43,10 @@ export const SECRET_ANNOTATION = {
   checksum: "db.my.domain/password-checksum",
   /** Value of the `rotate-password` annotation when the password was generated. */
   rotation: "db.my.domain/password-rotation",
-  /** The same three values for the pending password. */
+  /**
+   * The revision, checksum and rotation of a new password that is stored but not yet published to
+   * applications.
+   */
   pendingRevision: "db.my.domain/pending-password-revision",
   pendingChecksum: "db.my.domain/pending-password-checksum",
   pendingRotation: "db.my.domain/pending-password-rotation",
@@ -67,28 +70,30 @@ export const TAG = {
   managedBy: "db.my.domain/managed-by",
   /** Marks a database that was kept when its resource was deleted. */
   retained: "db.my.domain/retained",
-  /**
-   * UID of the resource that adopted the database. Unlike the status, this record survives edits to the
-   * resource.
-   */
+  /** UID of the resource that adopted the database. The tag shows the adoption even if the status is lost. */
   adopted: "db.my.domain/adopted",
   /** UID of the resource's namespace. Namespace names get reused, so a name does not identify a tenant. */
   namespaceUid: "db.my.domain/namespace-uid",
-  /** The class that manages the database. Adopting it through another class needs a grant. */
+  /**
+   * The class that manages the database. Another class can adopt it only if its `spec.adoption` allows that.
+   */
   className: "db.my.domain/class",
   /**
-   * The database's own identifier, written when it is retained or adopted. A copy inherits the tag, so the value
-   * does not match the copy's identifier.
+   * The database's own identifier, written when it is retained or adopted. This tells the original from a
+   * replica or restored snapshot, which inherits the tag but has a different identifier.
    */
   original: "db.my.domain/original",
-  /** Written when a database that the operator created is adopted. The operator keeps managing its password. */
+  /**
+   * Marks an adopted database that the operator originally created, so the operator still manages its
+   * password.
+   */
   provisioned: "db.my.domain/provisioned",
 } as const;
 
 /** Label on a connection Secret that holds the UID of its resource. */
 export const SECRET_OWNER_LABEL = "db.my.domain/uid";
 
-/** Returns the client token of the create request that wrote these tags. */
+/** Rebuilds the idempotency token of a database's create request from the database's tags. */
 export function clientTokenOf(tags: Readonly<Record<string, string>>): string {
   return `${tags[TAG.uid]}-${tags[TAG.incarnation] ?? 1}`;
 }
@@ -109,7 +114,7 @@ export type ClassProvider = typeof CLASS_PROVIDERS[number];
 /** Set this annotation to "true" to make a class the default, as with a StorageClass. */
 export const IS_DEFAULT_CLASS = "db.my.domain/is-default-class";
 /**
- * Annotation that records a resource's class. It is written together with the finalizer, so that after a
- * crash the operator can find the account that may have received a create.
+ * Annotation that stores a resource's class before its database is created. After a crash, the operator uses
+ * it to look for the database in the right provider account.
  */
 export const PINNED_CLASS = "db.my.domain/class";

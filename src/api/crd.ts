@@ -19,7 +19,7 @@ const KEPT = new Set([
   ...["minProperties", "maxProperties", "nullable"],
 ]);
 
-/** Bounds that Zod adds to every integer type. */
+/** The minimums and maximums that Zod adds to every integer type. The CRD omits them. */
 const EMPTY_BOUNDS: ReadonlySet<unknown> = new Set([
   ...[Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, -(2 ** 31), 2 ** 31 - 1],
 ]);

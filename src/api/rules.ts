@@ -25,8 +25,8 @@ const anyOf = (...alternatives: readonly string[]): string => alternatives.join(
 /** Rules at the root of the resource. */
 export const RULES: readonly ValidationRule[] = [
   {
-    // `required` would reject every patch of an existing object without a spec, including the status patch
-    // that reports the problem.
+    // Use a CEL rule instead of marking `spec` as required. If a stored resource has no spec, `required`
+    // would reject every patch to it, including the status patch that reports the problem.
     rule: anyOf("has(self.spec)", "(oldSelf.hasValue() && !has(oldSelf.value().spec))"),
     message: "spec is required; set at least engine, version and sizeGb",
     fieldPath: ".spec",

@@ -42,19 +42,19 @@ export interface OperatorDeps {
   readonly namespaces?: readonly string[] | undefined;
   /** Interval between lists of an account's databases. @default 300_000 */
   readonly pollIntervalMs?: number;
-  /** @default 300_000 */
+  /** How long an actor can reuse its last read of a database. @default 300_000 */
   readonly cacheTtlMs?: number;
   /** Maximum number of concurrent provider calls. @default 64 */
   readonly concurrency?: number;
   /** Maximum provider calls per second, or 0 for no limit. @default 0 */
   readonly ratePerSecond?: number;
-  /** @default 30_000 */
+  /** Timeout of one provider call. @default 30_000 */
   readonly callTimeoutMs?: number;
   /** The cluster ID. @default the UID of the kube-system namespace */
   readonly clusterId?: string | undefined;
   /** Throws if this process is not the leader. */
   readonly fence?: (() => void) | undefined;
-  /** @default 600_000 */
+  /** Idle time after which an actor is stopped until something changes. @default 600_000 */
   readonly hibernateAfterMs?: number;
   readonly onTransition?: (transition: Transition) => void;
   readonly inspect?: RunnerEnv["inspect"];

@@ -13,15 +13,15 @@ import { sleep } from "../util/wait.ts";
 /** Number of actors to notify before yielding to the event loop. */
 const BATCH_SIZE = 500;
 
-/** Sends each actor the list's result for its database.  */
+/** Updates each actor's cache with its database from the list, or marks the database as not listed. */
 export async function fanOut(
   list: ListResult,
   runners: readonly ActorRunner[],
   breaker: CircuitBreaker,
   clock: Clock,
 ): Promise<void> {
-  // Update the circuit breaker before yielding. Otherwise an actor could recreate its database before the
-  // breaker opens.
+  // Report all missing databases to the circuit breaker first. Otherwise, an actor could recreate its
+  // database before the breaker detects that many are missing.
   count(list, runners, breaker);
   let n = 0;
   for (const runner of runners) {
@@ -42,7 +42,9 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     return runner.resync();
   }
   if (listed) runner.listed(listed.database, listed.sentAt, copiesOf(listed.database.id, found));
-  // Store only matches. A create must be based on a lookup by UID, because this list is filtered by other tags.
+  // Cache the databases tagged with this resource's UID, but never an empty result, which would allow a
+  // create. This list can miss an existing database, because it omits those whose cluster or managed-by tag
+  // was changed.
   if (found.some((d) => id === undefined || isSuccessor(object, d))) {
     cache.putLookup({ found, sentAt: list.sentAt }, now);
     runner.resync();

@@ -44,8 +44,8 @@ export class Operator {
   readonly #stop = new AbortController();
   readonly #identity: ClusterIdentity;
   /**
-   * When this process became the leader. Creates sent by the previous leader may be invisible for one
-   * consistency window.
+   * When this process became the leader. For a while after that, a database that the previous leader
+   * requested may not be visible at the provider yet.
    */
   #leaderSince: number;
   #draining = false;

@@ -40,9 +40,9 @@ export interface SecretInformerOptions
 
 /** Caches connection Secrets. The watch starts only when a resource needs a Secret. */
 export class SecretInformer {
-  /** Secrets by owner key, then by Secret UID. */
+  /** Secrets by the `namespace/uid` of the resource that owns them, then by their own UID. */
   readonly #secrets = new Map<string, Map<string, ObservedSecret>>();
-  /** Owner UID by Secret UID. */
+  /** Maps each Secret's UID to the UID of the resource that owns it. */
   readonly #owners = new Map<string, string>();
   readonly #reflector: Reflector<Summary> | undefined;
   readonly #enabled = Promise.withResolvers<void>();
@@ -116,7 +116,7 @@ function keyOf({ namespace, uid }: SecretOwner): string {
   return `${namespace}/${uid}`;
 }
 
-/** Wraps a Secrets client so that it returns summaries. */
+/** Wraps a Secrets client so that it returns summaries, which contain no passwords. */
 function summaries(secrets: Secrets): Source<Summary> {
   return {
     get: async (key, options) => summaryOf(await secrets.get(key, options)),

@@ -10,8 +10,8 @@ import type { ActorRunner } from "../actor/runner.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 
 /**
- * Notifies an actor if the list omits its Secret or shows an older version, which a watch can miss. The actor
- * then rereads the Secret, because the list may be stale.
+ * Notifies an actor if a list shows that its Secret was deleted or rolled back, because a watch can miss
+ * both. The list may be stale, so the actor then reads the Secret to confirm.
  */
 export function notifySecretsListed(runner: ActorRunner, listed: readonly ObservedSecret[]): void {
   const cached = runner.stores.secret.observed;

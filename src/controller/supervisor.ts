@@ -61,8 +61,8 @@ export interface SupervisorOptions
 }
 
 /**
- * When this many resources are waiting for the consistency window, one list replaces their individual
- * lookups.
+ * When this many resources are waiting for their database to appear, one list replaces their separate
+ * searches.
  */
 const LIST_THRESHOLD = 10;
 /** Interval between checks for idle actors, in milliseconds. */
@@ -146,8 +146,7 @@ export class Supervisor {
   }
 
   /**
-   * Returns whether so many resources are waiting for the consistency window that one list is cheaper than a
-   * lookup each.
+   * Returns whether enough resources are searching for their database that listing all databases is cheaper.
    */
   prefersList(account: ProviderAccount): boolean {
     return this.#waiters.of(account) >= LIST_THRESHOLD;
@@ -163,7 +162,7 @@ export class Supervisor {
     return this.#runners.get(uid)?.object;
   }
 
-  /** Returns whether this copy still has the finalizer although the resource's actor has finished. */
+  /** Returns whether `object` is a copy from before the operator removed its finalizer. */
   predatesFinalization(object: ExternalDatabase): boolean {
     return this.#runners.get(object.metadata.uid)?.finished === true && hasFinalizer(object);
   }
@@ -211,8 +210,8 @@ export class Supervisor {
   }
 
   /**
-   * Notifies an account's actors that it cannot be read. With `once`, skips actors that already have an error
-   * of the same class.
+   * Notifies an account's actors that provider reads are failing. With `once`, skips actors that already have
+   * this kind of error.
    */
   onUnreadable(error: ProviderError, account: ProviderAccount, once = false): void {
     for (const runner of this.#runnersOf(account)) {
@@ -243,7 +242,8 @@ export class Supervisor {
   }
 
   /**
-   * Checks the actors against a complete list of connection Secrets. `of` returns the Secrets of a resource.
+   * Notifies the actors whose connection Secret is missing or outdated in a new list. `of` returns a
+   * resource's listed Secrets.
    */
   onSecretsListed(
     of: (owner: SecretOwner) => readonly ObservedSecret[],
@@ -300,7 +300,7 @@ export class Supervisor {
   #upsert(object: ExternalDatabase, lost: string | undefined): void {
     const { uid } = object.metadata;
     if (absenceConfirmed(object)) this.#o.clearMissing(uid);
-    if (lost !== undefined) this.#finalized.delete(uid); // a cluster restore brought it back
+    if (lost !== undefined) this.#finalized.delete(uid); // a cluster restore brought the resource back
     if (lost === undefined && this.#tombstones.has(uid)) {
       void this.#verifier.verify(object, this.#stopped.signal);
     } else this.#deliver(object, lost);
@@ -317,7 +317,8 @@ export class Supervisor {
     const runner = new ActorRunner(this.#env, object, this.#tombstones.delete(uid) || lost !== undefined);
     this.#runners.set(uid, runner);
     runner.start();
-    // An actor with a recorded ID waits for a list. All actors that missed the last list share one more.
+    // A new actor whose resource already has a database gets its state from the next poll, so request one
+    // early.
     if (object.status?.providerId === undefined) return;
     const { poller } = this.#o.accountOf(object);
     if (Number.isFinite(poller.listedAt)) poller.requestPoll();
@@ -354,7 +355,8 @@ export class Supervisor {
     // An observe-only resource has no finalizer and owns no database.
     const forced = !removal && !isObserveOnly(ctx.object) && providerId !== undefined &&
       !isDeleteRequested(ctx) && !isNotFound(ctx);
-    // A lagging watch can redeliver a finalized resource. Do not report that as a possible orphan.
+    // A lagging watch can deliver a resource again after it was finalized. Its database is not orphaned in
+    // that case.
     const redelivered = this.#finalized.delete(metadata.uid);
     if (removal || redelivered) this.#finalized.add(metadata.uid);
     if (forced && !redelivered) {

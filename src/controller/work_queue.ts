@@ -43,7 +43,8 @@ export class WorkQueue {
     if (this.#closed) return;
     const { uid } = item.object.metadata;
     const before = this.#waiting.get(uid);
-    // Carry `lost` over from the replaced item, so that the actor still detects the restore.
+    // `lost` signals a cluster restore. Keep it when replacing a queued item, so that the actor still
+    // receives it.
     const lost = before?.kind === "upsert" && item.kind === "upsert" && item.lost === undefined
       ? before.lost
       : undefined;

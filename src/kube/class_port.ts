@@ -8,7 +8,10 @@ import type { ObjectKey } from "../api/schema.ts";
 import type { JsonPatchOperation, RequestOptions, Source } from "./port.ts";
 import type { StoredSecret } from "./secrets_port.ts";
 
-/** Requests reject with a `KubeError` or the signal's reason. Errors never include Secret data. */
+/**
+ * Accesses classes and their Secrets. Requests reject with a `KubeError`, which has no Secret data, or the
+ * abort reason.
+ */
 export interface ClassesPort {
   /** Reads and watches classes. They are cluster-scoped, so `metadata.namespace` is empty. */
   readonly classes: Source<ExternalDatabaseClass>;

@@ -14,8 +14,8 @@ const MAX_AGE_MS = 10_000;
 const REFRESH_MS = 4_000;
 
 /**
- * Holds the latest CRD state. Queued deletes share periodic refreshes, because the CRD can be deleted while
- * they wait.
+ * Holds the latest CRD state. It is refreshed while database deletes wait in the rate limiter, so that they
+ * can be canceled if someone deletes the CRD in the meantime.
  */
 export class CrdStateCache {
   #cached: { readonly state: CrdState; readonly sentAt: number } | undefined;

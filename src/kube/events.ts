@@ -182,7 +182,7 @@ class Recorder implements FlushableEventRecorder {
     const { event, name, count, lastWall } = series;
     const signal = this.#stop.signal;
     if (series.written === 0) await this.#create(series, lastWall);
-    // A single occurrence needs no series. Repeats that arrived while the Event was queued are written now.
+    // Update the Event's series count only if the Event has repeated since it was last written.
     if (count <= series.written) return;
     series.written = count;
     try {
@@ -208,7 +208,7 @@ class Recorder implements FlushableEventRecorder {
     series.written = 1;
   }
 
-  /** Drops the series that ended. */
+  /** Forgets the Events that have not repeated for six minutes. */
   #forget(now: number): void {
     for (const [key, series] of this.#series) {
       if (now - series.lastAt < SERIES_MS) return;

@@ -49,8 +49,8 @@ export interface LeaderCallbacks {
 }
 
 /**
- * A lease with less time left counts as expired. This prevents a loop of renewals when a timer fires slightly
- * early.
+ * A lease with less than this time left counts as expired. Otherwise, a timer that fires slightly early would
+ * cause a tight loop of renewals.
  */
 const MIN_REMAINING_MS = 1;
 /** Maximum of `spec.leaseTransitions`, which is an int32. */
@@ -64,7 +64,7 @@ export class LeaderElector {
   readonly #retry: number;
   readonly #released = new AbortController();
   #record: LeaseRecord | undefined;
-  /** Monotonic time at which the record was last seen to change. */
+  /** Monotonic time at which this process last saw the Lease change. */
   #observedAt = -Infinity;
   /** Monotonic time at which the Lease was first seen to be deleted. */
   #goneAt: number | undefined;
@@ -86,7 +86,7 @@ export class LeaderElector {
     }
   }
 
-  /** When leadership expires on each clock, in milliseconds, or `undefined` if the lease is not held. */
+  /** When leadership expires, in both monotonic and wall time. Undefined if the lease is not held. */
   get heldUntil(): { readonly monotonic: number; readonly wall: number } | undefined {
     return this.#held;
   }
@@ -172,7 +172,8 @@ export class LeaderElector {
     this.#held = undefined;
   }
 
-  // `ended` cancels only waits, not requests, so that a release runs after any renewal in flight.
+  // Retries until the lease is acquired. `ended` stops the retries but lets a request in flight finish, so
+  // that the request cannot overwrite a later release.
   async #acquire(ended: AbortSignal, signal: AbortSignal): Promise<boolean> {
     const { clock, log, random } = this.#o;
     let failures = 0;

@@ -42,7 +42,8 @@ function testFields(
   fields: readonly string[],
 ): JsonPatchOperation[] {
   const values = object[section] as Readonly<Record<string, unknown>> | undefined;
-  // The client replaces a missing spec with an empty one, and a test below a missing parent always fails.
+  // A JSON patch cannot test a field whose parent is missing, so test the resourceVersion instead. An empty
+  // spec counts as missing, because the client decodes a missing spec as `{}`.
   const missing = !values || (section === "spec" && Object.keys(values).length === 0);
   if (fields.some((field) => missing || !isTestable(values[field]))) {
     return [testVersion(object.metadata.resourceVersion)];
@@ -106,7 +107,7 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   const { deletionTimestamp } = metadata;
   return [
     testUid(metadata.uid),
-    // A cluster restore can undo the deletion, and a live resource must keep its finalizer.
+    // Require that the resource is still being deleted. A cluster restore can undo a deletion.
     ...(deletionTimestamp === undefined
       ? []
       : [{ op: "test" as const, path: "/metadata/deletionTimestamp", value: deletionTimestamp }]),
@@ -122,11 +123,17 @@ export type StatusChange = {
 
 /** Preconditions of a status patch, in addition to the UID. */
 export interface StatusGuard {
-  /** Test the last seen `providerId`, and all ownership fields if the patch changes it or the incarnation. @default true */
+  /**
+   * Fails the patch if `status.providerId` has changed since it was read. A patch that writes a new ID also
+   * tests all `OWNERSHIP_FIELDS`. @default true
+   */
   readonly providerId?: boolean;
-  /** Test the last seen `incarnation`, if it was set. @default true */
+  /** Fails the patch if `status.incarnation`, the database's sequence number, has changed. @default true */
   readonly incarnation?: boolean;
-  /** Test the object's `resourceVersion` too. Any other write fails this test, so a retry must not use it. @default false */
+  /**
+   * Fails the patch if the resource has changed at all. Omit it on retries, or a busy resource could fail
+   * them all. @default false
+   */
   readonly resourceVersion?: boolean;
 }
 

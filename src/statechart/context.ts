@@ -1,5 +1,5 @@
 /**
- * The machine's context: everything that classifiers, guards and conditions can read.
+ * The statechart's context: all the data that its decisions are based on.
  *
  * @module
  */
@@ -12,7 +12,10 @@ import type { SecretStore } from "./stores/secret_store.ts";
 import type { View } from "./view.ts";
 import type { Operation } from "./vocabulary.ts";
 
-/** The facts about one resource. They belong to its runner, so they survive a restart of the actor. */
+/**
+ * The data about one resource and its database. It is kept outside the actor, so it survives an actor
+ * restart.
+ */
 export interface Stores {
   readonly resource: ResourceStore;
   readonly cache: ExternalStateCache;
@@ -21,7 +24,7 @@ export interface Stores {
   readonly secret: SecretStore;
 }
 
-/** The stores at one moment. Times are monotonic milliseconds unless noted. */
+/** The data for one step of the statechart. Times are monotonic milliseconds unless noted. */
 export interface Context extends Stores {
   /** The newest copy of the resource, with the defaults of its class. */
   readonly object: ExternalDatabase;
@@ -30,7 +33,7 @@ export interface Context extends Stores {
   readonly host: Host;
 }
 
-/** The machine's only access to the outside. */
+/** The interface through which the statechart gets fresh data and performs I/O. */
 export interface Host {
   /** Returns the current context. */
   context(): Context;

@@ -1,8 +1,9 @@
 /**
- * The machine's events, and the classifiers that derive them from the stores.
+ * The statechart's events, and the classifier functions that choose which one to raise.
  *
- * The machine is level-triggered. Watches, polls and operations update the stores, and a classifier then describes
- * what the stores show. A classifier never sees the current state and never selects a target or an operation.
+ * The statechart is level-triggered. Watches, polls and operations only update cached data (the stores). A
+ * classifier sums up that data as one event, such as `database.drifted`, and the statechart decides what to
+ * do about it.
  *
  * @module
  */
@@ -23,17 +24,18 @@ import { needsFinalizer, suspensionOf } from "./queries/suspension.ts";
 
 /** The meaning of each event. */
 export const EVENTS = {
-  "resync": "A store changed or a deadline passed. The classifiers run again.",
+  "resync": "Cached data changed or a timer fired, so the resource and its database are evaluated again.",
   "resource.specChanged":
     "A user edited or deleted the resource. Like resync, but it also cancels a read in progress.",
-  "read.due": "The next read of a polling state is due. Any other state treats it as resync.",
+  "read.due": "It is time to read the database again. States that do not poll treat this as resync.",
   "resource.removed": "The resource no longer exists.",
   "resource.deleting": "The resource has a deletion timestamp.",
   "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
   "resource.suspended": "The resource is paused or invalid, or its class or account is unavailable.",
   "resource.repointed": "spec.providerId names a database other than the recorded one.",
   "cache.empty": "The recorded database has not been read.",
-  "cache.stale": "The cached read expired, was invalidated or was contradicted by a poll.",
+  "cache.stale":
+    "The cached read of the database expired or was invalidated, or the last poll did not list the database.",
   "database.unrecorded": "The status has no database ID.",
   "database.provisioning": "The database is not usable yet.",
   "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
@@ -46,17 +48,20 @@ export const EVENTS = {
   "database.deleting": "The provider is deleting the database.",
   "database.notFound": "A read by ID did not find the database.",
   "database.notOwned": "The database lacks the resource's UID tag or this cluster's tag.",
-  "database.renamed": "The recorded identifier changed or moved to another database.",
+  "database.renamed": "The database was renamed, or another database took over its name.",
   "secret.outdated": "The connection Secret or its password must be written.",
 } as const;
 
 /** The name of an event. */
 export type EventType = keyof typeof EVENTS;
 
-/** Events carry no data. Guards read the stores. */
+/** An event of the statechart. It has no payload, because guards read their data from the context. */
 export type DatabaseEvent = { [T in EventType]: { readonly type: T } }[EventType];
 
-/** Describes the resource. Returns `undefined` if it is active, in which case the database is classified. */
+/**
+ * Returns the event for a resource that needs special handling, such as deletion. Otherwise returns
+ * `undefined`.
+ */
 export function classifyResource(ctx: Context): EventType | undefined {
   const { object } = ctx;
   if (ctx.resource.removed) return "resource.removed";
@@ -69,7 +74,7 @@ export function classifyResource(ctx: Context): EventType | undefined {
     : "resource.repointed";
 }
 
-/** Describes the resource's database. */
+/** Returns the event that describes the state of the resource's database. */
 export function classifyDatabase(ctx: Context): EventType {
   const { object } = ctx;
   const id = object.status?.providerId;
@@ -79,9 +84,11 @@ export function classifyDatabase(ctx: Context): EventType {
   if (hasIdentifierMoved(ctx)) return "database.renamed";
 
   const database = presentDatabase(ctx);
-  // Polls omit a database that is only observed, so each poll is a reason to read it, even if it was missing.
+  // Polls do not list an ObserveOnly database, so read it directly after each poll, even if it was missing
+  // before.
   if ((database !== undefined || observing) && isStale(ctx)) return "cache.stale";
-  // The operator deletes the database of a live resource only after provisioning failed.
+  // If the operator deleted the database although the resource is not being deleted, provisioning must have
+  // failed.
   const discarded = !observing && !isTerminating(object) && isDeleteRequested(ctx);
   if (database === undefined) return discarded ? "database.provisioningFailed" : "database.notFound";
   if (!observing && ownership(ctx, database) !== "ours") return "database.notOwned";
@@ -98,7 +105,7 @@ export function classifyDatabase(ctx: Context): EventType {
   if (specProblem(object) !== undefined) return "database.drifted";
 
   const { change, pending, irreparable } = driftOf(object.spec, database);
-  // A pending change can wait days for a maintenance window, so it does not hold back other changes.
+  // Wait for a scheduled change only if nothing else needs updating. Its maintenance window can be days away.
   if (pending && isEmpty(change)) return "database.modifying";
   if (!isEmpty(change) || irreparable.length > 0) return "database.drifted";
   return database.endpoint === undefined ? "database.provisioning" : "database.inSync";

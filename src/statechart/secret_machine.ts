@@ -38,7 +38,10 @@ function run(name: Operation) {
   } as const;
 }
 
-/** Finishes instead of waiting, so that a blocked Secret never delays work on the database. */
+/**
+ * Updates the connection Secret. It exits instead of waiting to retry, so it never delays work on the
+ * database.
+ */
 export const secretMachine = setup({
   types: { context: {} as { host: Host }, input: {} as Host },
   actors: { operation: operationActor },
@@ -80,7 +83,8 @@ export const secretMachine = setup({
       },
     },
     publishing: {
-      description: "Publishes the password that the provider has applied.",
+      description:
+        "Makes the new password the current one in the Secret, now that the provider has applied it.",
       tags: "mutating",
       invoke: { ...run("writeSecret"), onDone: "done" },
     },
@@ -91,7 +95,7 @@ export const secretMachine = setup({
     },
     done: {
       description:
-        "Nothing more is due. The machine runs again when the provider applies a pending password.",
+        "The Secret needs no more work for now. If the provider is still applying a password, the machine runs again later.",
       type: "final",
     },
   },

@@ -21,15 +21,15 @@ const predicates = { ...creation, ...drift, ...deletion, isAbsenceConfirmed, isR
 /** The name of a guard. */
 export type Guard = keyof typeof predicates;
 
-/** What a nested state reports and waits for. The runner reads it from the state's `meta`. */
+/** The conditions that a nested state reports, and its timers. Stored in the state's XState `meta`. */
 export interface StateMeta {
   /** Returns the `Synced` condition. */
   readonly synced: (ctx: Context) => ConditionValue;
   /** Returns the `Ready` condition. By default, it equals `Synced`. */
   readonly ready?: (ctx: Context, synced: ConditionValue) => ConditionValue;
-  /** Returns when to resync even if nothing changes. Times in the past are ignored. */
+  /** Returns when to reevaluate the state even if nothing changes. Times in the past are ignored. */
   readonly wakeAt?: (ctx: Context) => number;
-  /** Returns whether the state waits for a consistency window. The poller lists once for many such resources. */
+  /** Returns whether the state is waiting for an earlier request to show up at the provider. */
   readonly awaitsConsistency?: (ctx: Context) => boolean;
   readonly operation?: Operation;
   /** Returns when to run the operation. By default, it runs at once. */
@@ -61,7 +61,7 @@ export const chart = setup({
 /** The definition of a state. */
 export type StateConfig = Parameters<typeof chart.createStateConfig>[0];
 
-/** The actions that reread the stores and raise the event that describes them. */
+/** The actions that refresh the context and raise the event that describes it, such as `database.drifted`. */
 export const RESYNC = ["readStores", "classify"] as const;
 
 /** A transition that explicitly ignores an event. */
@@ -75,17 +75,20 @@ export function waiting({ description, on = {}, ...meta }: Options): StateConfig
 }
 
 /**
- * A state that runs an operation when it is due and not backing off. On success the machine moves to the state `next`,
- * which must be another operation state. Either way it then resyncs, so a retry passes through the same guards again.
+ * Defines a state that runs an operation once it is due and any retry delay has passed.
  *
- * A running mutation ignores all events. None is lost, because the resync derives them from the stores.
+ * On success, the machine moves to `next`, which must be another operation state. After success or failure,
+ * it reevaluates the resource, so a retry must pass the same guards again.
+ *
+ * Events are ignored while a mutation runs. The reevaluation picks up whatever changed in the meantime.
  */
 export function operation(
   name: Operation,
   { description, on = {}, next, ...meta }: Options & { readonly next?: string },
 ): StateConfig {
   const read = READS.has(name);
-  // A due lookup resyncs instead, because the end of a consistency window can make it unnecessary.
+  // Most reads start as soon as their timer fires. Before a search by tag, the guards run again, because the
+  // wait for an earlier create may be over.
   const polls = read && name !== "lookup";
   return {
     description,
@@ -124,9 +127,9 @@ export function choice(
   return { description, tags: "choice", always };
 }
 
-/** The initial state of a top-level state. It raises the event that selects a nested state. */
+/** Defines the first nested state of a top-level state. It raises the event that selects the next state. */
 export function classifying(
-  description = "Raises one event, on entry and on every resync. Resource events take priority.",
+  description = "Examines the resource, then its database, and raises the event that selects the next state.",
 ): StateConfig {
   return { description, tags: "choice", entry: "classify" };
 }

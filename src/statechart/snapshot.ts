@@ -25,7 +25,10 @@ export function metaOf(snapshot: DatabaseSnapshot): StateMeta {
   return meta as StateMeta;
 }
 
-/** Returns the conditions of the current state. Call it when the state is entered, before the stores change again. */
+/**
+ * Returns `Ready` and `Synced` for the current state. Call it right after a transition, because the context
+ * is mutable.
+ */
 export function conditionsOf(snapshot: DatabaseSnapshot, meta: StateMeta): Conditions {
   const ctx = snapshot.context;
   const failure = meta.operation && snapshot.hasTag("backoff")

@@ -1,5 +1,5 @@
 /**
- * The state that resources share, as plain data.
+ * A read-only view of the clock, the provider account and the class, for use by the statechart.
  *
  * @module
  */
@@ -19,7 +19,10 @@ export interface ClassView {
   readonly adoption?: readonly AdoptionGrant[] | undefined;
   /** When its spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;
-  /** The account configured by flags accepts no new databases, because that would bypass the default class. */
+  /**
+   * Set if the resource has no class although a default class exists. It may not create a database, because
+   * that would bypass the default class's limits.
+   */
   readonly closed?: boolean | undefined;
   /** When the class's credentials last changed, in monotonic milliseconds. */
   readonly credentialsAt?: number | undefined;
@@ -28,7 +31,7 @@ export interface ClassView {
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
   readonly now: number;
-  /** Wall time in milliseconds since the epoch: only for comparison with times that a status carries. */
+  /** Wall time in milliseconds since the epoch. Use it only to compare with timestamps in the status. */
   readonly wallNow: number;
   /** The provider's account and capabilities, or `undefined` until it first responds. */
   readonly provider: {
@@ -82,7 +85,10 @@ export interface View {
   readonly massAbsence: boolean;
   /** When the circuit breaker last closed, or -Infinity. Earlier "not found" results must be rechecked. */
   readonly massAbsenceOverAt: number;
-  /** Many resources are waiting for a consistency window, so the poller replaces their individual lookups. */
+  /**
+   * So many resources are searching for their database that one account-wide poll replaces their separate
+   * searches.
+   */
   readonly crowded: boolean;
   /** The resource's connection Secrets in the informer cache. */
   readonly secrets?: readonly ObservedSecret[] | undefined;
@@ -98,13 +104,13 @@ export interface View {
 export const ACCOUNT_WAIT_MS = 500;
 
 /**
- * Maximum time between an account check and a read whose "not found" result is trusted, in milliseconds. A
- * longer gap could hide a brief change of credentials.
+ * "Not found" is trusted only if the account ID was checked at most this many milliseconds before the read.
+ * In a longer gap, the credentials could have pointed to another account unnoticed.
  */
 export const ACCOUNT_BRACKET_MS = 5_000;
 /**
- * Maximum age of an observation used to record ownership, in milliseconds. Another resource can retag the
- * database.
+ * A database's ID is written to the status only if its tags were read within this many milliseconds. After
+ * that, another resource may have adopted it.
  */
 export const UNRECORDED_MS = 30_000;
 

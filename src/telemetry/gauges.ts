@@ -42,7 +42,7 @@ export function createGaugeUpdater(
   return (sample) => {
     leading.set({ name: controller }, sample.leading ? 1 : 0);
     synced.set(sample.synced ? 1 : 0);
-    // `reset` would export 0, which means a timestamp in 1970.
+    // Omit the metric until the first contact. A value of 0 would look like a contact in 1970.
     if (sample.lastKubeContactAt === undefined) contact.remove();
     else contact.set(finite(sample.lastKubeContactAt / 1_000));
     connections.set(finite(sample.httpConnections ?? 0));

@@ -192,7 +192,8 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
 
   let read: (() => OperatorSample) | undefined;
   /**
-   * Classes whose histogram is initialized. Without an initial 0, `increase()` misses the first observation.
+   * Classes whose time-to-ready histogram has been exported. Each starts at 0, because PromQL's `increase()`
+   * would otherwise miss the first observation.
    */
   const zeroed = new Set<string>();
   return {

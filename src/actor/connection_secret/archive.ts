@@ -16,7 +16,10 @@ import { emit, type ReleaseCause } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
 import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
 
-/** Archives the resource's connection Secret, if it has one. Repeated calls create one archive. */
+/**
+ * Saves a backup copy of the resource's connection Secret, if it has one. Calling it again makes no second
+ * copy.
+ */
 export async function archiveCredentials(
   env: OperationEnv,
   object: ExternalDatabase,
@@ -92,7 +95,8 @@ export async function releaseSecrets(
       else await client.patch(secret, markOwner(secret, object));
     }
   } catch (error) {
-    // A terminating namespace can lose its RoleBindings first. Retrying would block its deletion forever.
+    // Give up on a 403. A namespace that is being deleted may have lost the operator's RoleBinding, and
+    // retrying would block the namespace's deletion forever.
     if (!(error instanceof OperationError) || error.code !== "forbidden") throw error;
     env.log.log("warn", "Cannot clean up the connection Secret", {
       code: "SecretCleanupFailed",

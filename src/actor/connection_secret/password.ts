@@ -1,7 +1,7 @@
 /**
  * Applies the connection Secret's password to the database.
  *
- * A password never leaves the operation that uses it. The stores hold only its revision.
+ * The password is held in memory only during this operation. The actor keeps just its revision, a random ID.
  *
  * @module
  */
@@ -21,7 +21,10 @@ import { emit } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
 import { credentialsOf, ownerUid, type Password, summarizeSecret } from "./secret.ts";
 
-/** Reads the password from the API server, because a cached Secret could hold an old one. Cancels if there is none. */
+/**
+ * Reads the newest password from the connection Secret, bypassing the cache. Cancels the operation if there
+ * is none.
+ */
 export async function readPassword(
   { env, stores, ctx: { object }, signal }: OperationRun,
 ): Promise<Password> {

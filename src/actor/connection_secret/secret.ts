@@ -61,10 +61,15 @@ const SLOTS = {
 
 type Slot = typeof SLOTS[keyof typeof SLOTS];
 
-/** Value of the owner label on an archive, which belongs to no resource. */
+/**
+ * Replaces the owner's UID in the label of an archived Secret (a backup copy), so that no resource owns it.
+ */
 export const ARCHIVED = "archived";
 
-/** Returns the resource that a Secret is marked for. Earlier releases wrote an owner reference instead of a marker. */
+/**
+ * Returns the resource that owns a Secret, from its label and annotation. Earlier releases used an owner
+ * reference.
+ */
 export function ownerOf(
   { metadata }: Pick<StoredSecret, "metadata">,
 ): { readonly name?: string | undefined; readonly uid?: string | undefined } {
@@ -75,7 +80,7 @@ export function ownerOf(
   return uid === undefined ? controller ?? metadata.ownerReferences?.find(isResource) ?? {} : { name, uid };
 }
 
-/** Returns the UID of the resource that a Secret is marked for. */
+/** Returns the UID of the resource that owns a Secret. */
 export function ownerUid(secret: Pick<StoredSecret, "metadata">): string | undefined {
   return ownerOf(secret).uid;
 }
@@ -99,7 +104,10 @@ function controllerOf({ ownerReferences }: StoredSecret["metadata"]): OwnerRefer
   return ownerReferences?.find((o) => o.controller);
 }
 
-/** Returns the published password, or the password in `slot`; `undefined` if it is missing or was edited. */
+/**
+ * Returns the Secret's current or pending password, as `slot` selects. Undefined if it is missing or was
+ * edited.
+ */
 export function passwordOf(
   { metadata: { annotations = {} }, data }: StoredSecret,
   slot: Slot = SLOTS.published,
@@ -110,7 +118,7 @@ export function passwordOf(
   return { password, revision, rotation: annotations[slot.rotation] };
 }
 
-/** Returns the intact passwords of a Secret. */
+/** Returns a Secret's current and pending passwords, omitting any that fails its checksum. */
 export function credentialsOf(secret: StoredSecret): Credentials {
   return {
     providerId: secret.metadata.annotations?.[SECRET_ANNOTATION.providerId],
@@ -119,7 +127,10 @@ export function credentialsOf(secret: StoredSecret): Credentials {
   };
 }
 
-/** Returns whether a Secret is for this database. A switchover changes the ID but keeps the address and login. */
+/**
+ * Returns whether a Secret is for this database. Matching connection details count as well as a matching ID,
+ * because a blue/green switchover changes only the ID.
+ */
 export function isForDatabase(
   secret: StoredSecret,
   id: string | undefined,
@@ -182,7 +193,10 @@ export function newSecret(
   };
 }
 
-/** Builds the archive of a Secret. The name depends on the contents, so an archive is never overwritten. */
+/**
+ * Builds a backup copy of a Secret. Its name includes a hash of the contents, so it never overwrites another
+ * backup.
+ */
 export function archiveOf(secret: StoredSecret): NewSecret {
   const { metadata: { name, namespace, uid }, type = "Opaque", data = {} } = secret;
   const suffix = checksum(JSON.stringify([uid, Object.entries(data).sort()])).slice(0, 10);
@@ -209,7 +223,10 @@ export function secretPatch(
   return patchOf(secret, object, annotationsOf(credentials, object), data);
 }
 
-/** Returns the patch that replaces a Secret's owner reference with the marker. */
+/**
+ * Returns a patch that replaces the owner reference with a label, so that garbage collection keeps the
+ * Secret.
+ */
 export function markOwner(secret: StoredSecret, object: ExternalDatabase): JsonPatchOperation[] {
   return patchOf(secret, object, annotationsOf(credentialsOf(secret), object), {});
 }

@@ -44,7 +44,7 @@ import {
 /** Creates, updates or deletes the connection Secret to match the resource. */
 export async function writeSecret(run: OperationRun): Promise<void> {
   const { env, stores, signal } = run;
-  // A lagging watch can hide a deletion, which must not cause a new password.
+  // Read the resource first. If it was deleted and the watch is lagging, no new password must be generated.
   await readResource(run);
   const ctx = requireUnchanged(run);
   const { object } = ctx;
@@ -84,7 +84,7 @@ async function write(
     context.ctx.view.now,
   );
   if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing);
-  // The resource's own Secret is more recent than a kept Secret.
+  // Prefer the password in the resource's own Secret over one that an earlier resource left behind.
   const sources = existing && isOwn(object, existing) ? [existing, former] : [former, existing];
   const source = sources.find((s) => s && isReusable(context, s)) ??
     await findKept(context);
@@ -120,34 +120,44 @@ async function mayUse(
   if (uid === object.metadata.uid) return true;
   if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
   if (!name) {
-    // A Secret from an earlier release has no marker, and a restore removes its owner reference.
+    // A Secret from an earlier release that was restored from a backup names no owner. Use it if it holds the
+    // password of this database.
     return !secret.metadata.ownerReferences?.length && credentialsOf(secret).published !== undefined &&
       isForDatabase(secret, object.status?.providerId, facts);
   }
   if (name === object.metadata.name) return true;
-  // Any resource with that name counts, because a restored owner has a new UID.
+  // Check for the owner by name rather than UID, because a resource restored from a backup has a new UID.
   const key = { namespace: object.metadata.namespace, name };
   return await env.cluster.get(key, { signal }).catch(ignoreNotFound) === undefined;
 }
 
-/** Returns whether the Secret's passwords carry over. A replacement inherits them; another adopted database does not. */
+/**
+ * Returns whether to keep using the Secret's passwords. They carry over to a recreated database, but not to a
+ * different database that the resource adopts.
+ */
 function isReusable({ ctx: { object }, facts }: SecretWrite, secret: StoredSecret): boolean {
   const { providerId: id, adopted } = object.status ?? {};
   return isForDatabase(secret, id, facts) ||
     (isOwn(object, secret) && (!adopted || credentialsOf(secret).providerId === undefined));
 }
 
-/** Finds the credentials of a newly adopted database in a kept Secret with another name, or else in an archive. */
+/**
+ * Finds the password of a newly adopted database in a Secret that its previous owner left behind or archived.
+ */
 async function findKept(
   { client, ctx: { object: { status } } }: SecretWrite,
 ): Promise<StoredSecret | undefined> {
   if (!status?.adopted || status.binding?.id === status.providerId) return undefined;
   const kept = (await client.list()).filter((s) => credentialsOf(s).providerId === status.providerId);
-  // Of several archives, any could hold a password that was rotated because it leaked.
+  // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
+  // chosen.
   return kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
 }
 
-/** Publishes a pending password that the provider has applied, and generates a pending password if one is needed. */
+/**
+ * Advances a password rotation: makes the pending password current once the provider has applied it, and
+ * generates a new pending password if one is needed.
+ */
 function advance({ env, ctx }: SecretWrite, { published, pending }: Credentials): Credentials {
   if (pending !== undefined && pending.revision === appliedRevision(ctx)) {
     [published, pending] = [pending, undefined];
@@ -174,7 +184,10 @@ function fresh({ entropy }: OperationEnv, object: ExternalDatabase): Password {
   };
 }
 
-/** Deletes a Secret that is no longer used. Passwords that `successor` does not hold are archived first. */
+/**
+ * Deletes a Secret that is no longer used. Saves a backup first if it has a password that the new Secret
+ * lacks.
+ */
 async function discard(
   { env, client, ctx: { object } }: SecretWrite,
   secret: StoredSecret,

@@ -1,5 +1,6 @@
 /**
- * Records each operation's provider and Kubernetes calls, which are matched to it by its `AbortSignal`.
+ * Records the provider and Kubernetes calls of each operation. A call's `AbortSignal` identifies its
+ * operation.
  *
  * @module
  */
@@ -33,7 +34,10 @@ export class CallRecorder {
     this.#add("cloud", call, () => summarize(call));
   }
 
-  /** Awaits a Kubernetes request that was just sent, and records it with the names of what it accesses. */
+  /**
+   * Awaits a Kubernetes request and records its outcome. `names` lists the patched fields or the Secret's
+   * name.
+   */
   async kubernetes<T>(verb: string, names: string[], signal: AbortSignal, response: Promise<T>): Promise<T> {
     const call = { signal, verb, outcome: "ok", sentAt: this.clock.monotonic(), error: undefined as unknown };
     try {
@@ -63,7 +67,7 @@ type FinishedCall = Pick<ProviderCall, "signal" | "sentAt" | "error"> & Pick<Cal
 
 const REQUEST_FIELDS = ["engine", "version", "sizeGb", "deletionProtection"] as const;
 
-/** Describes a mutation by its request, and a read by its response. */
+/** Summarizes a provider call for display: the values that a write requested, or what a read returned. */
 function summarize(call: ProviderCall): string {
   const request = call.request as Partial<CreateRequest> | undefined;
   if (request === undefined) {

@@ -25,10 +25,12 @@ import { databaseChanges, errorText, list, resourceChanges } from "./text.ts";
 export const MAX_GONE = 100;
 /** Maximum number of steps per resource. */
 export const MAX_STEPS = 64;
-/** The limit per resource never falls below this, even if the total is exceeded. */
+/**
+ * Each resource can keep at least this many steps, even if that exceeds the limit for all resources combined.
+ */
 const MIN_STEPS = 8;
 
-/** The events that explain a step. The others only trigger a classification. */
+/** The events that the history shows. It omits those that only make the actor reevaluate its state. */
 const DOMAIN_EVENTS = new Set(Object.keys(EVENTS)).difference(
   new Set(["resync", "resource.specChanged", "read.due"]),
 );
@@ -51,7 +53,10 @@ export class History {
   readonly #listeners = new Set<HistoryListener>();
   readonly #maxTotalSteps: number;
   readonly #onFailure: ErrorHandler;
-  /** The microsteps since the last step. A step is synchronous, so they all belong to one actor. */
+  /**
+   * The XState transitions since the last recorded step. Actors run synchronously, so all are from the same
+   * actor.
+   */
   #microsteps: Microstep[] = [];
   #limit = MAX_STEPS;
 
@@ -156,7 +161,8 @@ export class History {
           : undefined;
         const outcome = failure?.errorClass ?? (error ? "canceled" : "ok");
         const detail = failure && `${errorText(error)} (${retryText(failure)})`;
-        // Unlike push, concat and slice allocate no spare capacity.
+        // Use concat and slice to save memory: push would allocate spare capacity in each of these many
+        // arrays.
         step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
         if (step === history.current) history.append(this.#limit);
         this.touch(object.metadata.uid);
@@ -197,7 +203,7 @@ export class History {
     for (const listener of this.#listeners) this.#guarded(() => listener.gone(uid));
   }
 
-  /** Summarizes the microsteps of one step, and counts their top-level transitions. */
+  /** Summarizes the transitions that one event caused, and counts those between top-level states. */
   #consumeMicrosteps(from: string, to: string): Pick<Route, "event" | "guards" | "via"> {
     const events: string[] = [];
     const guards: string[] = [];
@@ -206,7 +212,8 @@ export class History {
     for (const { event, snapshot, _transitions: [transition] } of this.#microsteps.splice(0)) {
       const guard = transition?.guard;
       if (!events.includes(event.type)) events.push(event.type);
-      // Guards with parameters only select a phase of an operation.
+      // Record only named guards. The others are internal checks of whether an operation is due or backing
+      // off.
       if (typeof guard === "string" && !guards.includes(guard)) guards.push(guard);
       const path = pathOf((snapshot as DatabaseSnapshot).value);
       if (path === previous) continue;
@@ -214,14 +221,14 @@ export class History {
       if (path !== to) via.push(path);
       previous = path;
     }
-    // Only a scheduled read starts without a classification.
+    // If no event was recorded, the step was started by the timer for the next read.
     return { event: events.join(", ") || "read.due", guards, via };
   }
 
   #advance(history: ResourceHistory, route: Route, cause: string): void {
     const { uid, generation } = history.object.metadata;
     const now = this.clock.monotonic();
-    // Only now does the previous step have all of its results.
+    // The previous step is complete now, so it can be merged with identical earlier steps.
     if (history.current?.n) history.mergeRepeats();
     history.current = new Step(
       route,
@@ -247,7 +254,7 @@ export class History {
 
   #updateLimit(): void {
     const limit = Math.max(MIN_STEPS, Math.min(MAX_STEPS, Math.floor(this.#maxTotalSteps / this.#live.size)));
-    // This scan is rare, because the limit only falls in whole steps.
+    // Trimming every history is slow but rare: the limit is a small integer, so it seldom changes.
     if (limit < this.#limit) this.#live.forEach((history) => history.trim(limit));
     this.#limit = limit;
   }

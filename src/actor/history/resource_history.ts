@@ -8,17 +8,17 @@ import type { ExternalState } from "../../statechart/model/database.ts";
 import { interner } from "./text.ts";
 import type { HistoryAnswer, HistoryEntry, OperationRecord } from "./types.ts";
 
-/** Length of the longest cycle of steps that is merged when it repeats. */
+/** A repeating sequence of up to this many steps, such as a retry loop, is stored once with a count. */
 const MAX_CYCLE = 4;
 
-/** The part of a step that many resources have in common. */
+/** A step's event, states and reasons. Identical routes are shared between resources to save memory. */
 export type Route = Pick<HistoryEntry, "event" | "guards" | "from" | "via" | "to" | "ready" | "synced">;
 
 const internRoute = interner<Route>();
 
 /** The stored form of a {@linkcode HistoryEntry}. Times are milliseconds since the epoch. */
 export class Step {
-  /** 0 until the step is appended. */
+  /** The step's sequence number, or 0 until it is added to the history. */
   n = 0;
   results: readonly OperationRecord[] = [];
   repeated = 0;
@@ -33,10 +33,15 @@ export class Step {
   ) {}
 }
 
-/** The recent steps of one resource, and the values that the next step is compared with. */
+/**
+ * The recent steps of one resource. It also keeps the last resource and database seen, to describe what
+ * changes.
+ */
 export class ResourceHistory {
   readonly steps: Step[] = [];
-  /** The actor's last step. If it changed nothing, it is appended only when it runs an operation. */
+  /**
+   * The actor's latest step. A step that changed nothing is added to `steps` only if it runs an operation.
+   */
   current: Step | undefined;
   database: ExternalState | undefined;
   restores = 0;
@@ -62,7 +67,10 @@ export class ResourceHistory {
     if (this.steps.length > limit) this.#dropped += this.steps.splice(0, this.steps.length - limit).length;
   }
 
-  /** Merges the last steps into the ones before them, if they are a repetition. */
+  /**
+   * If the latest steps repeat the ones just before them, drops them and increases the earlier steps' repeat
+   * count.
+   */
   mergeRepeats(): void {
     const { steps } = this;
     for (let length = 1; length <= MAX_CYCLE && 2 * length <= steps.length; length++) {

@@ -13,7 +13,7 @@ import { equal } from "../../util/equal.ts";
 import { messageOf } from "../../util/text.ts";
 
 const MAX_MESSAGE_LENGTH = 400;
-/** An annotation can be as large as 256 KiB. */
+/** Maximum length of a value in the history. Without a limit, one annotation could take 256 KiB. */
 const MAX_VALUE_LENGTH = 100;
 const MAX_INTERNED = 2_000;
 const ANNOTATIONS = Object.values(ANNOTATION);
@@ -26,7 +26,7 @@ const DATABASE_FIELDS = [
   "deletionProtection",
 ] as const;
 
-/** Returns a function that returns the first value it received for a key, so that all resources share one copy. */
+/** Returns a function that deduplicates values by key, so that equal values share one copy in memory. */
 export function interner<T>(): (key: string, value: T) => T {
   const table = new Map<string, T>();
   return (key, value) => {

@@ -21,7 +21,10 @@ export interface HistoryEntry {
   /** The sequence number for this resource and process, starting at 1. */
   readonly n: number;
   readonly at: string;
-  /** The event, such as `database.drifted`. A deletion lists the resource's event and then the database's. */
+  /**
+   * The event, such as `database.drifted`. Several are separated by commas: `resource.deleting,
+   * database.notFound`.
+   */
   readonly event: string;
   /** What changed in the resource or its database since the previous entry, or `""`. */
   readonly cause: string;
@@ -39,11 +42,13 @@ export interface HistoryEntry {
   readonly ready: string;
   /** The reason of the `Synced` condition after the event. */
   readonly synced: string;
-  /** The operations that finished in `to`. A merged entry has the latest results. */
+  /**
+   * The operations that finished in the new state. If the entry repeated, these are from the last repetition.
+   */
   readonly results: readonly OperationRecord[];
   /** The number of later, equivalent entries that were merged into this one. */
   readonly repeated?: number | undefined;
-  /** The time of the last merged entry. */
+  /** When this entry last repeated. */
   readonly lastAt?: string | undefined;
 }
 

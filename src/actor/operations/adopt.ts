@@ -38,7 +38,8 @@ export function adopt(run: OperationRun): Promise<void> {
         const adoption = await prepareAdoption(run, id);
         if (recorded && !mayReclaim(object, adoption.database)) return void await readRecorded(run);
         stores.putObservation(await writeOwnerTags(mutation, adoption));
-        // Otherwise, recording the ID emits the Event.
+        // The Event is normally emitted when the ID is written to the status. If the ID is already there,
+        // emit it now.
         if (recorded) {
           emit(env, object, {
             type: "Normal",
@@ -54,7 +55,7 @@ export function adopt(run: OperationRun): Promise<void> {
 /** An adoption in progress. */
 interface Lock {
   readonly uid: string;
-  /** Until when its tags can still be written, in monotonic milliseconds. Infinite while it runs. */
+  /** When the lock expires, in monotonic milliseconds. Infinity while the adoption is running. */
   until: number;
   readonly finished: Promise<void>;
 }
@@ -69,8 +70,10 @@ function adoptionsOf({ client, clock }: OperationEnv) {
 }
 
 /**
- * Runs `work` after other adoptions of the database finish. Two resources could otherwise both find it ownerless
- * and overwrite each other's tags. After an unknown outcome, the lock is held until the write can no longer take effect.
+ * Runs `work` while no other resource is adopting the database. Two resources could otherwise overwrite each
+ * other's ownership tags.
+ *
+ * If the tag request gets no clear response, the lock is held until the provider can no longer apply it.
  */
 export async function exclusively<T>(
   env: OperationEnv,
@@ -90,7 +93,7 @@ export async function exclusively<T>(
   adoptions.set(id, mine);
   const settled = () => {
     if (earlier === undefined) adoptions.delete(id);
-    else adoptions.set(id, earlier); // This resource's earlier write may still take effect.
+    else adoptions.set(id, earlier); // Restore the lock of an earlier tag request that may still be applied.
   };
   try {
     const result = await work();
@@ -111,7 +114,10 @@ export async function exclusively<T>(
 export interface Adoption {
   readonly database: ExternalState;
   readonly namespaceUid: string;
-  /** The authorization depends on a grant, which must still exist when the tags are sent. */
+  /**
+   * Whether the adoption relies on an administrator's grant. If so, the grant is checked again before
+   * tagging.
+   */
   readonly byGrant: boolean;
 }
 
@@ -127,7 +133,8 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
   const { byGrant } = await authorizeAccess(env, object, namespaceUid, database, signal);
-  // A manifest that is applied again after a switchover still names the retired instance.
+  // Refuse the `-old1` instance that an RDS blue/green switchover leaves behind. An outdated manifest can
+  // still name it.
   if (
     object.status?.providerId === undefined && database.tags[TAG.uid] !== undefined &&
     !isOriginal(database) && /-old\d+$/.test(database.identifier ?? "")

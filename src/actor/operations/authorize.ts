@@ -1,6 +1,6 @@
 /**
- * Authorizes a resource to use its class, and to adopt or observe a database. No input that a tenant can write grants
- * access.
+ * Checks that a resource may use its class, and may adopt or observe a database. Users cannot give themselves
+ * access by editing the resource.
  *
  * @module
  */
@@ -30,7 +30,7 @@ export async function authorizeNamespace(
   const found = await env.cluster.namespace(namespace, { signal });
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
-  // Retryable because namespaces are not watched: a retry is what detects a new label.
+  // Keep retrying: the operator does not watch namespaces, so only a retry notices that the labels now match.
   throw new OperationError(
     "retryable",
     `Class ${quote(name)} does not allow namespace ${
@@ -51,9 +51,10 @@ export async function checkNamespaceSelector(
 }
 
 /**
- * Checks that the resource may adopt or observe a database. The database must have no live owner in this cluster. It
- * must also be granted to the namespace, or be an original that came from this cluster and namespace.
+ * Checks that the resource may adopt or observe a database.
  *
+ * No other resource in this cluster may own the database. An administrator must also have granted it to the
+ * namespace, unless it came from this cluster, namespace and class and is not a copy.
  * @returns Whether the authorization depends on a grant.
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
@@ -119,7 +120,7 @@ async function taggedResource(
     } catch (error) {
       if (!(error instanceof KubeError)) throw error;
       if (error.kind === "notFound") return undefined;
-      // The original message names the owner, and this one is shown to the tenant.
+      // Hide the API server's message, because it would reveal the owner's name to another tenant.
       if (error.kind !== "forbidden") {
         throw new OperationError("kubernetes", `Cannot check for another owner (${error.kind})`, {
           cause: error,
@@ -127,12 +128,13 @@ async function taggedResource(
       }
     }
   }
-  // The owner cannot be read, so only the retained tag can show that it released the database.
+  // The owning resource cannot be read. Assume that it exists, unless it gave up the database by tagging it
+  // as retained.
   if (isRetained(database)) return undefined;
   throw accessRefused(database.id);
 }
 
-/** Returns whether a live resource owns, or is about to record, a database that carries its tags. */
+/** Returns whether the resource named in a database's tags still owns that database, or is about to. */
 function mayOwn(resource: ExternalDatabase, database: ExternalState): boolean {
   if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
   const { providerId, repointingTo } = resource.status ?? {};

@@ -29,7 +29,8 @@ export async function create(run: OperationRun): Promise<void> {
   const { env, stores, ctx, signal } = run;
   const { object, resource, log } = ctx;
   const namespaceUid = await authorizeNamespace(env, object, signal);
-  // Adding the finalizer to a new resource proves that no earlier create exists, which saves a read and a lookup.
+  // A create is sent only after the finalizer is added. So if this process just added it to a new resource,
+  // no database can exist yet, and searching for one is unnecessary.
   const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
   const options = { priority: "create", isWanted: mayCreate, readAt: log.provenNewAt } as const;
 
@@ -45,11 +46,13 @@ export async function create(run: OperationRun): Promise<void> {
           if (log.sent("create") !== earlier) rememberAccount(run);
           throw error;
         });
-      // A retry can return the database of an earlier request with an older password, which must then be set again.
+      // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider
+      // may have returned that earlier database, which can have a different password.
       if (password && resource.seenSinceNew && log.uncertainSince === -Infinity) {
         stores.secret.accept({ id: database.id, revision: password.revision });
       }
-      // A removed resource has no status to record the account in, but cleanup needs it to trust "not found".
+      // If the resource vanished during the create, keep the database's account in memory. Cleanup needs it
+      // to verify that the database was deleted.
       if (resource.removed) {
         log.account ??= await accountOf(run, database.id, stores.cache.readAt);
       }
@@ -57,7 +60,9 @@ export async function create(run: OperationRun): Promise<void> {
   );
 }
 
-/** Looks up the UID tag in the account that could hold an earlier database. `mayCreate` then evaluates the result. */
+/**
+ * Searches by tag for a database that an earlier request created, and cancels this create if there is one.
+ */
 async function checkEarlierCreates(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { log, view }, signal } = run;
   const account = log.unrecorded?.account ?? (view.provider?.account === undefined ? undefined : log.account);
@@ -66,7 +71,8 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   if (account !== undefined) await env.awaitAccountCheck(sentAt, signal);
   const ctx = stores.context();
   precondition(sentAt >= consistentAt(ctx) && mayCreate(ctx));
-  // If the account changed around the earlier create, there is no way to determine which account received it.
+  // Continue if the search ran in the expected account. Also continue if the credentials changed at about the
+  // time of the earlier create, because there is then no way to tell which account to search.
   if (isAccountConfirmed(ctx.view, account, sentAt) || isOtherAccount(ctx.view, account)) return;
   throw new OperationError(
     "retryable",
@@ -74,16 +80,21 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   );
 }
 
-/** Notes which account received a create with an unknown outcome. Only its lookups can find the result. */
+/**
+ * Remembers which account received a create that may have succeeded, so that a retry searches that account.
+ */
 function rememberAccount({ env, stores }: OperationRun): void {
   const account = stores.context().view.provider?.account;
   if (account !== undefined) stores.log.unrecorded ??= { account, seen: false };
   env.requestAccountCheck();
 }
 
-/** Writes the status once if `work` is slow, and waits for that write too. */
+/**
+ * Awaits the create. If it takes more than a second, reports in the status that the request is in progress.
+ */
 async function reportIfSlow(run: OperationRun, work: Promise<void>): Promise<void> {
-  // The error of the previous attempt is more useful, and alternating between the two would write endlessly.
+  // On a retry, keep the previous error in the status. Replacing it each time would cause endless status
+  // writes.
   if (run.ctx.backoff.failures.create) return await work;
   const { env, ctx: { object: { metadata: { namespace, name } } } } = run;
   const publish = async () => await new StatusWriter({ ...run, ctx: requireUnchanged(run) }).publish();

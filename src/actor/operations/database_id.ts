@@ -31,12 +31,14 @@ import { StatusWriter } from "../status/status_writer.ts";
 type Present = Observation & { readonly kind: "present" };
 
 /**
- * Maximum wait for an account check before recording an ID, in milliseconds. Throttling can last minutes, and
- * a crash would lose the unrecorded ID.
+ * How long to wait for the provider to confirm the account before writing the database ID to the status
+ * anyway, in milliseconds. Until that write, a crash would lose the ID.
  */
 const ACCOUNT_TIMEOUT_MS = 10_000;
 
-/** Records the ID of a database that was created, found, observed, renamed or switched over to. */
+/**
+ * Writes the ID and name of the resource's database to the status, for example after a create or a rename.
+ */
 export async function recordId(run: OperationRun): Promise<void> {
   const { env, stores, ctx: planned } = run;
   const { cache, log, resource } = stores;
@@ -54,19 +56,22 @@ export async function recordId(run: OperationRun): Promise<void> {
     !observing && observation === cache.observation &&
     (cache.invalid || cache.isExpired(env.clock.monotonic(), UNRECORDED_MS))
   ) {
-    // Another resource may have adopted the database. If it is not found, its ID is still worth keeping.
+    // The cached read is old, so check that no other resource has adopted the database since. If the database
+    // is not found, write its ID anyway.
     const read = await readById(run, id, "create");
     if (read.kind === "present") stores.putObservation(observation = read);
     precondition(!belongsToOther(planned, observation.database));
   }
 
   const ctx = stores.context();
-  // Cleanup needs the account even if the resource is gone.
+  // If the resource is gone, keep the account in memory. Cleanup needs it to verify that the database was
+  // deleted.
   if (resource.removed) log.account ??= account;
   precondition(!resource.removed && ctx.object.status?.providerId === previous);
   precondition(!observing || isObserveOnly(ctx.object));
   precondition((previous ?? id) === id || !isOtherAccount(ctx.view, log.account));
-  // After a discontinuity, the Created Event may have been emitted already.
+  // Emit `Created` only for a create sent since the last crash or restore. An earlier one may have its Event
+  // already.
   const sent = log.sent("create");
   const created = sent !== undefined && sent.at >= log.uncertainSince;
   const written = await writeId(run, ctx, observation, account).catch((error: unknown) => {
@@ -102,7 +107,8 @@ export async function writeId(
   const recorded = { ...ctx, object: { ...object, status }, cache: new ExternalStateCache(view.now, copies) };
   recorded.cache.put(observation, view.now);
   const report = run.report;
-  // A database that keeps serving through a rename, a switchover or a repointing stays ready.
+  // In Drifted, the ID or name of a running database is changing. Keep `Ready` true if it accepts
+  // connections.
   const ready = report.state === "Drifted" ? readiness(recorded, report.synced) : report.ready;
   const written = await new StatusWriter(run).write(object, statusOf(recorded, { ...report, ready }));
   if (written === undefined) return undefined;
@@ -123,7 +129,10 @@ function databaseToRecord(ctx: Context): Present {
   return { kind: "present", database, sentAt: lookedUpAt };
 }
 
-/** Confirms with a read by ID that the identifier moved to the database `id`, because lists can lag. */
+/**
+ * Confirms that database `id` has taken over the name of the resource's database. The list that showed this
+ * may be stale.
+ */
 async function verifySuccessor(run: OperationRun, id: string): Promise<Present> {
   const read = await readById(run, id, "create");
   if (read.kind === "present" && isSuccessor(run.ctx.object, read.database)) return read;
@@ -131,13 +140,16 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
   throw new OperationError("retryable", `Database ${quote(id)} changed since it was listed`);
 }
 
-/** Returns the status fields that depend on how `database` relates to the previously recorded database. */
+/**
+ * Returns the status fields that change when the resource's database is renamed or replaced by `database`.
+ */
 function identityOf({ object, cache: { lookup } }: Context, database: ExternalState): ExternalDatabaseStatus {
   const { id, identifier } = database;
   const { status = {} } = object;
   if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
   const named = specOf(object).providerId;
-  // With no ID recorded, a tagged database that the spec names is passed over only if a switchover retired it.
+  // Detect a blue/green switchover, after which `spec.providerId` names the old instance and must be ignored.
+  // If the status has no ID, the sign is that the spec names a tagged database other than the one selected.
   const switched = status.providerId === undefined
     ? lookup?.found.some((d) => d.id === named && !isRetained(d))
     : repointTarget(object) === undefined;
@@ -171,7 +183,10 @@ export async function accountOf(run: OperationRun, id: string, seenAt: number): 
   return (await readById(run, id, "create")).kind === "present" ? provider?.account : before;
 }
 
-/** Raises the incarnation and clears the ID of a lost or failed database, so that a new one can be created. */
+/**
+ * Clears the ID of a lost or failed database and increments `status.incarnation`, so that a new one can be
+ * created.
+ */
 export async function clearId(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
   const { object } = ctx;

@@ -18,7 +18,7 @@ import { guardedMutation } from "../guarded_mutation.ts";
 import { emit } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 
-/** Records in the status that a delete follows, and the name of the final snapshot. */
+/** Before a delete is sent, writes the database's ID and the name of any final snapshot to the status. */
 export function recordIntent(run: OperationRun): Promise<void> {
   const { object } = run.ctx;
   const database = databaseOf(run.ctx);

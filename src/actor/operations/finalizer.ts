@@ -29,10 +29,10 @@ import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { checkNamespaceSelector } from "./authorize.ts";
 
-/** Adds the finalizer, which records the intent to create, and pins the class. */
+/** Adds the finalizer before a database is created. The same patch locks the resource to its class. */
 export async function addFinalizer(run: OperationRun): Promise<void> {
   const { env, stores: { resource, log }, signal } = run;
-  // The finalizer pins the class, so check the namespace while the user can still choose another class.
+  // The class cannot change after this patch, so check now that it allows the resource's namespace.
   if (isNew(resource.object)) await checkNamespaceSelector(env, resource.object, signal);
   const { object } = resource;
   const finalizer = patches.addFinalizer(object);
@@ -42,7 +42,7 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
     await patchResource(run, "patch", [...finalizer, ...pin]);
   } catch (error) {
     if (!(error instanceof OperationError && hasFinalizer(resource.object))) throw error;
-    // Another process added it first, and may be creating the database.
+    // Another operator process added the finalizer first. Wait in case it is creating the database.
     return log.reopenWindow(env.clock.monotonic());
   }
   if (resource.seenSinceNew && isNew(object) && isYoung(env, object)) log.provenNewAt = env.clock.monotonic();
@@ -51,7 +51,7 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
 /** Age in milliseconds after which a resource that looks new may have been restored from a backup. */
 const YOUNG_MS = 60_000;
 
-/** Returns whether the resource is recent enough to skip the lookup before its first create. */
+/** Returns whether the resource was created in the last minute, so it is unlikely to come from a backup. */
 function isYoung(env: OperationEnv, { metadata }: ExternalDatabase): boolean {
   const createdAt = Date.parse(metadata.creationTimestamp ?? "");
   return Number.isNaN(createdAt) || env.clock.now() - createdAt < YOUNG_MS;
@@ -77,7 +77,8 @@ export async function removeFinalizer(run: OperationRun): Promise<void> {
   const operations = [...stillObserved(object), ...patches.removeFinalizer(object.metadata) ?? []];
   const written = await patchResource(run, "patch", operations).catch(async (error: unknown) => {
     if (!mayHaveSucceeded(error)) throw error;
-    // Check whether the patch succeeded, so that its Event is still emitted.
+    // The patch may have succeeded despite the error. Check, so that the Event about the deletion is not
+    // lost.
     const after = await readResource(run).catch(() => {
       logOutcome("unknown");
       throw error;
@@ -102,8 +103,8 @@ export function releaseCause(ctx: Context): ReleaseCause {
 }
 
 /**
- * Makes the patch fail if the resource is no longer ObserveOnly, so that a stale cache cannot leak a
- * database.
+ * Returns a patch test that fails if the resource is no longer ObserveOnly. It may then own a database, which
+ * would be orphaned if the finalizer were removed.
  */
 function stillObserved(object: ExternalDatabase): JsonPatchOperation[] {
   if (!isObserveOnly(object)) return [];

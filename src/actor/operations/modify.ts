@@ -35,7 +35,10 @@ export async function modify(run: OperationRun): Promise<void> {
   });
 }
 
-/** One invalid field fails the whole update, so this tries the fields separately until the provider accepts one. */
+/**
+ * Sends the whole change. If it is refused, tries one field at a time. Returns the part that the provider
+ * accepted.
+ */
 async function sendAny(mutation: Mutation, id: string, change: Change): Promise<Change> {
   const parts = partsOf(change);
   let refusal: unknown;
@@ -52,8 +55,8 @@ async function sendAny(mutation: Mutation, id: string, change: Change): Promise<
 }
 
 /**
- * Returns whether the requested fields may have caused the error. An unrecognized conflict can mean that they
- * cannot be combined.
+ * Returns whether sending fewer fields might avoid the error. That includes a `busy` error with an unfamiliar
+ * code, which can mean that the fields cannot change together.
  */
 function mayBeFieldError(error: unknown): boolean {
   if (!(error instanceof ProviderError)) return false;

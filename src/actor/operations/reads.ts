@@ -16,7 +16,8 @@ import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
 /** Finds the databases tagged with the resource's UID. */
 export async function lookup(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
-  // A deletion trusts a lookup only between two account checks.
+  // During a deletion, check the account before and after the search. An empty result from the wrong account
+  // would remove the finalizer too early.
   const verified = isTerminating(ctx.object) && expectedAccount(ctx) !== undefined;
   if (verified && ctx.cache.lookup !== undefined) await checkAccount(run);
   await lookUp(run);
@@ -37,7 +38,7 @@ export async function observe(run: OperationRun): Promise<void> {
   storeRead(run, { ...observation, onlyObserved: true });
 }
 
-/** Gathers the evidence for the absence check: a read by ID and, if that finds nothing, a lookup by tag. */
+/** Checks whether the database exists: reads it by ID and, if that finds nothing, searches by tag. */
 export async function confirm(run: OperationRun): Promise<void> {
   const { env, stores, ctx } = run;
   const id = ctx.object.status?.providerId;

@@ -27,7 +27,10 @@ import { exclusively, prepareAdoption, writeOwnerTags } from "./adopt.ts";
 import { writeId } from "./database_id.ts";
 import { retainTarget, setRetained } from "./retain.ts";
 
-/** Repoints the resource, or rolls back an unfinished attempt whose target the spec no longer names. */
+/**
+ * Switches the resource to the database in `spec.providerId`. Undoes an unfinished switch if that field
+ * changed again.
+ */
 export function repoint(run: OperationRun): Promise<void> {
   const { env, ctx: { object } } = run;
   const intent = object.status?.repointingTo;

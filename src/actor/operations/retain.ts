@@ -12,7 +12,10 @@ import { type OperationRun, precondition } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { readById, readRecorded } from "../requests.ts";
 
-/** Retains the recorded database, and the target of an unfinished repointing. */
+/**
+ * Tags the resource's database as retained. If the resource was switching to another database, tags that one
+ * too.
+ */
 export function retain(run: OperationRun): Promise<void> {
   const { providerId, repointingTo } = run.ctx.object.status ?? {};
   return guardedMutation(run, { priority: "urgent", isWanted: keepsDatabase }, async (mutation) => {
@@ -24,7 +27,10 @@ export function retain(run: OperationRun): Promise<void> {
   });
 }
 
-/** Retains the target of an unfinished repointing, unless it is a copy that was not adopted yet. */
+/**
+ * Tags the database that the resource was switching to as retained, unless it only inherited its tags as a
+ * copy.
+ */
 export async function retainTarget(mutation: Mutation, id: string): Promise<void> {
   const target = await readById(mutation.run, id);
   if (target.kind === "present" && isOriginal(target.database)) {
@@ -47,7 +53,7 @@ export async function setRetained(
       [TAG.original]: originalTag(database),
     });
   } catch (error) {
-    // A failed database may refuse tags indefinitely. It is kept without the tag, and the Event names it.
+    // A failed database may never accept tags. Keep it untagged rather than block the resource's deletion.
     if (!(error instanceof ProviderError && error.errorClass === "busy" && database.state === "Failed")) {
       throw error;
     }

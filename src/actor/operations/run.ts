@@ -41,7 +41,9 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   writeStatus: (run) => new StatusWriter(run).publish(),
 };
 
-/** Runs an operation. Returns its error if it failed or was superseded. Only a failure starts a backoff. */
+/**
+ * Runs an operation and returns its error, if any. A failure starts a backoff, but a cancellation does not.
+ */
 export async function runOperation(
   operation: Operation,
   run: OperationRun,

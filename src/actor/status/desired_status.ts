@@ -70,8 +70,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
       drop(status, "deletingProviderId");
       drop(status, "finalSnapshot");
     }
-    // Clear the snapshot name after a policy change, unless a deletion that may take the snapshot has
-    // started.
+    // If the policy is no longer Snapshot, clear the snapshot name, unless the provider is already deleting
+    // the database.
     if (policiesOf(object).deletion !== "Snapshot" && database.state !== "Deleting") {
       drop(status, "finalSnapshot");
     }
@@ -92,7 +92,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   ) status.defaultDeletionPolicy = policy;
   if (ctx.cache.copies.length > 0 && before.providerId !== undefined) status.copies = [...ctx.cache.copies];
   else drop(status, "copies");
-  // The retired ID stays ignored until the spec names the current database.
+  // After a switchover, `supersededProviderId` marks `spec.providerId` as outdated. Clear it once the spec is
+  // corrected.
   const named = specOf(object).providerId;
   if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
 
@@ -102,13 +103,14 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
 
-  // No delete was sent. Clear the intent so that the circuit breaker also blocks this deletion after a
-  // restart.
+  // Many databases are missing, and the operator did not delete this one. Clear `deletingProviderId`, or a
+  // restarted operator would assume that it did and remove the finalizer.
   if (report.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   if (asked !== undefined && isReconcileHandled(ctx)) status.lastHandledReconcile = asked;
   const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
-  // Consume the confirmation once the database exists, so that it does not apply to a later absence.
+  // Once the database exists, mark the confirm-absence annotation as handled, so that it cannot confirm a
+  // later loss.
   if (confirmed !== undefined && (report.synced.status === "True" || isPresent(ctx, report))) {
     status.lastHandledConfirmation = confirmed;
   }
@@ -136,7 +138,8 @@ function isPresent(ctx: Context, { synced }: StateReport): boolean {
 /** Returns whether a reconcile request was handled, by a read or by an attempt to create the database. */
 function isReconcileHandled(ctx: Context): boolean {
   if (!ctx.cache.invalid) return true;
-  // A reconcile request clears failures, so any stored failure happened after it.
+  // A failed attempt also counts. The reconcile annotation clears old failures, so a stored failure is a new
+  // attempt.
   return ctx.object.status?.providerId === undefined && Object.values(ctx.backoff.failures).some(Boolean);
 }
 

@@ -25,12 +25,15 @@ export function emit(
   env.recorder.record({ regarding, ...event });
 }
 
-/** The Event action for each reason that a database ID is recorded. */
+/**
+ * Maps the Event's `reason` to its `action`, for the Events emitted when a database ID is written to the
+ * status.
+ */
 const RECORDED = { Observing: "Observe", Adopted: "Adopt", Created: "Create", Recorded: "Record" } as const;
 
 /**
- * Emits the Event for a recorded ID. A database found by its tags is `Recorded`, so that `Created` is not
- * repeated.
+ * Emits an Event after a database ID is written to the status. A database that was found again by its tags
+ * gets the reason `Recorded` instead of a second `Created`.
  */
 export function emitRecorded(
   env: OperationEnv,
@@ -126,7 +129,7 @@ function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: Exte
   });
 }
 
-/** Reasons for normal progress, which the operations report in their own Events. */
+/** Condition reasons that mean normal progress and therefore cause no Warning Event. */
 const QUIET: ReadonlySet<string> = new Set(["Pending", "Creating", "Updating", "Deleting"]);
 
 const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly message: (id: string) => string }> =

@@ -16,7 +16,9 @@ import { emitStatusEvents } from "./events.ts";
 export class StatusWriter {
   constructor(private readonly run: OperationRun) {}
 
-  /** Returns whether the status needs a write. A write that the API server pruned is not repeated. */
+  /**
+   * Returns whether the status needs a write. Ignores fields that an older CRD dropped from the last write.
+   */
   static isOutdated(ctx: Context, report: StateReport): boolean {
     if (report.synced.transient || ctx.resource.removed) return false;
     const status = statusOf(ctx, report);
@@ -31,7 +33,8 @@ export class StatusWriter {
   /** Writes the conditions of the current state, with any additional fields, and emits Events for what changed. */
   async publish(fields: Omit<ExternalDatabaseStatus, "conditions"> = {}): Promise<void> {
     const { env, stores, ctx, report } = this.run;
-    // A copy from a stale list must not overwrite what an earlier process wrote since.
+    // If the resource came only from a list or watch, it may be stale. Test its resourceVersion, so that this
+    // write cannot overwrite a newer status.
     const written = await this.write(ctx.object, { ...statusOf(ctx, report), ...fields }, {
       resourceVersion: !stores.resource.confirmed,
     });
@@ -48,7 +51,7 @@ export class StatusWriter {
     return this.patch(object, { ...status, conditions }, guard);
   }
 
-  /** Changes status fields. The patch fails if the recorded database is no longer the one that `object` shows. */
+  /** Changes status fields. The patch fails if `status.providerId` has changed since `object` was read. */
   async patch(
     object: ExternalDatabase,
     change: ExternalDatabaseStatus,
@@ -59,7 +62,8 @@ export class StatusWriter {
     if (operations === undefined) return object;
     resource.lastWrite = { change };
     const written = await patchResource(this.run, "patchStatus", operations);
-    // Keep only the fields that the patch contained and the API server did not store.
+    // Remember the fields that the API server dropped, as it does with an older CRD, to avoid rewriting them
+    // forever.
     const before: Record<string, unknown> = object.status ?? {};
     const stored: Record<string, unknown> = written?.status ?? {};
     const pruned = Object.entries(change).filter(([field, value]) =>

@@ -63,7 +63,7 @@ export interface ClassRegistryOptions {
   readonly onChange: (account: ProviderAccount) => void;
 }
 
-/** The view for a resource that has no class when the flags configure no provider either. */
+/** Reported when a resource has no class and the operator's flags do not configure a provider either. */
 const NO_CLASS: ClassView = {
   name: "",
   missing: "no class found. Set spec.className or create a default ExternalDatabaseClass",
@@ -84,8 +84,8 @@ export class ClassRegistry {
   readonly #o: ClassRegistryOptions;
   readonly #runtimes = new Map<string, ClassRuntime>();
   /**
-   * The class in which provisioning may have started, by resource UID. `""` is the account configured by
-   * flags.
+   * The class name that each resource is locked to, by UID, because its database may already exist in that
+   * class's account. `""` is the account configured by flags.
    */
   readonly #pinned = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
@@ -129,9 +129,11 @@ export class ClassRegistry {
   }
 
   /**
-   * Returns the name of a resource's class. A create may be in flight once the finalizer is set, so the class
-   * is remembered until the status records it. Otherwise, editing the finalizer or the class annotation could
-   * create a second database in another account.
+   * Returns the name of a resource's class.
+   *
+   * The operator can send a create as soon as the finalizer is set. From then until the status stores the
+   * class, the name is kept in memory. Otherwise, a user's edit could switch the class and cause a second
+   * database in another account.
    */
   #nameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
     const { metadata: { uid }, status } = object;
@@ -154,8 +156,8 @@ export class ClassRegistry {
    * flags.
    */
   view(object: ExternalDatabase): ClassView | undefined {
-    // A tenant can select the account configured by flags by setting the finalizer, but cannot write the
-    // status.
+    // Trust only the status as proof that a resource already has a database. Users can add the finalizer
+    // themselves, and could use that to bypass the default class and reach the account configured by flags.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#synced) {
       const probe = "?"; // placeholder for the default class, which is not known yet
@@ -245,8 +247,8 @@ export class ClassRegistry {
         if (signal.aborted) return false;
         const message = messageOf(error);
         const kind = error instanceof KubeError ? error.kind : undefined;
-        // The permission may be missing for good, or the role binding may still be propagating. Wait briefly
-        // to find out.
+        // A 403 can be temporary while a new role binding propagates. Retry briefly before continuing without
+        // classes.
         forbiddenSince = kind === "forbidden" ? forbiddenSince ?? clock.monotonic() : undefined;
         const remainingMs = forbiddenSince === undefined
           ? Infinity

@@ -113,7 +113,7 @@ export class ClassRuntime {
       this.account.client.mutationsInFlight === 0;
   }
 
-  /** Allows the account to run until the signal aborts. */
+  /** Starts watching the credentials Secret and, once the class is usable, polling its account. */
   start(signal: AbortSignal): void {
     this.#signal = signal;
     if (this.#secret !== undefined) this.#watch(this.#secret);
@@ -227,8 +227,8 @@ export class ClassRuntime {
   /** Starts or stops the account to match the state of the class. */
   #update(): void {
     this.account.blockedReason = this.missing;
-    // An invalid field blocks mutations, but polling continues if the fields that select the account are
-    // valid.
+    // An invalid class blocks changes to its databases. Polling continues as long as the provider settings
+    // are valid.
     const readable = this.#check.spec !== undefined && this.#providerError === undefined;
     const shouldRun = this.#signal !== undefined && !this.#signal.aborted && readable &&
       (this.#secret === undefined || this.#secret.loaded);
@@ -302,7 +302,10 @@ export class ClassRuntime {
     this.#o.onChange();
   }
 
-  /** Starts the account even if its Secret cannot be read, so that its resources report the error. */
+  /**
+   * If the credentials Secret cannot be read, stops waiting for it and starts polling, so that resources show
+   * the error.
+   */
   tick(): void {
     const watch = this.#secret;
     if (watch === undefined || watch.loaded || watch.reflector.failure === undefined) return;

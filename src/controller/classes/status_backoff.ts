@@ -9,28 +9,28 @@
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { exponentialMs } from "../../util/backoff.ts";
 
-/** How long to wait for the watch to deliver a write before sending another, in milliseconds. */
+/** After a status write, how long to wait for its watch event before writing again, in milliseconds. */
 const WATCH_WAIT_MS = 30_000;
 /** Backoff for rewriting the same status. */
 const BACKOFF = { baseMs: 60_000, capMs: 30 * 60_000 };
 
 interface Written {
   readonly uid: string;
-  /** The generation and the status fingerprint. */
+  /** Identifies what was written: the class's generation and a fingerprint of its status. */
   readonly text: string;
   /** Number of times that this status was rewritten. */
   readonly times: number;
-  /** End of the backoff. */
+  /** Earliest time at which the same status can be written again. */
   readonly until: number;
 }
 
 /** Tracks the status writes of each class. Times are monotonic milliseconds. */
 export class StatusBackoff {
   readonly #written = new Map<string, Written>();
-  /** Until when each class waits for the watch to deliver its last write. */
+  /** For each class, when to stop waiting for the watch event of its last status write. */
   readonly #pendingUntil = new Map<string, number>();
 
-  /** Records that the watch delivered the class. */
+  /** Records that a watch event arrived for the class, which allows the next status write. */
   observed(name: string): void {
     this.#pendingUntil.delete(name);
   }
@@ -41,7 +41,7 @@ export class StatusBackoff {
     this.#written.delete(name);
   }
 
-  /** Records that the status is correct. The backoff resets if the status has outlasted it. */
+  /** Records that the class's status needs no write. Resets the backoff if its delay has already passed. */
   upToDate(name: string, now: number): void {
     const written = this.#written.get(name);
     if (written !== undefined && now >= written.until) this.#written.delete(name);

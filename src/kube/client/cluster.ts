@@ -145,7 +145,10 @@ class ClientNodeCluster implements Cluster {
     return perCall(this.#transport, call, contentType);
   }
 
-  /** Runs a request for one resource. A 404 that does not name the resource means gone only if the CRD is gone too. */
+  /**
+   * Runs a request for one resource. A generic 404 may come from a proxy, so it becomes `notFound` only if
+   * the CRD turns out to be missing.
+   */
   async #runOnResource<T>(call: Call, work: () => Promise<T>): Promise<T> {
     try {
       return await this.#run(call, work);

@@ -15,7 +15,9 @@ export interface Identity {
   readonly extra: Readonly<Record<string, string[]>>;
 }
 
-/** Review requests. They reject with a `KubeError` or the signal's reason. */
+/**
+ * Checks tokens and permissions with the API server. Methods reject with a `KubeError` or the abort reason.
+ */
 export interface Reviews {
   /** Returns the token's user, or `undefined` if the token is invalid. */
   identify(token: string, signal: AbortSignal): Promise<Identity | undefined>;

@@ -59,11 +59,12 @@ export function pluginCredentials(
 ): Credentials {
   const command = user.exec?.command ?? user.authProvider?.name ?? "?";
   const action = `Running credential plugin "${command}" for kubeconfig user "${user.name}"`;
-  // A KubeConfig caches its plugin's output, so a 401 response requires a new instance.
+  // A KubeConfig caches the plugin's token. Getting a new token after a 401 response requires a new instance.
   const fresh = () => {
     const own = new KubeConfig();
     own.loadFromOptions({
-      // client-node rejects plain HTTP unless verification is off. This instance never opens a connection.
+      // client-node rejects an http: URL without skipTLSVerify. Setting it is safe: this config only runs the
+      // plugin.
       clusters: [cluster.server.startsWith("http:") ? { ...cluster, skipTLSVerify: true } : cluster],
       users: config.getUsers(),
       contexts: config.getContexts(),
@@ -85,8 +86,8 @@ export function pluginCredentials(
         const why = messageOf(cause).trim().split("\n")[0]?.slice(0, 300);
         throw new ConfigError(`${action}: ${why || "it failed without a message"}`, { cause });
       }
-      // Only a plugin's certificate is a string. Certificates in the kubeconfig are loaded with the TLS
-      // files.
+      // Use the client certificate only if the plugin returned it, in which case it is a string. A
+      // certificate from the kubeconfig itself is loaded by `readTls`.
       const pem = typeof options.cert === "string" && typeof options.key === "string"
         ? { cert: options.cert, key: options.key }
         : {};

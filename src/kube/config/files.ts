@@ -12,7 +12,7 @@ export class ConfigError extends Error {
 
 /** PEM-encoded certificates and key for connecting to the API server. */
 export interface TlsMaterial {
-  /** Trusted in addition to the platform's own roots. */
+  /** CA certificates to trust in addition to the system's root certificates. */
   readonly caCerts?: string[];
   readonly cert?: string;
   readonly key?: string;

@@ -63,7 +63,7 @@ async function readOne(file: string, origin: string): Promise<KubeConfig> {
       }
     }
     useTokenFiles(root["users"], dirname(file));
-    config.loadFromString(JSON.stringify(root)); // JSON is YAML
+    config.loadFromString(JSON.stringify(root)); // the YAML parser also accepts JSON
     config.makePathsAbsolute(dirname(file));
   } catch (cause) {
     if (cause instanceof ConfigError) throw cause;
@@ -74,8 +74,8 @@ async function readOne(file: string, origin: string): Promise<KubeConfig> {
 }
 
 /**
- * Rewrites `tokenFile` as an auth provider. client-node supports only `token-file` and never rereads the
- * file.
+ * Converts each user's `tokenFile` field to an `auth-provider` entry, so that the path survives parsing and
+ * the operator can reread the file. client-node ignores `tokenFile`, and reads `token-file` only once.
  */
 function useTokenFiles(users: unknown, dir: string): void {
   if (!Array.isArray(users)) return;

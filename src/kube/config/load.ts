@@ -46,7 +46,7 @@ export interface LoadConfigOptions {
   readonly context?: string | undefined;
   /** Reads an environment variable. @default Deno.env.get */
   readonly env?: (name: string) => string | undefined;
-  /** @default "/var/run/secrets/kubernetes.io/serviceaccount" */
+  /** Directory of the service account files. @default "/var/run/secrets/kubernetes.io/serviceaccount" */
   readonly serviceAccountDir?: string;
 }
 

@@ -18,10 +18,7 @@ import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchErro
 import { type ReflectorList, ReflectorScope } from "./scope.ts";
 import { StaleListCheck } from "./restore.ts";
 
-/**
- * A watch that ends sooner counts as failed, so that a server that closes every watch does not cause a tight
- * loop.
- */
+/** A watch that ends within this time counts as failed. The backoff then prevents a tight reconnect loop. */
 const SHORT_WATCH_MS = 1_000;
 /** Shared abort reason, which avoids creating an error for every closed watch. */
 const CLOSED = new Error("The watch was closed");
@@ -74,8 +71,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       this.lastAttempt = this.#o.clock.monotonic();
-      // Relist periodically. A watch cannot detect a restore if the cluster has already caught up with its
-      // version.
+      // List again periodically to detect an etcd restore. A watch misses the restore if the cluster's
+      // resourceVersion has already grown past the one that the watch resumes from.
       if (this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
       const from = this.#resourceVersion;
       try {
@@ -96,7 +93,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     do {
       const page = await cluster.list({
         namespace,
-        // Stop paginating if continue tokens keep expiring.
+        // If continue tokens have expired twice, request the whole list in one page.
         ...(this.#expiredLists < 2 ? { limit: pageSize } : {}),
         continueToken,
         signal,
@@ -164,14 +161,14 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       if (interrupted) return;
       if (error instanceof SilentWatchError || isPersistent(error)) {
         this.#emptyWatches = received ? 0 : this.#emptyWatches + 1;
-        // A watch stays silent if a restored cluster has not reached its version, and keeps failing if the
-        // server cannot convert an event. A new list fixes both.
+        // List again after two watches without events, because their resourceVersion may be unusable. It may
+        // be ahead of a restored cluster, or point to an event that the server cannot convert.
         if (this.#emptyWatches >= 2) this.#relist();
       }
       throw error;
     } finally {
       this.#interrupt = undefined;
-      own.abort(CLOSED); // the iterator's `return` would block on a pending `next`
+      own.abort(CLOSED); // abort, because `events.return()` would wait for the next event
       signal.removeEventListener("abort", onAbort);
     }
     metrics.watchRestart("ended");
@@ -266,8 +263,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.#relist();
     }
     if (kind === "notFound" || kind === "forbidden") {
-      // Keep the cache, because unreadable objects are not deleted. Relist, because a reinstalled CRD has no
-      // watch history.
+      // The CRD or a permission is missing. Keep the cache, because the objects may still exist. Start over
+      // with a list, because a watch cannot resume after the CRD is reinstalled.
       this.#relist();
       this.synced = false;
       this.#o.onReadiness();

@@ -27,7 +27,10 @@ export interface ReflectorTimes {
   readonly backoffCapMs: number;
   /** The backoff resets after this long without a failure. @default 120_000 */
   readonly healthyMs: number;
-  /** How long to reject an outdated list when reads cannot distinguish lag from a restore. @default 60_000 */
+  /**
+   * How long to reject lists that are older than the cache, if it is unclear whether the API server is
+   * lagging or etcd was restored. @default 60_000
+   */
   readonly staleListMs: number;
   /** Interval between periodic relists. @default 1_800_000 */
   readonly relistMs: number;

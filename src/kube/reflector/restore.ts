@@ -17,12 +17,15 @@ import { KubeError, type Source, type Watched } from "../port.ts";
 export type Freshness =
   /** At least as new as the cached copy. */
   | "current"
-  /** Proves that the cluster was restored. */
+  /** The copy shows that the object was rolled back, so the cluster was restored from a backup. */
   | "restored"
-  /** Older, but from a source that may be lagging. */
+  /** Older than the cached copy, but possibly only because the API server is lagging. */
   | "unverified";
 
-/** Classifies a copy from a source that is current as of resourceVersion `asOf`. */
+/**
+ * Compares a received copy of an object with the cached one. `asOf` is the resourceVersion of the list or
+ * read.
+ */
 export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undefined): Freshness {
   if (cached === undefined) return "current";
   const { resourceVersion } = copy.metadata;
@@ -33,7 +36,8 @@ export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undef
 }
 
 /**
- * Returns whether the response to a quorum read or write proves a restore. `cached` must predate the request.
+ * Returns whether an API response shows that the object was rolled back by an etcd restore. The response must
+ * come from a quorum read or a write that was sent after `cached` was received.
  */
 export function provesRestore(response: Watched, cached: Watched): boolean {
   return response.metadata.uid === cached.metadata.uid &&
@@ -68,7 +72,9 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
       readonly cluster: Source<T>;
       readonly log: Logger;
       readonly now: () => number;
-      /** How long to reject outdated lists when reads are inconclusive, in milliseconds. */
+      /**
+       * How long to reject outdated lists if rereading objects does not reveal the cause, in milliseconds.
+       */
       readonly refuseMs: number;
       /** Returns the cached objects in the list's scope. */
       readonly cached: () => Iterable<T>;
@@ -81,9 +87,9 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
   }
 
   /**
-   * Compares a list's resourceVersion with the newest one seen, and returns true if the cluster was restored.
-   * @throws {KubeError} If the list is stale. When reads are inconclusive, lists are accepted after
-   * `refuseMs`.
+   * Returns true if a list is older than the newest resourceVersion seen because the cluster was restored.
+   * @throws {KubeError} If the list is older because the API server is lagging. If the cause is unclear,
+   * throws until `refuseMs` has passed.
    */
   async check(listed: string, seen: string, signal: AbortSignal): Promise<boolean> {
     if (!isOlderVersion(listed, seen)) return false;

@@ -70,12 +70,13 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
       end: async (signal) => {
         for (const cached of [...this.cached()]) {
           if (seen.has(cached.metadata.uid)) continue;
-          // An object newer than the list was either created after it or lost in a restore.
+          // A cached object that is newer than the list may have been created after it. Reread it before
+          // treating it as deleted.
           if (!restored && isOlderVersion(listed, cached.metadata.resourceVersion)) unverified.push(cached);
           else this.gone(cached);
         }
         for (const cached of unverified) await this.#verify(cached, signal);
-        for (const object of waiting) this.upsert(object); // its name may be free now
+        for (const object of waiting) this.upsert(object); // retry, because the object that had this name may be gone now
         return seen.size;
       },
     };

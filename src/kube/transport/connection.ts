@@ -30,7 +30,7 @@ export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl 
   return Deno.createHttpClient(cert && key ? { ...common, cert, key } : common);
 };
 
-/** One request's use of the shared client. */
+/** A reference to the shared HTTP client, held for the duration of one request. */
 export interface ClientHandle {
   readonly client: HttpClient;
   /** Records that response headers arrived, which proves that the connection is alive. */

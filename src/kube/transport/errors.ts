@@ -87,7 +87,8 @@ function provesAbsence({ objectUrl, body }: FailedResponse, status: Status | und
   const notFound = status?.kind === "Status" && status.reason === "NotFound";
   // The API server responds in plain text if the CRD is not installed.
   if (objectUrl === undefined) return notFound || body.trim() === "404 page not found";
-  // The Status must name the object or its namespace. Its `kind` is the plural that appears in the path.
+  // A real "not found" names the requested object or its namespace. `details.kind` is the plural, as in the
+  // URL.
   const path = `${decodeURIComponent(new URL(objectUrl).pathname)}/`;
   return notFound && path.includes(`/${status.details?.kind}/${status.details?.name}/`);
 }

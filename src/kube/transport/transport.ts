@@ -28,9 +28,9 @@ export interface TransportOptions {
   readonly clock: Clock;
   readonly metrics?: Metrics;
   readonly tracing?: Tracing | undefined;
-  /** @default globalThis.fetch */
+  /** Sends HTTP requests. @default globalThis.fetch */
   readonly fetch?: Fetch;
-  /** @default Deno.createHttpClient */
+  /** Creates the HTTP client. @default Deno.createHttpClient */
   readonly createClient?: CreateHttpClient;
   /**
    * Request timeout in milliseconds. For a watch, it applies only to the response headers. @default 30_000

@@ -40,7 +40,10 @@ export function transient(condition: ConditionValue): ConditionValue {
   return { ...condition, transient: true };
 }
 
-/** Returns the condition for a failed read. Its reason is `otherwise` unless the error class has its own. */
+/**
+ * Returns the condition for a failed provider read. Its reason is `Throttled`, `Unauthorized` or else
+ * `otherwise`.
+ */
 export function providerError(
   errorClass: string | undefined,
   message: string,

@@ -104,7 +104,7 @@ export function failureCondition(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
   if (isRefusal(failure) && failure.operation !== "writeSecret") return no(reason, oneLine(failure.message));
   const what = OPERATION_LABELS[failure.operation];
-  // Ownership errors contain UIDs that the user needs, so they are not normalized.
+  // Keep ownership errors as they are. `normalize` would strip UIDs that the user needs.
   const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
   // Avoid naming the operation twice.
   const why = detail.startsWith(`${what}: `) ? detail.slice(what.length + 2) : detail;
@@ -117,12 +117,13 @@ export function failureCondition(failure: Failure): ConditionValue {
   const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"
     ? unknown(reason, message)
     : no(reason, message);
-  // Reporting a failed status write would fail too, and could delay the ID.
+  // These operations are status writes. Do not report their failure with another status write, which would
+  // fail too.
   if (failure.operation === "recordId" || failure.operation === "recordIntent") return transient(condition);
   return failure.errorClass === "taken" ? condition : { ...condition, fromProvider: true };
 }
 
-/** Describes the backoff. The text contains no timestamp, so it causes at most one status write per step. */
+/** Describes the next retry. The text has no timestamp, so the status changes at most once per attempt. */
 function describeBackoff({ attempt, operation, errorClass, retryAfterMs }: Failure): string {
   const step = attempt < LAST_STEP ? `retry step ${attempt}` : `retry step ${LAST_STEP} or later`;
   const ms = retryAfterMs !== undefined ? undefined : longestDelayMs(operation, errorClass, attempt);

@@ -21,7 +21,7 @@ import { classLimit } from "../queries/suspension.ts";
 import { type ConditionValue, no, providerError, storedCondition, unknown } from "./condition.ts";
 import { failureCondition } from "./failure.ts";
 
-/** The value of both conditions when the last successful read is too old. */
+/** The value of `Ready` and `Synced` when the database has not been read successfully for too long. */
 export const UNREAD = unknown(
   "ProviderUnavailable",
   "The provider has not responded for three poll intervals. The status shows the last known endpoint.",
@@ -44,7 +44,9 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
   return ready.status === "True" ? secretCondition(ctx, otherwise) ?? ready : ready;
 }
 
-/** Like {@linkcode readiness}, for a state in which only the account-wide poll refreshes the database. */
+/**
+ * Returns `Ready` for a resource that relies on the account-wide poll alone, for example while it is paused.
+ */
 export function polledReadiness(ctx: Context, otherwise: ConditionValue): ConditionValue {
   const { object, cache, view } = ctx;
   if (object.status?.providerId === undefined) return otherwise;
@@ -108,7 +110,10 @@ function secretCondition(ctx: Context, otherwise: ConditionValue): ConditionValu
     : { ...failureCondition(failure), status: "False" };
 }
 
-/** Returns the condition for a failed poll, unless the resource's own reads succeed. */
+/**
+ * Returns a condition if listing the account's databases failed, unless direct reads of this database still
+ * work.
+ */
 export function pollFailure(ctx: Context): ConditionValue | undefined {
   const { cache: { error, lastReadAt }, backoff, view } = ctx;
   if (error === undefined) return undefined;

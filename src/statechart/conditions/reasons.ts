@@ -43,7 +43,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Pending: {
     turn: "operator",
     means:
-      "The operator is waiting for a lookup, a first read or an earlier request to finish. This reason also appears when the provider is busy or a Kubernetes write failed.",
+      "The operator is searching for the database, reading it for the first time or waiting for an earlier request. This reason also appears when the provider is busy or a Kubernetes write failed.",
     operator: "Continues automatically.",
     person: "Wait. If the condition persists, check its message.",
   },
@@ -163,7 +163,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The resource is being deleted, but deletion protection is enabled in the spec or at the provider.",
     operator:
-      "Sends no delete while the spec enables protection. Retries with backoff if only the provider does.",
+      "Does not delete the database while `spec.deletionProtection` is true. If protection is enabled only at the provider, retries the delete with backoff.",
     person:
       "Disable the protection or retain the database. You can edit the spec while the resource is terminating.",
     commands: [
@@ -218,7 +218,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Duplicate: {
     turn: "person",
     means:
-      "The status records no database, and the operator cannot prove that the resource owns any of the databases that carry its tags.",
+      "Databases carry this resource's tags, but they may be copies such as replicas. The status has no database ID that shows which one the resource owns.",
     operator: "Creates, modifies and deletes nothing.",
     person: "Set `spec.providerId` to the database that the resource should own.",
     commands: [`${PATCH} '{"spec":{"providerId":"DATABASE-ID"}}'`],

@@ -54,23 +54,30 @@ export function wasDrifted(ctx: Context): boolean {
   return !hasNoId(ctx) && ctx.object.status?.state === "Drifted";
 }
 
-/** The status records a database and no other state. The first read corrects this assumption. */
+/**
+ * The status has a database ID, and its state is not Creating or Drifted. The database is assumed to be
+ * available.
+ */
 export function wasAvailable(ctx: Context): boolean {
   return !hasNoId(ctx) && !wasCreating(ctx) && !wasDrifted(ctx);
 }
 
-/** Only this process has the database's ID. Recording it comes before everything else, even a pause. */
+/**
+ * The database's ID is only in memory. It must be written to the status first, even if the resource is
+ * paused.
+ */
 export function holdsUnrecordedId(ctx: Context): boolean {
   const database = unrecordedDatabase(ctx);
   return database !== undefined && database.state !== "Deleting" && hasFinalizer(ctx.object) &&
     (isTerminating(ctx.object) || ownership(ctx, database) !== "otherCluster");
 }
 
-/** A response or a recent lookup showed a database that provably belongs to the resource. */
+/** A create, an adoption or a recent search by tag returned a database that belongs to the resource. */
 export function foundOwned(ctx: Context): boolean {
   if (holdsUnrecordedId(ctx)) return true;
   const { object, cache, log, view } = ctx;
-  // Another account can hold a copy with the same tags, which must not be deleted.
+  // During a deletion, trust only a search in the right account. Another account can hold a copy with the
+  // same tags.
   const trusted = isTerminating(object)
     ? isAccountConfirmed(view, log.account, cache.lookedUpAt)
     : !observesOnly(ctx) && unrecordedDatabase(ctx) === undefined;
@@ -79,7 +86,9 @@ export function foundOwned(ctx: Context): boolean {
     view.now - cache.lookedUpAt <= UNRECORDED_MS;
 }
 
-/** A database with the resource's tags exists, but it is being deleted or cannot be recorded. */
+/**
+ * A database with the resource's tags exists, although it may be a copy or in the process of being deleted.
+ */
 export function foundTagged(ctx: Context): boolean {
   return discoveredDatabase(ctx) !== undefined ||
     (specOf(ctx.object).providerId === undefined && blockingDatabases(ctx).length > 0);
@@ -99,7 +108,8 @@ export function mayCreate(ctx: Context): boolean {
   if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
   if (adoptionTarget(ctx) !== undefined || predecessorsOf(ctx)?.length !== 0) return false;
   if (foundTagged(ctx) || isCreatedElsewhere(ctx)) return false;
-  // The window applies with idempotency tokens too, because a provider can expire a token.
+  // Wait until an earlier create would be visible. An idempotency token alone is not enough, because it can
+  // expire.
   const consistent = consistentAt(ctx);
   const duplicate = duplicateCreate(ctx);
   if (duplicate === undefined) return view.now >= consistent;
@@ -112,13 +122,16 @@ export function needsSecretFirst(ctx: Context): boolean {
   return mayCreate(ctx) && takesPassword(ctx) && !isSecretInSync(ctx);
 }
 
-/** The resource asks for an existing database, and no earlier request can have created one for it. */
+/** The resource asks to adopt a database, and no earlier create request can have given it one already. */
 export function mayAdopt(ctx: Context): boolean {
   if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
   return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
 }
 
-/** The idempotency token belongs to a database that is gone or being deleted, so it cannot create another. */
+/**
+ * A create needs a new idempotency token, because the current one was used for a database that is gone or
+ * being deleted.
+ */
 export function isTokenSpent(ctx: Context): boolean {
   if (unrecordedDatabase(ctx)?.state === "Deleting") return true;
   if (!foundTagged(ctx)) {
@@ -136,7 +149,7 @@ export function hasPredecessor(ctx: Context): boolean {
   return adoptionTarget(ctx) === undefined && (predecessorsOf(ctx)?.length ?? 0) > 0;
 }
 
-/** The provider reported a duplicate for the last create. */
+/** The provider rejected the last create because the database already exists. */
 export function isNameTaken(ctx: Context): boolean {
   return duplicateCreate(ctx) !== undefined && adoptionTarget(ctx) === undefined && !isCreatedElsewhere(ctx);
 }

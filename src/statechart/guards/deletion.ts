@@ -17,10 +17,12 @@ import { databaseOf, isReadDue, presentDatabase, taggedDatabases } from "../quer
 import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { isNotFound } from "./drift.ts";
 
-/** How long an unrecognized state delays a delete, in milliseconds. The provider can still refuse it. */
+/**
+ * How long to wait before deleting a database whose state the operator does not recognize, in milliseconds.
+ */
 const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
 
-/** Failed status writes after which a delete is sent without a recorded intent. */
+/** After this many failed attempts to write `status.deletingProviderId`, the delete is sent anyway. */
 const MAX_INTENT_ATTEMPTS = 3;
 
 /** Backoff for repeating a delete that the provider accepted but did not carry out. */
@@ -31,7 +33,7 @@ export function leftUnrecordedCreate({ object, resource }: Context): boolean {
   return isTerminating(object) && !isTerminating(resource.object);
 }
 
-/** The removed resource left nothing that the operator may still delete. */
+/** The resource no longer exists, and it left no newly created database for the operator to delete. */
 export function isCleanupOver(ctx: Context): boolean {
   return !leftUnrecordedCreate(ctx);
 }
@@ -58,13 +60,13 @@ export function nothingToCleanUp(ctx: Context): boolean {
   if (object.status?.providerId !== undefined && forbiddenDeletion(object) !== undefined) return false;
   if (isAbandoned(ctx)) return true;
   if (specOf(object).paused) return false;
-  // An adoption with an unknown outcome can still write its tags during the consistency window.
+  // Missing tags prove that an adoption failed only once a delayed tag request can no longer be applied.
   const neverAdopted = isAdoptionUnfinished(ctx) && ctx.cache.readAt >= consistentAt(ctx) &&
     !isReadDue(ctx) && !isCleanupSuspended(ctx);
   return isObserveOnly(object) || wasNeverCreated(ctx) || neverAdopted;
 }
 
-/** The resource used to observe its database, and the database does not carry its tags. */
+/** The resource was ObserveOnly and has not taken ownership yet: its database does not carry its tags. */
 export function isAdoptionUnfinished(ctx: Context): boolean {
   const { observeOnly, repointingTo } = ctx.object.status ?? {};
   const database = presentDatabase(ctx);
@@ -72,12 +74,15 @@ export function isAdoptionUnfinished(ctx: Context): boolean {
     ownership(ctx, database) === "foreign";
 }
 
-/** The resource is paused, its policy, class or account is unusable, or an interrupted repointing is in flight. */
+/**
+ * Deletion must wait for a pause to end, for a usable policy, class and account, or for a tag request to
+ * settle.
+ */
 export function isCleanupSuspended(ctx: Context): boolean {
   return deletionSuspensionOf(ctx) !== undefined || ctx.view.now < repointingSettlesAt(ctx);
 }
 
-/** The last lookup found databases that could belong to the resource. */
+/** The last search by tag found databases that could belong to the resource. */
 export function foundCandidates(ctx: Context): boolean {
   return candidates(ctx.object, taggedDatabases(ctx)).length > 0;
 }
@@ -87,12 +92,15 @@ export function keepsDatabase({ object, resource }: Context): boolean {
   return policiesOf(object).deletion === "Retain" || resource.crdTerminating;
 }
 
-/** The database is to be kept, and tagging it has finished. */
+/** The database is being kept, and the operator has finished tagging it as retained. */
 export function isDatabaseRetained(ctx: Context): boolean {
   return keepsDatabase(ctx) && ctx.log.sent("retain", ctx.object.status?.providerId) !== undefined;
 }
 
-/** The database is to be kept and must still be tagged. A missing database is tried again if it returns. */
+/**
+ * The database is being kept and still needs the retained tag. If it is missing, tagging waits until it
+ * reappears.
+ */
 export function shouldRetain(ctx: Context): boolean {
   const tried =
     ctx.log.last((e) => e.kind === "retain" && e.id === ctx.object.status?.providerId) !== undefined;
@@ -122,12 +130,14 @@ export function isProtected(ctx: Context): boolean {
 }
 
 /**
- * The status shows that a delete follows, so that a restarted operator does not treat the absence as a loss.
- * Only a snapshot name is required at any cost, because the snapshot could not be found without it.
+ * The status announces the delete, so that a restarted operator does not mistake it for data loss.
+ *
+ * After repeated write failures, the guard passes anyway. A final snapshot's name must always be written,
+ * because the snapshot could not be found without it.
  */
 export function isIntentRecorded(ctx: Context): boolean {
   const { object, resource, backoff } = ctx;
-  if (leftUnrecordedCreate(ctx)) return true; // There is no status left to write.
+  if (leftUnrecordedCreate(ctx)) return true; // The resource is gone, so it has no status to write to.
   const recorded = resource.hasWritten("deletingProviderId", object.status?.providerId);
   if (!isTerminating(object)) return recorded;
   const snapshot = snapshotOf(object, databaseOf(ctx));
@@ -135,7 +145,7 @@ export function isIntentRecorded(ctx: Context): boolean {
   return recorded || (backoff.failures.recordIntent?.attempt ?? 0) >= MAX_INTENT_ATTEMPTS;
 }
 
-/** The policy is to delete the database, nothing protects it, and the intent is recorded. */
+/** The policy is to delete the database, nothing protects it, and the status already announces the delete. */
 export function mayDelete(ctx: Context): boolean {
   return presentDatabase(ctx) !== undefined && !keepsDatabase(ctx) && !isAbandoned(ctx) &&
     !isProtected(ctx) && isIntentRecorded(ctx);

@@ -27,10 +27,16 @@ import {
 } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
 
-/** Maximum age of the lookup on which a database is replaced, in milliseconds. */
+/**
+ * A missing database is recreated only if the search that did not find it is at most this old, in
+ * milliseconds.
+ */
 const ABSENCE_MAX_AGE_MS = 60_000;
 
-/** The resource was available and is unchanged, so a restart needs no read of its own. */
+/**
+ * The resource was Available before the operator restarted and is unchanged, so it can wait for the next
+ * poll.
+ */
 export function canAwaitPoll(ctx: Context): boolean {
   const { object, cache } = ctx;
   const { state, conditions = [] } = object.status ?? {};
@@ -87,7 +93,10 @@ export function hasCopies(ctx: Context): boolean {
     blockingDatabases(ctx).some((d) => d.id !== ctx.object.status?.providerId);
 }
 
-/** The grace period is over, and the policy is to report the loss instead of creating a replacement. */
+/**
+ * The database has been missing for the grace period, and the policy is to report that instead of recreating
+ * it.
+ */
 export function reportsLoss(ctx: Context): boolean {
   if (isObserveOnly(ctx.object)) return true;
   const doubt = doubtOf(ctx)?.kind;
@@ -95,7 +104,7 @@ export function reportsLoss(ctx: Context): boolean {
     (doubt === undefined || doubt === "poll" || doubt === "account");
 }
 
-/** The absence was confirmed recently, and the policy is to create an empty replacement. */
+/** A recent check confirmed that the database is gone, and the policy is to create an empty replacement. */
 export function mayRecreate(ctx: Context): boolean {
   return policiesOf(ctx.object).missing === "Recreate" && isAbsenceConfirmed(ctx) &&
     recreationWaitMs(ctx) === 0 && ctx.view.now - ctx.cache.lookedUpAt <= ABSENCE_MAX_AGE_MS;
@@ -109,19 +118,28 @@ export function mayRetag(ctx: Context): boolean {
     asksToAdopt(object, database.id) && classLimit(ctx) === undefined;
 }
 
-/** No lookup was made since the last read, so a successor could be missing from the cache. */
+/**
+ * The last search by tag predates the last read, so it may have missed a database that took over the name.
+ */
 export function needsLookup({ cache }: Context): boolean {
   return cache.lookedUpAt < cache.readAt;
 }
 
-/** The database was only renamed, or a successor took over its identifier while the resource is live. */
+/**
+ * The database was simply renamed, or another database took over its name and the resource is not being
+ * deleted.
+ */
 export function mayFollowIdentifier(ctx: Context): boolean {
   if (successorOf(ctx) !== undefined) return !isTerminating(ctx.object);
-  // RDS renames the retired instance before it renames the new one. Following that rename would select stale data.
+  // In a blue/green switchover, RDS first renames the old instance to `NAME-old1`. Do not follow that rename,
+  // because the new instance is about to take over the name.
   return !presentDatabase(ctx)?.identifier?.startsWith(`${ctx.object.status?.identifier}-old`);
 }
 
-/** A rename or switchover must be recorded before repointing starts, so that the right database is retained. */
+/**
+ * The database's name changed or moved. This is handled before a new `spec.providerId`, so the right database
+ * is retained.
+ */
 export function isSwitchingOver(ctx: Context): boolean {
   return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
     (needsLookup(ctx) || mayFollowIdentifier(ctx));
@@ -133,7 +151,7 @@ export function isApplyingPassword(ctx: Context): boolean {
   return isPasswordPending(ctx) && database?.state === "Modifying" && !database.unknownState;
 }
 
-/** A repointing has started. The Secret stays as it is until the repointing finishes or is rolled back. */
+/** The resource is switching to another database. Its connection Secret is left unchanged until that ends. */
 export function isRepointing({ object }: Context): boolean {
   return object.status?.repointingTo !== undefined;
 }

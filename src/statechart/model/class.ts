@@ -67,7 +67,8 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
 }
 
 /**
- * Returns whether the finalizer can be added. That write pins the class, so the class must be resolved first.
+ * Returns whether the finalizer can be added. Adding it locks the resource to its class, so the class must be
+ * known.
  */
 export function mayAddFinalizer(object: ExternalDatabase, view: View): boolean {
   if (view.class?.loading && view.class.name === "") return false;

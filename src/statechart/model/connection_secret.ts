@@ -28,13 +28,16 @@ export type ObservedSecret =
     readonly resourceVersion: string;
     /** ID of the database that the passwords are for. */
     readonly providerId?: string | undefined;
-    /** Revision of the password that is stored but not published yet. */
+    /** Random ID of a new password that is stored in the Secret but not yet offered to applications. */
     readonly pending?: string | undefined;
-    /** Revision of the published password; absent if that password is damaged or missing. */
+    /** Random ID of the password that applications use. Absent if that password was edited or removed. */
     readonly revision?: string | undefined;
     /** Value of the `rotate-password` annotation when the password was generated. */
     readonly rotation?: string | undefined;
-    /** The serialized connection details. For a damaged Secret, a value that matches no valid details. */
+    /**
+     * The serialized connection details. Empty if the Secret's URI or labels are wrong, which forces a
+     * rewrite.
+     */
     readonly facts: string;
   }
   /** The resource owns no Secret. */
@@ -66,7 +69,8 @@ export function connectionDetails(
   const { access, endpoint } = database;
   const where = endpoint === undefined ? undefined : splitEndpoint(endpoint);
   return {
-    // A Secret's type is immutable, so derive it from the engine if the provider has not reported it yet.
+    // The Secret can be created before the database, and its type cannot change later. So fall back to the
+    // engine's type.
     type: access?.type ?? uriSchemeOf(engine),
     provider,
     host: where?.host,

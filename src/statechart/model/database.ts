@@ -9,9 +9,11 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 /** A database. Structurally the same as the provider interface's `Database`. */
 export interface ExternalState {
   readonly id: string;
-  /** A unique name that can move to another database. */
+  /** The database's name at the provider. Unlike the ID, it can change or pass to another database. */
   readonly identifier?: string | undefined;
-  /** Whether the create request described by the tags made this database. Absent if the provider offers no proof. */
+  /**
+   * True if the operator created this database, false for a copy that inherited its tags. Absent if unknown.
+   */
   readonly original?: boolean | undefined;
   /** The database may hold data even if it has no endpoint. */
   readonly mayHoldData?: true | undefined;
@@ -49,7 +51,7 @@ export type Observation =
   }
   | { readonly kind: "absent"; readonly id: string; readonly sentAt: number };
 
-/** The result of a lookup by UID tag. */
+/** The result of searching for the databases that are tagged with the resource's UID. */
 export interface Lookup {
   readonly sentAt: number;
   readonly found: readonly ExternalState[];
@@ -61,14 +63,14 @@ export function idOf(observation: Observation): string {
 }
 
 /**
- * Returns whether the database's current owner retained it. A retained tag with another UID is a delayed
- * write from a previous owner and is ignored.
+ * Returns whether the database is tagged as kept after its owner gave it up. The tag must hold the current
+ * owner's UID, because a previous owner's tag request can be applied late.
  */
 export function isRetained({ tags }: Pick<ExternalState, "tags">): boolean {
   return tags[TAG.retained] !== undefined && tags[TAG.retained] === tags[TAG.uid];
 }
 
-/** Returns whether the recorded database no longer has the recorded identifier. */
+/** Returns whether the resource's database now has a different name than `status.identifier`. */
 export function isRenamed(
   { metadata, status }: ExternalDatabase,
   { id, identifier, tags }: ExternalState,

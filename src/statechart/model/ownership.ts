@@ -15,8 +15,8 @@ import { hasFinalizer, incarnationOf } from "./resource.ts";
 import { specOf } from "./spec.ts";
 
 /**
- * Compares a database's tags and identifier with the resource. Only `ours` permits a mutation, and only of the recorded
- * database: copies carry the same tags.
+ * Returns who owns a database, judging by its tags and name. The operator changes a database only if the
+ * result is `ours`. Copies inherit tags, so callers must also check that the ID is the one in the status.
  */
 export function ownership(
   { object, view }: Pick<Context, "object" | "view">,
@@ -36,12 +36,18 @@ export function belongsToOther(ctx: Context, database: ExternalState): boolean {
 /** Maximum number of entries in `status.copies`. */
 const MAX_REPORTED_COPIES = 10;
 
-/** Returns the value of the `original` tag that marks this database, and none of its copies. */
+/**
+ * Returns the value for the `original` tag: the database's own name. On a copy, the inherited tag does not
+ * match.
+ */
 export function originalTag(database: ExternalState): string {
   return database.identifier ?? database.id;
 }
 
-/** Returns true if the tags were written on this database, false if it inherited them, `undefined` without proof. */
+/**
+ * Returns true for an original database, false for a copy that inherited its tags, and `undefined` if
+ * unknown.
+ */
 export function isOriginal(database: ExternalState): boolean | undefined {
   const tag = database.tags[TAG.original];
   return tag === undefined ? database.original : tag === originalTag(database);
@@ -55,7 +61,8 @@ export function candidates(
   const unretained = tagged.filter((d) => !isRetained(d));
   const named = unretained.find((d) => d.id === specOf(object).providerId);
   if (named !== undefined) {
-    // After a switchover the spec still names the retired instance. Its name or tag holds the identifier that moved.
+    // After a blue/green switchover, the spec still names the old instance. Prefer the instance that took
+    // over its name.
     const moved = unretained.find((d) =>
       d.identifier !== undefined &&
       (named.tags[TAG.adopted] === undefined
@@ -81,7 +88,10 @@ export function ownedAmong(
   return found.length === 1 ? found[0] : undefined;
 }
 
-/** Returns the IDs to report as copies of the database `id`. A database retained by repointing is not a copy. */
+/**
+ * Returns the IDs of the other databases with the resource's tags, except those it used earlier and then
+ * retained.
+ */
 export function copiesOf(id: string, tagged: readonly ExternalState[]): readonly string[] {
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
@@ -96,7 +106,7 @@ export function isSuccessor({ metadata, status }: ExternalDatabase, database: Ex
     state !== "Deleting" && !isRetained(database);
 }
 
-/** Returns the ID that `spec.providerId` asks to repoint the resource to, if any. */
+/** Returns `spec.providerId` if it asks the resource to switch from its current database to another one. */
 export function repointTarget(object: ExternalDatabase): string | undefined {
   const { providerId: wanted } = specOf(object);
   const { providerId: recorded, supersededProviderId } = object.status ?? {};

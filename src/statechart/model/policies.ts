@@ -35,9 +35,10 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
 }
 
 /**
- * Returns whether the database `id` is adopted rather than created. An unrecorded database counts only if the
- * spec names it. Otherwise, setting `spec.providerId` during a create would cause the new database to be
- * retained.
+ * Returns whether the database `id` was adopted rather than created.
+ *
+ * Until the ID is in the status, it must equal `spec.providerId`. Otherwise, setting that field during a
+ * create would make the new database look adopted.
  */
 export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
   const { status } = object;
@@ -47,8 +48,7 @@ export function isAdopted(object: ExternalDatabase, id = object.status?.provider
 }
 
 /**
- * Like {@linkcode isAdopted}, but also checks an unrecorded database's adoption tag, which survives a spec
- * edit or a cleared status.
+ * Like {@linkcode isAdopted}, but also checks the database's `adopted` tag if its ID is not in the status.
  */
 export function wasAdopted(
   object: ExternalDatabase,
@@ -62,8 +62,10 @@ export function wasAdopted(
 const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
 
 /**
- * Returns the default policy of a created database. It is at least as safe as the default recorded in the status. If
- * the class does not allow it, returns the next safer policy that the class allows.
+ * Returns the deletion policy for a resource that sets none and whose database the operator created.
+ *
+ * It is the current default or the one saved in the status, whichever keeps more data. If the class forbids
+ * that policy, the next safer one that it allows is used.
  */
 export function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): Policies["deletion"] {
   const current = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";

@@ -8,7 +8,7 @@ import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { isEdited, reconcileDue } from "./resource.ts";
 
-/** Applies from the second consecutive recreation. */
+/** Delay before recreating a database that went missing again. The first recreation is not delayed. */
 const WAIT: BackoffPolicy = { baseMs: 60_000, capMs: 900_000 };
 
 /** Time without a recreation after which the count resets, in milliseconds. */

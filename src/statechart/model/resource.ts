@@ -12,7 +12,8 @@ export function hasFinalizer(object: ExternalDatabase): boolean {
 }
 
 /**
- * Returns whether the resource has no finalizer and no status, other than a report that its class blocks it.
+ * Returns whether work on the resource has not started: it has no finalizer, and at most a class error in its
+ * status.
  */
 export function isNew(object: ExternalDatabase): boolean {
   return !hasFinalizer(object) && (Object.keys(object.status ?? {}).length === 0 || isBlockedByClass(object));
@@ -44,7 +45,7 @@ function hasNoProgress({ metadata, status }: ExternalDatabase): boolean {
 }
 
 function syncedReason({ status }: ExternalDatabase): string | undefined {
-  // The stores call this before an actor exists that could report a malformed status.
+  // Tolerate a malformed status. This runs before the actor starts, so an exception could not be reported.
   if (!Array.isArray(status?.conditions)) return undefined;
   return status.conditions.find((c) => c?.type === "Synced")?.reason;
 }

@@ -12,10 +12,10 @@ import { incarnationOf } from "./resource.ts";
 const MAX_CHARS = 63;
 
 /**
- * Returns the DNS label `<namespace>-<name>-<uid8>-<incarnation>-<digest>`.
+ * Returns the final snapshot's name: `<namespace>-<name>-<uid8>-<incarnation>-<digest>`.
  *
  * The name is deterministic, so a retry after a crash requests the same snapshot. The digest includes the
- * database ID because a restored cluster can reuse an incarnation number.
+ * database ID, which keeps the name unique even if a cluster restore rolls back the `incarnation` counter.
  */
 export function finalSnapshotName(object: ExternalDatabase, databaseId: string): string {
   const { namespace, name, uid } = object.metadata;

@@ -16,13 +16,16 @@ export const UPDATE_RETRY_MS = 4 * 3_600_000;
 
 const FIELDS: readonly UpdateAttempt["field"][] = ["version", "sizeGb", "deletionProtection"];
 
-/** Returns the fields that can be updated now, and the delay until another field can be retried. */
+/**
+ * Returns the part of a change that is within the attempt limit, and how long until a held-back field can be
+ * retried.
+ */
 export function permitted(
   ctx: Context,
   change: Change,
 ): { readonly change: Change; readonly againMs: number | undefined } {
-  // Cap the retries per user request. If status writes fail, the request is never acknowledged and would
-  // apply forever.
+  // A spec edit or reconcile annotation allows a few more attempts. They are limited too, because the user's
+  // request stays pending for as long as status writes fail.
   const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
   const sent: Record<string, Change[UpdateAttempt["field"]]> = {};

@@ -20,7 +20,9 @@ export interface Doubt {
     | "gracePeriod"
     | "poll"
     | "account";
-  /** When another read can resolve the doubt, or Infinity if it depends on something else. */
+  /**
+   * When to read the database again. Infinity if a read cannot help, for example while waiting for a poll.
+   */
   readonly recheckAt: number;
 }
 
@@ -29,7 +31,7 @@ export function isAbsenceConfirmed(ctx: Context): boolean {
   return doubtOf(ctx) === undefined;
 }
 
-/** Returns the first check that has not passed. Without a recorded ID, the lookup by tag is the only evidence. */
+/** Returns the first reason not to believe that the database is gone, or `undefined` if there is none. */
 export function doubtOf(ctx: Context): Doubt | undefined {
   const { object, cache, view } = ctx;
   const { lookup, lookedUpAt } = cache;
@@ -50,7 +52,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   }
   const windowEnd = absenceConsistentAt(ctx);
   if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
-  // The circuit breaker does not track terminating resources, so any open breaker holds them.
+  // The circuit breaker does not track resources that are being deleted, so they wait whenever it is open.
   if (unconfirmed && (isTerminating(object) ? view.massAbsence : view.massAbsent)) {
     return { kind: "circuitBreaker", recheckAt: Infinity };
   }
@@ -65,14 +67,21 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   return accountDoubt(view, account, absentAt) ?? accountDoubt(view, account, lookedUpAt);
 }
 
-/** Returns a doubt unless the request sent at `at` provably reached `account`. */
+/**
+ * Returns a reason to distrust the request sent at `at`, unless checks before and after it both showed
+ * `account`.
+ */
 export function accountDoubt(view: View, account: string | undefined, at: number): Doubt | undefined {
   if (isAccountConfirmed(view, account, at)) return undefined;
-  // If only the check before the request is missing, repeat the request. Otherwise wait for the check after it.
+  // If the account was confirmed after the request but not before it, repeat the request. Otherwise, wait for
+  // a check.
   return { kind: "account", recheckAt: isAccountVerifiedSince(view, account, at) ? -Infinity : Infinity };
 }
 
-/** Reads can lag behind a mutation by one consistency window, but they cannot report a deletion too early. */
+/**
+ * Returns the time from which "not found" can be trusted. Reads can lag behind recent changes, so there is
+ * normally a wait. The operator's own delete needs none, because lag cannot make it appear early.
+ */
 function absenceConsistentAt(ctx: Context): number {
   const { object, log, view } = ctx;
   const windowMs = consistencyWindowMs(view);
@@ -81,7 +90,8 @@ function absenceConsistentAt(ctx: Context): number {
   if (!isDeleteRequested(ctx) || log.mutatedAt > deletedAt) {
     return Math.max(consistentAt(ctx), Math.max(log.mutatedAt, deletedAt) + windowMs);
   }
-  // A recorded ID means that the previous process's create finished, so a restart alone is no reason to wait.
+  // If the provider accepted the delete, skip the wait after an operator restart. That wait covers an
+  // unfinished create, and this database's create has finished.
   const accepted = log.last((e) => e.kind === "delete" && e.outcome === "accepted")?.id === id;
   return accepted ? log.uncertainSince + windowMs : consistentAt(ctx);
 }

@@ -18,19 +18,25 @@ export function isOtherAccount({ provider }: View, account: string | undefined):
   return account !== undefined && provider?.account !== undefined && provider.account !== account;
 }
 
-/** Returns whether a check sent at or after `at` returned `account`. */
+/** Returns whether the provider confirmed at or after `at` that the credentials belong to `account`. */
 export function isAccountVerifiedSince(view: View, account: string | undefined, at: number): boolean {
   return view.provider?.account === account && view.accountAt >= at;
 }
 
-/** Returns whether checks shortly before and after a request sent at `at` both returned `account`. */
+/**
+ * Returns whether a request sent at `at` reached `account`, judging by the account checks before and after
+ * it.
+ */
 export function isAccountConfirmed(view: View, account: string | undefined, at: number): boolean {
   return account === undefined ||
     (isAccountVerifiedSince(view, account, at) &&
       view.accountCheckTimes.some((time) => time <= at && time >= at - ACCOUNT_BRACKET_MS));
 }
 
-/** Returns whether a create whose result is not recorded definitely went to another account than the current one. */
+/**
+ * Returns whether the credentials moved to another account after a create whose database ID is not in the
+ * status yet.
+ */
 export function isCreatedElsewhere({ log: { unrecorded, uncertainSince }, view }: Context): boolean {
   if (unrecorded === undefined || !isOtherAccount(view, unrecorded.account)) return false;
   const previous = view.previousAccount;

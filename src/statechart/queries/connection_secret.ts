@@ -22,7 +22,7 @@ import type { View } from "../view.ts";
 import { updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** Returns the password support for this resource's database, which can differ from that for new databases. */
+/** Returns whether the operator can or must set this database's password. Undefined if it cannot. */
 export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["passwords"] {
   const managed = presentDatabase(ctx)?.managedPassword;
   if (managed === undefined) return ctx.view.provider?.passwords;
@@ -52,7 +52,7 @@ export function desiredDetails(ctx: Context): ConnectionDetails {
   const { status } = ctx.object;
   const engine = specOf(ctx.object).engine ?? "";
   const provider = ctx.view.provider?.name ?? "";
-  // The last observation can be of a database that the resource only observed.
+  // Do not put the endpoint of a database that the resource does not own into its Secret.
   if (database?.tags[TAG.uid] !== ctx.object.metadata.uid) return connectionDetails(provider, engine);
   const lastEndpoint = status?.providerId === database.id ? status.endpoint : undefined;
   return connectionDetails(provider, engine, {
@@ -80,7 +80,10 @@ export function desiredRevision(ctx: Context): string | undefined {
   return secret?.pending ?? secret?.revision;
 }
 
-/** Returns whether the Secret needs no write. A pending password is published before another rotation starts. */
+/**
+ * Returns whether the connection Secret is up to date. A rotation request is ignored while another is in
+ * progress.
+ */
 export function isSecretInSync(ctx: Context): boolean {
   const secret = intactSecret(ctx);
   if (ctx.view.provider === undefined || secret === undefined) return false;
@@ -141,7 +144,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
   if (presentDatabase(ctx) !== undefined && outdated) {
     return `Updating connection Secret "${name}".`;
   }
-  // Resending the published password, for example after a switchover, does not interrupt clients.
+  // If the resource was Ready, assume that its password still works while the same password is sent again.
   const assumed = wasReady && !ctx.secret.restored && ctx.backoff.failures.setPassword === undefined
     ? secret.revision
     : undefined;
@@ -166,7 +169,8 @@ export function bindingStatus(ctx: Context): ExternalDatabaseStatus["binding"] {
   return {
     name,
     ...(id === undefined ? {} : { id }),
-    // Without a recorded revision, the next process resends the password.
+    // Omit the revision while the password is unconfirmed, so that a restarted operator sets the password
+    // again.
     ...(revision === undefined || ctx.secret.password?.provisional ? {} : { revision }),
     ...(rotation === undefined ? {} : { rotation }),
   };
@@ -178,8 +182,8 @@ const INFORMER_TIMEOUT_MS = 60_000;
 /** Returns when the Secret must be written or removed, ignoring backoff. */
 export function secretWriteDueAt(ctx: Context): number {
   const { object, resource, secret, view } = ctx;
-  if (isObserveOnly(object)) return Infinity; // Its Secret may hold the only copy of the password.
-  // Whether a Secret is needed can depend on the database, so nothing is removed without reading it.
+  if (isObserveOnly(object)) return Infinity; // Leave any Secret alone: it may hold the only copy of the password.
+  // Wait until the database has been read, because its settings can determine whether a Secret is needed.
   if (object.status?.providerId !== undefined && presentDatabase(ctx) === undefined) return Infinity;
   if (needsSecret(ctx) === false) {
     const published = object.status?.binding !== undefined && secret.observed?.kind !== "unasked";
@@ -202,7 +206,8 @@ export function passwordDueAt(ctx: Context): number {
     return Infinity;
   }
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
-  // The first password after a restart is sent at once, because the database may already have it.
+  // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after a
+  // restart, the password is sent at once (`provisional`) and again after that wait.
   return Math.max(updateSettlesAt(ctx), provisional ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Computes deadlines from the stores, so that reentering a state never shortens or extends a wait.
+ * Computes deadlines from stored timestamps, so that reentering a state never shortens or extends a wait.
  *
  * Deadlines are monotonic milliseconds. -Infinity means now, and Infinity means never.
  *
@@ -46,12 +46,15 @@ export function nextIdleReadAt(ctx: Context): number {
   return ctx.backoff.failures.observe ? -Infinity : ctx.cache.lastReadAt + pollMs(ctx);
 }
 
-/** Returns when the last successful read becomes too old to report. */
+/** Returns when the conditions become Unknown if the database is not read successfully before then. */
 export function unreadAt(ctx: Context, periodMs = pollMs(ctx)): number {
   return ctx.cache.lastReadAt + UNREAD_PERIODS * periodMs;
 }
 
-/** Returns when an empty lookup can be trusted: one consistency window after the last create that could be in flight. */
+/**
+ * Returns the time by which any earlier create must be visible at the provider. Only then does "not found"
+ * count.
+ */
 export function consistentAt({ resource, log, view }: Context): number {
   const otherProcess = resource.seenSinceNew
     ? -Infinity
@@ -59,20 +62,25 @@ export function consistentAt({ resource, log, view }: Context): number {
   return Math.max(log.uncertainSince, otherProcess) + consistencyWindowMs(view);
 }
 
-/** Returns when to repeat a lookup during the consistency window that ends at `end`. */
+/** Returns when to search again for a database that may still appear at the provider until `end`. */
 export function nextLookupAt({ cache: { lookedUpAt }, view }: Context, end: number): number {
   if (lookedUpAt === -Infinity) return -Infinity;
-  if (view.crowded) return end; // The poller lists once for all waiting resources.
+  if (view.crowded) return end; // Many resources are searching, so one poll covers them all.
   const elapsed = lookedUpAt - (end - consistencyWindowMs(view));
   return Math.min(end, lookedUpAt + clamp(elapsed / 9, LOOKUP_MIN_MS, POLL_CAP_MS));
 }
 
-/** Returns when an update with an unknown outcome can no longer take effect and undo a later one. */
+/**
+ * Returns when an update that got no clear response can no longer be applied. Until then, it could undo a
+ * newer one.
+ */
 export function updateSettlesAt({ log, view }: Context): number {
   return log.unknownUpdateAt + (view.provider?.effectBoundMs ?? 0);
 }
 
-/** Returns when the tag writes of an unfinished repointing can no longer take effect. */
+/**
+ * Returns when the provider can no longer apply tag requests from an interrupted switch to another database.
+ */
 export function repointingSettlesAt(ctx: Context): number {
   if (ctx.object.status?.repointingTo === undefined) return -Infinity;
   return Math.max(consistentAt(ctx), ctx.log.unknownUpdateAt + consistencyWindowMs(ctx.view));

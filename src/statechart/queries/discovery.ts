@@ -14,7 +14,10 @@ import { specOf } from "../model/spec.ts";
 import type { LogEntry } from "../stores/operation_log.ts";
 import { taggedDatabases, unrecordedDatabase } from "./observation.ts";
 
-/** Returns the IDs that `ifExists` applies to, or `undefined` while the account has not been listed. */
+/**
+ * Returns the IDs of databases left by earlier resources with this name. Undefined until the account is
+ * listed.
+ */
 export function predecessorsOf({ object, view }: Context): readonly string[] | undefined {
   return ifExistsOf(object) === "Create" ? [] : view.predecessors;
 }
@@ -27,7 +30,7 @@ export function adoptionTarget(ctx: Context): string | undefined {
   return object.status?.providerId ?? specOf(object).providerId ?? sole;
 }
 
-/** Returns whether the adoption's tags were sent already. Every earlier create was accounted for before that. */
+/** Returns whether the operator has already sent the request that tags the database to adopt. */
 export function isAdoptionStarted(ctx: Context): boolean {
   const last = ctx.log.last((e) => e.kind === "create" || (e.kind === "adopt" && e.outcome !== "refused"));
   return last?.kind === "adopt" && last.id === adoptionTarget(ctx) && last.at >= ctx.log.uncertainSince;
@@ -38,14 +41,17 @@ export function discoveredDatabase(ctx: Context): ExternalState | undefined {
   return unrecordedDatabase(ctx) ?? ownedAmong(ctx.object, taggedDatabases(ctx));
 }
 
-/** Returns the last create if the provider reported a duplicate for it. A user's change allows another attempt. */
+/**
+ * Returns the last create if it failed with "already exists". A name conflict is forgotten once a user edits
+ * the resource.
+ */
 export function duplicateCreate({ object, log, backoff }: Context): LogEntry | undefined {
   const last = log.last((e) => e.kind === "create");
   if (last?.outcome !== "exists" || last.incarnation !== incarnationOf(object)) return undefined;
   return isTokenError(last) || backoff.resetAt <= last.at ? last : undefined;
 }
 
-/** Returns whether the duplicate was the idempotency token, rather than the database's name. */
+/** Returns whether a create failed because its idempotency token was already used. */
 export function isTokenError(entry: LogEntry | undefined): boolean {
   return entry?.code === "TokenUsed" || entry?.code === "IdempotencyMismatch";
 }

@@ -26,7 +26,9 @@ export function presentDatabase(ctx: Context): ExternalState | undefined {
   return observation?.kind === "present" ? observation.database : undefined;
 }
 
-/** Returns the database in a state that is entered only while it is present. */
+/**
+ * Returns the cached database. Throws if there is none, so call it only in states that require a database.
+ */
 export function databaseOf(ctx: Context): ExternalState {
   const database = presentDatabase(ctx);
   if (database === undefined) throw new Error("The current state requires a cached database");
@@ -87,7 +89,10 @@ export function isReadDue({ object, cache }: Context): boolean {
     (cache.invalid || (cache.observation?.kind !== "absent" && cache.unlistedAt > cache.readAt));
 }
 
-/** Returns whether the cached read is too old to act on. The TTL applies only to edits, because polls cover the rest. */
+/**
+ * Returns whether the database must be read again. Polls normally refresh the cache, so its age matters only
+ * after a spec edit or a failed read.
+ */
 export function isStale(ctx: Context): boolean {
   const { object, cache, backoff, view } = ctx;
   const failure = backoff.failures.observe;
@@ -97,7 +102,9 @@ export function isStale(ctx: Context): boolean {
   return failure !== undefined && cache.readAt < failure.until && cache.isExpired(view.now, view.cacheTtlMs);
 }
 
-/** Returns whether an ObserveOnly resource was denied its last read, or has only the unauthorized result of a poll. */
+/**
+ * Returns whether an ObserveOnly resource's access to its database was denied or has not been checked yet.
+ */
 export function needsAuthorization(ctx: Context): boolean {
   return isObserveOnly(ctx.object) &&
     (isRefusal(ctx.backoff.failures.observe) ||
@@ -127,7 +134,7 @@ export function successorOf(ctx: Context): ExternalState | undefined {
   return taggedDatabases(ctx).find((d) => isSuccessor(ctx.object, d) && d.identifier !== current);
 }
 
-/** Returns whether the recorded identifier may no longer name the recorded database. */
+/** Returns whether the database was renamed, or another database may have taken over its name. */
 export function hasIdentifierMoved(ctx: Context): boolean {
   const { object, cache } = ctx;
   if (object.status?.identifier === undefined || isObserveOnly(object) || observationOf(ctx) === undefined) {
@@ -137,7 +144,8 @@ export function hasIdentifierMoved(ctx: Context): boolean {
   if (database === undefined && isDeleteRequested(ctx)) return false;
   const owner = database === undefined ? "ours" : ownership(ctx, database);
   if (owner !== "ours") return owner === "renamed";
-  // A rename can be the first half of a switchover, so look for a successor before deleting.
+  // An earlier rename may have been part of a blue/green switchover. Before deleting, check whether another
+  // database took over the old name.
   const unchecked = isTerminating(object) && object.status.previousIdentifier !== undefined &&
     cache.lookedUpAt < cache.readAt;
   return unchecked || successorOf(ctx) !== undefined;

@@ -34,7 +34,10 @@ export function deletionSuspensionOf(ctx: Context): ConditionValue | undefined {
   return unknownPolicy(ctx) ?? classlessDeletion(object, view) ?? providerProblem(ctx);
 }
 
-/** Returns whether the finalizer must be added. A stripped finalizer is restored even on a suspended resource. */
+/**
+ * Returns whether the finalizer must be added. If someone removed it, it is restored even on a paused
+ * resource.
+ */
 export function needsFinalizer(ctx: Context): boolean {
   const { object, view } = ctx;
   if (hasFinalizer(object) || isObserveOnly(object)) return false;
@@ -70,7 +73,9 @@ function providerProblem({ log, view }: Context): ConditionValue | undefined {
   return providerError(view.providerErrorClass, "Waiting for the provider", view.providerError);
 }
 
-/** A newer CRD can allow policies that this operator version cannot carry out. */
+/**
+ * Returns a condition that blocks deletion if a policy has an unknown value, for example from a newer CRD.
+ */
 function unknownPolicy({ object }: Context): ConditionValue | undefined {
   const { deletion } = policiesOf(object);
   if (!isManagementKnown(object)) {

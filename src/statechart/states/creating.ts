@@ -28,7 +28,7 @@ const failed: StateConfig = {
   description: "The database failed before it held any data, so it is deleted and replaced.",
   initial: "checking",
   states: {
-    checking: choice("Determines how far the replacement has progressed.", [
+    checking: choice("Selects the next step in replacing the failed database.", [
       { guard: "isAbsenceConfirmed", target: "clearingId" },
       { guard: "isNotFound", target: "confirmingAbsence" },
       { guard: "isBeingDeleted", target: "awaitingDeletion" },
@@ -37,7 +37,7 @@ const failed: StateConfig = {
       { target: "recordingIntent" },
     ]),
     recordingIntent: operation("recordIntent", {
-      description: "Records in the status that a delete follows.",
+      description: "Notes in the status that the failed database is about to be deleted.",
       synced: replacing,
       next: "#Creating.failed.deleting",
     }),
@@ -49,7 +49,7 @@ const failed: StateConfig = {
     awaitingDeletion: awaitingDeletion(replacing),
     confirmingAbsence: confirmingAbsence(replacing),
     clearingId: operation("clearId", {
-      description: "Clears the recorded ID, so that Pending starts again.",
+      description: "Clears the failed database's ID from the status, so that a new database can be created.",
       synced: replacing,
     }),
     exhausted: operation("observe", {
@@ -103,14 +103,14 @@ export const Creating: StateConfig = {
     }),
     requesting: operation("create", {
       description:
-        "Sends the create request. If the response is lost, mayCreate fails and Pending looks for the database.",
+        "Sends the create request. If the response is lost, returns to Pending to search for the database.",
       synced: () => unknown("Creating", "Waiting for the provider to respond to the create request."),
       ready: (_, synced) => synced.reason === "Creating" ? no(synced.reason, synced.message) : synced,
       next: "#Creating.recordingId",
     }),
     recordingId: operation("recordId", {
       description: "Records the database's ID in the status.",
-      // The same condition as in provisioning, which saves that state a write.
+      // Report the same condition as the next state, `provisioning`, to avoid a second status write.
       synced: (ctx) => beingProvisioned(discoveredDatabase(ctx)!),
       next: "#Creating.provisioning",
     }),

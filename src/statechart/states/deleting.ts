@@ -61,7 +61,7 @@ export const Deleting: StateConfig = {
     }],
     "cache.stale": ".refreshing",
     "resource.removed": [{ guard: "isCleanupOver", target: "Finalized" }, ...resolve],
-    // Only a cluster restore can undo a deletion, and that restarts the actor.
+    // These events apply only to a resource that is not being deleted.
     "resource.needsFinalizer": IGNORE,
     "resource.suspended": IGNORE,
     "resource.repointed": IGNORE,
@@ -81,9 +81,14 @@ export const Deleting: StateConfig = {
       dueAt: nextPollAt,
       synced: busy,
     }),
-    blocked: waiting({ description: "Waits for a spec that allows the delete.", synced: protection }),
+    blocked: waiting({
+      description:
+        "Waits for a user to turn off deletion protection or change an unsupported Snapshot policy.",
+      synced: protection,
+    }),
     recordingIntent: operation("recordIntent", {
-      description: "Records in the status that a delete follows, and the name of any final snapshot.",
+      description:
+        "Notes in the status that the database is about to be deleted, with the name of any final snapshot.",
       synced: deleting,
       next: "#Deleting.requesting",
     }),
@@ -115,17 +120,20 @@ export const Deleting: StateConfig = {
       synced: deleting,
     }),
     recordingId: operation("recordId", {
-      description: "Records the ID first, because only a recorded database is deleted or retained.",
+      description:
+        "Writes the database's ID to the status. The operator deletes or retains only the database named there.",
       synced: deleting,
     }),
     discovering: operation("lookup", {
-      description: "Looks up the UID tag until the candidates are gone or one is provably owned.",
+      description:
+        "The status has no database ID. Searches by tag until one match is clearly this resource's, or none is left.",
       dueAt: nextDiscoveryAt,
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
       synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(),
     }),
     notOwned: operation("confirm", {
-      description: "Waits until the database has the resource's tags again, is gone or is abandoned.",
+      description:
+        "The database lacks the resource's tags. Waits until they are restored, it is gone or a user abandons it.",
       dueAt: nextOwnerCheckAt,
       synced: (ctx) =>
         isAdoptionUnfinished(ctx) ? deleting() : no(
@@ -170,7 +178,10 @@ function nextDiscoveryAt(ctx: Context): number {
   return accountDoubt(view, log.account, lookedUpAt)?.recheckAt ?? -Infinity;
 }
 
-/** Polls omit a database without the operator's tags, so it is read by ID, ever less often. */
+/**
+ * Returns when to check the tags again, at growing intervals. Polls cannot do this, as they omit untagged
+ * databases.
+ */
 function nextOwnerCheckAt(ctx: Context): number {
   const { cache: { readAt, phaseSince }, backoff } = ctx;
   if (isAdoptionUnfinished(ctx)) return Math.min(readAt + POLL_CAP_MS, consistentAt(ctx));

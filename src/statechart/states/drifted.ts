@@ -64,7 +64,8 @@ const spec: StateConfig = {
       ready: stillServing,
     }),
     awaitingOutcome: operation("observe", {
-      description: "Polls until an update whose response was lost appears or can no longer take effect.",
+      description:
+        "The response to an update was lost. Polls until the update shows up or can no longer be applied.",
       dueAt: ({ cache, log }) =>
         cache.readAt + clamp((cache.readAt - log.unknownUpdateAt) / 3, 500, POLL_CAP_MS),
       synced: (ctx) =>
@@ -79,7 +80,8 @@ const spec: StateConfig = {
     }),
     unrepairable: operation("observe", {
       ...IDLE,
-      description: "Reports a downgrade, another engine, a class limit or an update that never takes effect.",
+      description:
+        "Reports drift that cannot be fixed: a downgrade, an engine change, a class limit or an update with no effect.",
       wakeAt: (ctx) =>
         Math.min(
           unreadAt(ctx),
@@ -95,7 +97,7 @@ const missing: StateConfig = {
   description: "The provider does not return the recorded database.",
   initial: "detected",
   states: {
-    detected: choice("First confirms the absence, then applies the onMissing policy.", [
+    detected: choice("Confirms that the database is really gone, then applies the onMissing policy.", [
       { guard: "hasCopies", target: "copyFound" },
       { guard: "reportsLoss", target: "reported" },
       { guard: "isMassAbsence", target: "held" },
@@ -105,7 +107,8 @@ const missing: StateConfig = {
     confirming: confirmingAbsence(notFound),
     held,
     copyFound: operation("confirm", {
-      description: "Reports a copy with the resource's tags, and creates nothing.",
+      description:
+        "The database is missing, but a copy such as a replica exists. Reports the copy and creates nothing.",
       dueAt: (ctx) =>
         Math.min(
           ctx.cache.readAt + ctx.view.pollMs,
@@ -121,7 +124,7 @@ const missing: StateConfig = {
     }),
     clearingId: operation("clearId", {
       description:
-        "With the absence confirmed and onMissing set to Recreate, warns and clears the recorded ID, so that Pending creates an empty replacement.",
+        "The database is gone and onMissing is Recreate. Clears its ID, so that an empty replacement is created.",
       synced: notFound,
     }),
   },

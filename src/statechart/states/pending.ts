@@ -61,26 +61,31 @@ export const Pending: StateConfig = {
     "secret.outdated": IGNORE,
   },
   states: {
-    recovering: classifying("Derives the state from the resource and the stores, without any request."),
+    recovering: classifying(
+      "Selects the state to start in from the resource and cached data. Makes no requests.",
+    ),
     addingFinalizer: operation("addFinalizer", {
       description: "Adds the finalizer, so that the resource cannot disappear before its database.",
       synced: () => unknown("Pending", "Reconciliation is starting."),
       ready: readiness,
     }),
-    discovering: choice("Determines why no database can be created now.", [
-      { guard: "foundObserved", target: "recordingObserved" },
-      { guard: "observesOnly", target: "observing" },
-      { guard: "isTokenSpent", target: "renewingToken" },
-      { guard: "mayAdopt", target: "adopting" },
-      { guard: "foundTagged", target: "checkingTagged" },
-      { guard: "hasPredecessor", target: "databaseExists" },
-      { guard: "isNameTaken", target: "nameTaken" },
-      { guard: "isCreateOutcomeUnknown", target: "awaitingConsistency" },
-      { target: "blocked" },
-    ]),
+    discovering: choice(
+      "A database cannot be created yet. Chooses whether to adopt, observe, search or wait instead.",
+      [
+        { guard: "foundObserved", target: "recordingObserved" },
+        { guard: "observesOnly", target: "observing" },
+        { guard: "isTokenSpent", target: "renewingToken" },
+        { guard: "mayAdopt", target: "adopting" },
+        { guard: "foundTagged", target: "checkingTagged" },
+        { guard: "hasPredecessor", target: "databaseExists" },
+        { guard: "isNameTaken", target: "nameTaken" },
+        { guard: "isCreateOutcomeUnknown", target: "awaitingConsistency" },
+        { target: "blocked" },
+      ],
+    ),
     awaitingConsistency: operation("lookup", {
       description:
-        "Looks up the UID tag until the database of an earlier create appears (foundOwned) or the consistency window ends (mayCreate).",
+        "An earlier create may have succeeded. Searches by tag until its database appears or no longer can.",
       dueAt: (ctx) => nextLookupAt(ctx, consistentAt(ctx)),
       awaitsConsistency: () => true,
       synced: ({ backoff: { failures } }) =>
@@ -93,12 +98,14 @@ export const Pending: StateConfig = {
       synced: (ctx) => unknown("Pending", `Adopting database ${quote(adoptionTarget(ctx) ?? "")}.`),
     }),
     checkingTagged: operation("lookup", {
-      description: "Waits while a database with the resource's tags is being deleted or may be a copy.",
+      description:
+        "A database with the resource's tags exists, but is being deleted or may be a copy. Checks again periodically.",
       dueAt: (ctx) => ctx.cache.lookedUpAt + taggedIntervalMs(ctx),
       synced: taggedCondition,
     }),
     nameTaken: operation("lookup", {
-      description: "The provider reported a duplicate. Looks up the UID tag until the database appears.",
+      description:
+        "The provider reported that the database already exists. Searches by tag until it appears.",
       dueAt: (ctx) =>
         ctx.cache.lookedUpAt + (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : 60_000),
       synced: (ctx) =>
@@ -109,17 +116,20 @@ export const Pending: StateConfig = {
         ),
     }),
     renewingToken: operation("clearId", {
-      description: "Raises the incarnation to get a new idempotency token.",
+      description:
+        "Switches to a new idempotency token for the next create, because the old one belongs to a deleted database.",
       synced: () => no("Pending", "The previous database is gone or being deleted. Preparing a new one."),
     }),
     databaseExists: waiting({
       description: "Reports the database of an earlier resource with the same name.",
-      // Another actor can delete or adopt that database. The check makes no provider call.
+      // Check every five seconds whether the existing database was deleted or adopted. This uses only cached
+      // data.
       wakeAt: ({ view }) => view.now + 5_000,
       synced: databaseExists,
     }),
     blocked: waiting({
-      description: "Waits for the first poll, the right account or a spec that the class allows.",
+      description:
+        "Waits until the account's databases are listed, the credentials are for the right account and the class allows the spec.",
       synced: blockedCondition,
     }),
     observing: operation("observe", {
@@ -146,7 +156,10 @@ function isObservedMissing(ctx: Context): boolean {
     !needsAuthorization(ctx);
 }
 
-/** Returns the tagged database that the resource waits for, or `undefined` if ownership is unproven. */
+/**
+ * Returns the tagged database that delays the create, or `undefined` if it is unclear which one the resource
+ * owns.
+ */
 function awaitedDatabase(ctx: Context): ExternalState | undefined {
   const blocking = blockingDatabases(ctx);
   return discoveredDatabase(ctx) ?? (blocking.every((d) => d.state === "Deleting") ? blocking[0] : undefined);

@@ -22,10 +22,16 @@ import { ACCOUNT_WAIT_MS } from "../view.ts";
 /** Interval between checks while the credentials are for another account, in milliseconds. */
 export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
 
-/** Accepted deletes without effect after which the status reports a problem. */
+/**
+ * The status reports a failure once the provider has accepted this many deletes without deleting the
+ * database.
+ */
 const MAX_SILENT_DELETES = 3;
 
-/** The options of a state that leaves reading to the account-wide poll, unless `spec.pollInterval` is shorter. */
+/**
+ * Timers for an idle state. It reads the database itself only if `spec.pollInterval` is shorter than the
+ * account's.
+ */
 export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
 
 /** Returns `Ready` for a database that stays usable while `Synced` reports a problem. */
@@ -33,7 +39,10 @@ export function stillServing(ctx: Context): ConditionValue {
   return readiness(ctx, NO_ENDPOINT);
 }
 
-/** Changes nothing, but still reads a database that a poll missed, so that `Ready` stays accurate. */
+/**
+ * The state of a paused or blocked resource. It changes nothing, but can read the database to keep `Ready`
+ * accurate.
+ */
 export const suspended: StateConfig = operation("observe", {
   description:
     "Changes nothing while the resource is paused or invalid, or its class or account is unavailable.",
@@ -48,14 +57,17 @@ export const suspended: StateConfig = operation("observe", {
   on: { "secret.outdated": IGNORE },
 });
 
-/** Fills the cache. */
+/** The state that reads the database into the cache. */
 export const refreshing: StateConfig = operation("observe", {
   description: "Reads the database because the cache is empty or stale.",
   synced: () => unknown("Pending", "Reading the database."),
   ready: readiness,
 });
 
-/** Runs the Secret machine. Like any mutation, it finishes before a deletion starts. */
+/**
+ * The state that updates the connection Secret. If the resource is deleted meanwhile, the update finishes
+ * first.
+ */
 export const syncingSecret: StateConfig = {
   description: "Runs the connection Secret machine.",
   tags: "mutating",
@@ -71,7 +83,7 @@ export const syncingSecret: StateConfig = {
   on: { "*": IGNORE },
 };
 
-/** Waits while the circuit breaker is open. */
+/** The state that takes no action while many of the account's databases are missing at once. */
 export const held: StateConfig = waiting({
   description:
     "Many databases disappeared at once. Waits for them to return, or for a user to confirm the loss.",
@@ -87,9 +99,10 @@ export const held: StateConfig = waiting({
 export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description:
-      "Rereads by ID and by tag until the consistency window and any grace period end and the account is verified.",
+      "Keeps looking for the database until provider lag, a brief outage and wrong credentials are ruled out.",
     dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
-    // Account checks and polls finish without changing this resource's stores.
+    // Use a timer while waiting for an account check or poll, because their completion may not wake this
+    // actor.
     wakeAt: (ctx) => doubtOf(ctx)?.recheckAt === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
     awaitsConsistency: (ctx) => isTerminating(ctx.object) && doubtOf(ctx)?.kind === "consistencyWindow",
     synced,
@@ -124,25 +137,27 @@ function isDeleteIgnored(ctx: Context): boolean {
 
 /** Follows a rename or a blue/green switchover. */
 export const renamed: StateConfig = {
-  description: "The recorded identifier no longer names the recorded database.",
+  description: "The database was renamed, or another database took over its name in a blue/green switchover.",
   initial: "checking",
   on: { "secret.outdated": IGNORE },
   states: {
-    checking: choice("Determines which database has the identifier now.", [
+    checking: choice("Determines which database now has the name in status.identifier.", [
       { guard: "needsLookup", target: "searching" },
       { guard: "mayFollowIdentifier", target: "recordingId" },
       { target: "reported" },
     ]),
     searching: operation("lookup", {
-      description: "Looks for a successor with the resource's tags.",
+      description: "Searches by tag for a database that took over the name.",
       synced: identifierChanged,
     }),
     recordingId: operation("recordId", {
-      description: "Records the new name or the successor.",
+      description:
+        "Updates the status with the new name, or with the ID of the database that took over the old name.",
       synced: () => no("Updating", "Recording the new identity of the database."),
     }),
     reported: operation("confirm", {
-      description: "Waits for an unfinished switchover, or for a user if the resource is being deleted.",
+      description:
+        "Waits for the switchover to finish. If the resource is being deleted, a user must resolve the conflict.",
       dueAt: ({ cache }) => cache.readAt + POLL_CAP_MS,
       synced: switchoverConflict,
     }),
@@ -171,7 +186,10 @@ function switchoverConflict(ctx: Context): ConditionValue {
   );
 }
 
-/** Returns when to read a database that is changing. An unrecognized state can last months, so polls take over. */
+/**
+ * Returns when to read a changing database again. An unrecognized state such as `Stopped` can last months, so
+ * the reads slow down until the account-wide poll replaces them.
+ */
 export function nextStatePollAt(ctx: Context): number {
   const { cache, view } = ctx;
   const intervalMs = databaseOf(ctx).unknownState ? (cache.readAt - cache.phaseSince) / 19 : 0;

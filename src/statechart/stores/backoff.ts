@@ -56,16 +56,19 @@ export interface Failure extends Pick<OperationError, "errorClass" | "code" | "m
   readonly until: number;
 }
 
-/** Stops a loop of operations that succeed without making progress. A whole lifecycle needs fewer. */
+/**
+ * Limits each resource's operations, in case a bug makes them loop. Normal reconciliation stays below this
+ * rate.
+ */
 const MAX_OPERATIONS_PER_SECOND = 20;
 
 /** Determines when each operation of one resource can run. */
 export class Backoff {
   /** The last failure of each operation that has not succeeded since. */
   failures: { [O in Operation]?: Failure | undefined } = {};
-  /** Updates that the provider accepted since the last reset. */
+  /** Number of updates that the provider accepted since a user last changed the resource. */
   acceptedUpdates = 0;
-  /** Deletes of the current database that the provider accepted since the last reset. */
+  /** Number of deletes of this database that the provider accepted since a user last changed the resource. */
   acceptedDeletes = 0;
   #resetSinceStart = false;
   #secondStartedAt = -Infinity;
@@ -161,7 +164,7 @@ const CONFLICT: BackoffPolicy = { baseMs: 50, capMs: 30 * SECOND };
 export const RETRY_AFTER_CAP_MS = 300 * SECOND;
 
 /**
- * Consecutive failures after which backoff applies as well, so that a short `Retry-After` cannot cause a hot
+ * After this many failures in a row, exponential backoff overrides a shorter `Retry-After`, to prevent a hot
  * loop.
  */
 const RETRY_AFTER_ATTEMPTS = 4;
@@ -184,7 +187,9 @@ export function retryDelayMs(
   return backoffMs(policy(operation, errorClass), attempt - 1, random);
 }
 
-/** The attempt from which the status reports the maximum backoff and stops changing. */
+/**
+ * From this attempt on, the retry message in the status stays the same, so that retries cause no more writes.
+ */
 export const LAST_STEP = 9;
 
 /**

@@ -14,11 +14,14 @@ import type { Lookup, Observation } from "../model/database.ts";
 export class ExternalStateCache {
   /** The last read by ID. */
   observation: Observation | undefined;
-  /** The last lookup by UID tag. */
+  /** The last search for databases that are tagged with the resource's UID. */
   lookup: Lookup | undefined;
   /** Why the last poll failed. The next successful read clears it. */
   error: { readonly errorClass: string; readonly message: string } | undefined;
-  /** When the database entered its current phase, such as missing or changing. Polling slows as a phase ages. */
+  /**
+   * When the database last became missing, stable or busy. The longer ago that was, the less often it is
+   * read.
+   */
   phaseSince: number;
   /** When the provider last responded. */
   lastReadAt: number;
@@ -42,7 +45,7 @@ export class ExternalStateCache {
     return this.lookup?.sentAt ?? -Infinity;
   }
 
-  /** Whether no read was sent since the cache was last invalidated. */
+  /** Whether the cache was invalidated and the database has not been read since. */
   get invalid(): boolean {
     return this.readAt < this.#invalidatedAt;
   }
@@ -86,7 +89,9 @@ export class ExternalStateCache {
     this.error = undefined;
   }
 
-  /** Requires a new read. Keeps the old one, which may hold the only copy of the database's ID. */
+  /**
+   * Marks the cached read as stale. The data is kept, because it may hold the only copy of the database's ID.
+   */
   invalidate(now: number): void {
     this.#invalidatedAt = now;
   }

@@ -7,9 +7,14 @@ import type { ExternalDatabase, UpdateAttempt } from "../../api/schema.ts";
 
 /** A mutation and its outcome. */
 export interface LogEntry {
-  /** `retain` marks the end of a retention, whose requests are logged as `tag`. */
+  /**
+   * The type of request. `retain` is not a request: it notes that tagging a database as retained has
+   * finished.
+   */
   readonly kind: "create" | "update" | "adopt" | "tag" | "retain" | "delete" | "removeFinalizer";
-  /** An `unknown` mutation may have taken effect, or may still do so. `exists` is a create that met a duplicate. */
+  /**
+   * `unknown` means that the request may have been applied, or still may be. `exists` means "already exists".
+   */
   readonly outcome: "accepted" | "refused" | "unknown" | "exists";
   /** When the request ended, in monotonic milliseconds. */
   readonly at: number;
@@ -17,24 +22,35 @@ export interface LogEntry {
   readonly id?: string | undefined;
   /** The provider's error code. */
   readonly code?: string | undefined;
-  /** The resource's incarnation at the time. */
+  /** The value of `status.incarnation`, the database's sequence number, when the request was sent. */
   readonly incarnation: number;
 }
 
-/** The limit is reached only after many replacements, because a repeated mutation replaces its earlier entry. */
+/**
+ * Maximum size of the log. It is rarely reached, because a retry overwrites the entry of the previous
+ * attempt.
+ */
 const MAX_ENTRIES = 32;
 
-/** The log outlives actors. After a status wipe, only the log shows which account holds the database. */
+/**
+ * The mutations sent for one resource. The log survives actor restarts and the loss of the resource's status.
+ */
 export class OperationLog {
-  /** The last time at which a database may have been created or tagged without its ID being returned. */
+  /** The last time that a database may have been created or adopted without the operator receiving its ID. */
   uncertainSince = -Infinity;
   /** When the provider last accepted a create, update or delete. */
   mutatedAt = -Infinity;
-  /** When this process added the finalizer to a new resource. Cleared by the first mutation. */
+  /**
+   * When this process added the finalizer to a new resource, which proves that it had no database. Any
+   * mutation resets it.
+   */
   provenNewAt = -Infinity;
-  /** The last account that the status named. */
+  /** The last value of `status.account`. It is kept even if someone clears the status. */
   account: string | undefined;
-  /** The account of a database whose ID is not recorded. Unless it was `seen` there, the create was only sent there. */
+  /**
+   * The account that received a create whose ID is not in the status yet. `seen` means that the database was
+   * found there.
+   */
   unrecorded: { readonly account: string; readonly seen: boolean } | undefined;
   /** Updates that the provider accepted but has not applied. */
   updateAttempts: readonly UpdateAttempt[];
@@ -72,13 +88,19 @@ export class OperationLog {
     return last?.outcome === "unknown" ? last.at : -Infinity;
   }
 
-  /** Starts a new consistency window, during which "not found" proves nothing. */
+  /**
+   * Records that a database may have just been created, so "not found" is not trusted until the provider
+   * catches up.
+   */
   reopenWindow(now: number): void {
     this.uncertainSince = now;
     this.provenNewAt = -Infinity;
   }
 
-  /** Drops the cleanup entries of a database that is wanted again, so that a later absence counts as a loss. */
+  /**
+   * Forgets the requests to delete or retain the database. If it disappears later, that counts as an
+   * unexpected loss.
+   */
   revokeCleanup(): void {
     this.#entries = this.#entries.filter((e) => !["retain", "delete", "removeFinalizer"].includes(e.kind));
   }

@@ -8,7 +8,7 @@ import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.
 import { equal } from "../../util/equal.ts";
 import { hasFinalizer, isBlockedBeforeStart, isNew, isTerminating } from "../model/resource.ts";
 
-/** An event after which the actor's state no longer describes the resource. */
+/** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
 export type Discontinuity = "crashed" | "restored" | "reappeared" | "idChanged" | "finalizerStripped";
 
 /** Where a copy came from. A watch can lag; a read or write returns the API server's current copy. */
@@ -16,25 +16,38 @@ export type Source = "watch" | "read" | "write";
 
 /** The newest copy of one resource, and what its earlier copies showed. */
 export class ResourceStore {
-  /** Whether the API server has returned the resource directly. */
+  /**
+   * Whether the resource came from a direct read or write at least once, and not only from a watch that may
+   * lag.
+   */
   confirmed = false;
-  /** How the resource was found to be gone, if it is. */
+  /** If the resource no longer exists, whether a watch, a read or a write revealed that. */
   removed: Source | undefined;
-  /** Set until the actor has restarted. No mutation is sent in the meantime. */
+  /** Why the actor must restart, if it must. No mutation is sent until it has restarted. */
   discontinuity: Discontinuity | undefined;
-  /** Number of cluster restores. A response is discarded if its request predates one. */
+  /**
+   * Number of cluster restores detected. Responses to requests sent before the latest restore are discarded.
+   */
   restores = 0;
-  /** Whether only this process has worked on the resource, so that the operation log is complete. */
+  /**
+   * Whether only this process has ever reconciled the resource, so no other process can have sent requests
+   * for it.
+   */
   seenSinceNew: boolean;
-  /** The first sign that another process has worked on a resource that looked new. */
+  /** The first write by another operator process to a resource that this process considered new. */
   foreignWrite: { readonly at: number; readonly resourceVersion: string } | undefined;
   /** Whether a database ID has, or may have, appeared in the status. */
   idPublished: boolean;
-  /** The deletion intent that an earlier process recorded. */
+  /**
+   * ID of the database that an earlier operator process was about to delete, from
+   * `status.deletingProviderId`.
+   */
   inheritedIntent: string | undefined;
   /** Whether the resource is being deleted because its CRD is. */
   crdTerminating = false;
-  /** The last status change sent, and the resulting version if it succeeded. An older CRD can prune its fields. */
+  /**
+   * The last status change sent. After it succeeds, holds only the fields that an older CRD dropped, if any.
+   */
   lastWrite: { readonly change: ExternalDatabaseStatus; readonly resourceVersion?: string } | undefined;
 
   constructor(public object: ExternalDatabase) {
@@ -49,9 +62,11 @@ export class ResourceStore {
     const { resourceVersion } = object.metadata;
     if (source !== "watch") this.confirmed = true;
     if (object.status?.providerId !== undefined) this.idPublished = true;
-    // A stale list can omit a live resource. A watch event cannot overrule a direct read, though.
+    // A stale list can make a resource look deleted, so a later watch event brings it back. That does not
+    // apply if a direct request showed that it is gone.
     if (this.removed === "watch" && source === "watch") this.reappear();
-    // The watch can deliver our own write before its response arrives.
+    // The write that seemed to come from another process was this one's: its watch event arrived before the
+    // response.
     if (source === "write" && resourceVersion === this.foreignWrite?.resourceVersion) {
       this.seenSinceNew = true;
       this.foreignWrite = undefined;

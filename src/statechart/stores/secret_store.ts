@@ -1,5 +1,5 @@
 /**
- * Holds the state of a resource's connection Secret. It stores revisions, never passwords.
+ * Holds the state of a resource's connection Secret. It stores only random IDs of passwords (revisions).
  *
  * @module
  */
@@ -19,13 +19,16 @@ export interface SecretEvent {
 export interface AcceptedPassword {
   readonly id: string;
   readonly revision: string;
-  /** Set while the provider applies it. A later read that shows the database as available clears it. */
+  /**
+   * When the provider started to apply the password. Cleared once a later read shows the database as
+   * available.
+   */
   readonly pendingSince?: number | undefined;
   /** A delayed request from the previous process could still overwrite the password, so it is sent again later. */
   readonly provisional?: boolean | undefined;
 }
 
-/** Merges watch events and API responses, which can arrive in either order. */
+/** Tracks the connection Secret from watch events and API responses, which can arrive in either order. */
 export class SecretStore {
   /** The newest state of the Secret, or `undefined` if it has not been read. */
   observed: ObservedSecret | undefined;
@@ -73,7 +76,10 @@ export class SecretStore {
     this.restored = false;
   }
 
-  /** Records that a read sent at `sentAt` showed the database as available. */
+  /**
+   * Marks the pending password as applied, if the read that showed the database as available was sent after
+   * it was set.
+   */
   databaseAvailable(id: string, sentAt: number): void {
     const { password } = this;
     if (password?.id === id && sentAt >= (password.pendingSince ?? Infinity)) {
