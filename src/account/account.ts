@@ -80,7 +80,7 @@ export interface ProviderAccountOptions extends AccountSettings {
 /** The part of a {@linkcode View} that comes from the account. */
 export type AccountView = Omit<
   View,
-  "now" | "wallNow" | "settleSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors"
+  "now" | "wallNow" | "leaderSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors"
 >;
 
 /** The runtime state of one provider account. */
@@ -261,7 +261,7 @@ export class ProviderAccount {
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
       },
-      accountAt: identity.infoAt,
+      accountCheckedAt: identity.infoAt,
       accountCheckTimes: identity.confirmations,
       accountSince: identity.changedAt,
       previousAccount: identity.previous,
@@ -270,11 +270,11 @@ export class ProviderAccount {
       // Listing a large account can outlast the poll interval. Use the longer time, so that data does not
       // look stale.
       pollMs: Math.max(this.#periodMs, poller.listDurationMs),
-      crowded: resources.prefersList(this),
-      massAbsent: breaker.isBlocked(uid),
-      massAbsence: breaker.isOpen,
-      massAbsenceOverAt: breaker.closedAt,
-      roundAt: poller.listedAt,
+      prefersPoll: resources.prefersList(this),
+      heldByBreaker: breaker.isBlocked(uid),
+      breakerOpen: breaker.isOpen,
+      breakerClosedAt: breaker.closedAt,
+      polledAt: poller.listedAt,
       listError: this.#listError,
     };
   }

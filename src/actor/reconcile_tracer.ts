@@ -18,37 +18,37 @@ export class ReconcileTracer {
   operation<T>(object: ExternalDatabase, operation: string, work: () => Promise<T>): Promise<T> {
     if (!this.tracing.enabled) return work();
     const { uid, namespace, name, generation } = object.metadata;
-    let pass = this.#open.get(uid);
-    if (pass === undefined) {
-      pass = this.tracing.open("pass", {
+    let span = this.#open.get(uid);
+    if (span === undefined) {
+      span = this.tracing.open("reconcile", {
         "k8s.namespace.name": namespace,
         "externaldatabase.name": name,
         "externaldatabase.uid": uid,
         "externaldatabase.generation": generation,
         "externaldatabase.from": object.status?.state,
       });
-      this.#open.set(uid, pass);
+      this.#open.set(uid, span);
     }
-    return pass.within(() => this.tracing.span(operation, {}, work));
+    return span.within(() => this.tracing.span(operation, {}, work));
   }
 
   /** Runs `work` in the resource's reconcile span, if one is open. */
   within<T>(uid: string, work: () => T): T {
-    const pass = this.#open.get(uid);
-    return pass === undefined ? work() : pass.within(work);
+    const span = this.#open.get(uid);
+    return span === undefined ? work() : span.within(work);
   }
 
   /**
    * Ends the reconcile span when the actor waits or stops. Without `report`, the span is marked as crashed.
    */
   end(uid: string, report?: Conditions & { readonly state: string }): void {
-    const pass = this.#open.get(uid);
+    const span = this.#open.get(uid);
     this.#open.delete(uid);
-    pass?.set({
+    span?.set({
       "externaldatabase.to": report?.state ?? "crashed",
       "externaldatabase.ready": report?.ready.reason,
       "externaldatabase.synced": report?.synced.reason,
     });
-    pass?.end();
+    span?.end();
   }
 }

@@ -65,7 +65,7 @@ export interface RunnerEnv {
   /**
    * Called when an actor starts (1) or stops (-1) waiting for an earlier request to show up at the provider.
    */
-  readonly onSettling: (runner: ActorRunner, delta: 1 | -1) => void;
+  readonly onConsistencyWait: (runner: ActorRunner, delta: 1 | -1) => void;
   /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
   /** Called when an actor has nothing left to do for now. */
@@ -330,7 +330,7 @@ export class ActorRunner implements Host {
   }
 
   #setAwaitsConsistency(awaits: boolean): void {
-    if (awaits !== this.#awaitsConsistency) this.env.onSettling(this, awaits ? 1 : -1);
+    if (awaits !== this.#awaitsConsistency) this.env.onConsistencyWait(this, awaits ? 1 : -1);
     this.#awaitsConsistency = awaits;
   }
 

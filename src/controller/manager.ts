@@ -241,7 +241,7 @@ export class Operator {
       ...account.view(uid),
       now: clock.monotonic(),
       wallNow: clock.now(),
-      settleSince: this.#leaderSince,
+      leaderSince: this.#leaderSince,
       clusterId: this.clusterId,
       cacheTtlMs,
       missingGraceMs,

@@ -29,16 +29,18 @@ import type { ProviderAccount } from "../account/account.ts";
 import { ActorRunner, type RunnerEnv, type Transition } from "../actor/runner.ts";
 import type { Context } from "../statechart/context.ts";
 import { isNotFound } from "../statechart/guards/drift.ts";
-import { absenceConfirmed } from "../statechart/model/resource.ts";
+import { userConfirmedAbsence } from "../statechart/model/resource.ts";
 import { isObserveOnly } from "../statechart/model/spec.ts";
 import { isDeleteRequested, presentDatabase } from "../statechart/queries/observation.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 import type { SecretOwner } from "./secret_informer.ts";
 
 /** Options for a {@linkcode Supervisor}. */
-export interface SupervisorOptions
-  extends
-    Omit<RunnerEnv, "onTransition" | "onCrash" | "onCacheHit" | "onSettling" | "onFinal" | "onWaiting"> {
+export interface SupervisorOptions extends
+  Omit<
+    RunnerEnv,
+    "onTransition" | "onCrash" | "onCacheHit" | "onConsistencyWait" | "onFinal" | "onWaiting"
+  > {
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
@@ -119,7 +121,7 @@ export class Supervisor {
         options.tracer?.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
-      onSettling: (runner, waits) => this.#waiters.follow(runner, waits, options.accountOf),
+      onConsistencyWait: (runner, waits) => this.#waiters.follow(runner, waits, options.accountOf),
       onFinal: (runner, ctx) => this.#final(runner, ctx),
       onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
     };
@@ -299,7 +301,7 @@ export class Supervisor {
 
   #upsert(object: ExternalDatabase, lost: string | undefined): void {
     const { uid } = object.metadata;
-    if (absenceConfirmed(object)) this.#o.clearMissing(uid);
+    if (userConfirmedAbsence(object)) this.#o.clearMissing(uid);
     if (lost !== undefined) this.#finalized.delete(uid); // a cluster restore brought the resource back
     if (lost === undefined && this.#tombstones.has(uid)) {
       void this.#verifier.verify(object, this.#stopped.signal);

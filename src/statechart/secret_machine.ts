@@ -61,10 +61,11 @@ export const secretMachine = setup({
     checking: {
       description: "Compares the Secret with the resource and its database.",
       tags: "choice",
-      always: [{ guard: "isSecretOutdated", target: "writing" }, {
-        guard: "isPasswordUnapplied",
-        target: "settingPassword",
-      }, { target: "done" }],
+      always: [
+        { guard: "isSecretOutdated", target: "writing" },
+        { guard: "isPasswordUnapplied", target: "settingPassword" },
+        { target: "done" },
+      ],
     },
     writing: {
       description: "Writes the connection details, and stores a new password as pending if one is needed.",

@@ -53,7 +53,7 @@ export interface View {
     readonly deletionProtection?: boolean | undefined;
   } | undefined;
   /** When the last successful account check was sent, or -Infinity if there was none. */
-  readonly accountAt: number;
+  readonly accountCheckedAt: number;
   /** Response times of recent checks that returned the current account, oldest first. */
   readonly accountCheckTimes: readonly number[];
   /** When a check first returned the current account, or -Infinity if the account never changed. */
@@ -65,7 +65,7 @@ export interface View {
   /** The error class of the failed account check. */
   readonly providerErrorClass?: string | undefined;
   /** When this process started or became leader, whichever is later. */
-  readonly settleSince: number;
+  readonly leaderSince: number;
   readonly clusterId: string;
   /** The account's poll interval, or the duration of a poll if that is longer. */
   readonly pollMs: number;
@@ -80,22 +80,22 @@ export interface View {
   /** Why the last list of the account failed, if it did. */
   readonly listError?: { readonly errorClass: string; readonly message: string } | undefined;
   /** This resource's database is one of many that disappeared at once. */
-  readonly massAbsent: boolean;
+  readonly heldByBreaker: boolean;
   /** The account's circuit breaker is open because many databases disappeared at once. */
-  readonly massAbsence: boolean;
+  readonly breakerOpen: boolean;
   /** When the circuit breaker last closed, or -Infinity. Earlier "not found" results must be rechecked. */
-  readonly massAbsenceOverAt: number;
+  readonly breakerClosedAt: number;
   /**
    * So many resources are searching for their database that one account-wide poll replaces their separate
    * searches.
    */
-  readonly crowded: boolean;
+  readonly prefersPoll: boolean;
   /** The resource's connection Secrets in the informer cache. */
   readonly secrets?: readonly ObservedSecret[] | undefined;
   /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
   /** When the last complete poll started, or -Infinity if there was none. */
-  readonly roundAt: number;
+  readonly polledAt: number;
   /** The resource's class. If absent, the operator's flags apply. */
   readonly class?: ClassView | undefined;
 }
@@ -107,12 +107,12 @@ export const ACCOUNT_WAIT_MS = 500;
  * "Not found" is trusted only if the account ID was checked at most this many milliseconds before the read.
  * In a longer gap, the credentials could have pointed to another account unnoticed.
  */
-export const ACCOUNT_BRACKET_MS = 5_000;
+export const MAX_ACCOUNT_CHECK_GAP_MS = 5_000;
 /**
  * A database's ID is written to the status only if its tags were read within this many milliseconds. After
  * that, another resource may have adopted it.
  */
-export const UNRECORDED_MS = 30_000;
+export const MAX_OWNERSHIP_AGE_MS = 30_000;
 
 /**
  * Returns the consistency window: how long a request can take to be applied and become visible, in

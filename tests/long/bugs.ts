@@ -66,7 +66,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "the circuit breaker is ignored": {
     file: "src/statechart/queries/absence.ts",
-    edit: ["isTerminating(object) ? view.massAbsence : view.massAbsent", "false"],
+    edit: ["isTerminating(object) ? view.breakerOpen : view.heldByBreaker", "false"],
     test: ["tests/scenarios/failures/missing_database_test.ts", "but many are not"],
   },
   "the grace period for a missing database is skipped": {

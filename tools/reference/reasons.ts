@@ -19,11 +19,11 @@ export function reasonsPage(): string {
 }
 
 function section(reason: Reason): string[] {
-  const { means, operator, person, commands = [] } = REASON_MEANINGS[reason];
+  const { means, operator, user, commands = [] } = REASON_MEANINGS[reason];
   return [
     `## ${reason}`,
     means,
-    `- **The operator:** ${operator}\n- **What to do:** ${person}`,
+    `- **The operator:** ${operator}\n- **What to do:** ${user}`,
     commands.length === 0 ? "" : `\`\`\`sh\n${commands.join("\n")}\n\`\`\``,
   ];
 }

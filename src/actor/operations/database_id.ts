@@ -20,7 +20,7 @@ import { discoveredDatabase } from "../../statechart/queries/discovery.ts";
 import { isDeleteRequested, successorOf } from "../../statechart/queries/observation.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { ExternalStateCache } from "../../statechart/stores/external_state_cache.ts";
-import { UNRECORDED_MS } from "../../statechart/view.ts";
+import { MAX_OWNERSHIP_AGE_MS } from "../../statechart/view.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { type OperationRun, precondition, timestamp } from "../env.ts";
 import { lookUp, mayHaveSucceeded, readById } from "../requests.ts";
@@ -54,7 +54,7 @@ export async function recordId(run: OperationRun): Promise<void> {
   if (!observing && (previous ?? id) !== id) observation = await verifySuccessor(run, id);
   else if (
     !observing && observation === cache.observation &&
-    (cache.invalid || cache.isExpired(env.clock.monotonic(), UNRECORDED_MS))
+    (cache.invalid || cache.isExpired(env.clock.monotonic(), MAX_OWNERSHIP_AGE_MS))
   ) {
     // The cached read is old, so check that no other resource has adopted the database since. If the database
     // is not found, write its ID anyway.

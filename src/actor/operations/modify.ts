@@ -7,7 +7,7 @@ import { ProviderError } from "../../providers/provider.ts";
 import { mayUpdate } from "../../statechart/guards/drift.ts";
 import { type Change, describeChange, driftOf, isEmpty } from "../../statechart/model/drift.ts";
 import { isEdited } from "../../statechart/model/resource.ts";
-import { countAttempts, partsOf, permitted } from "../../statechart/model/update_attempts.ts";
+import { countAttempts, partsOf, permittedChange } from "../../statechart/model/update_attempts.ts";
 import { type OperationRun, precondition, timestamp } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { emit } from "../status/events.ts";
@@ -20,7 +20,7 @@ export async function modify(run: OperationRun): Promise<void> {
   await guardedMutation(run, { priority: "urgent", isWanted: mayUpdate }, async (mutation) => {
     const database = await mutation.readOwned();
     precondition(database.state === "Available");
-    const { change } = permitted(stores.context(), driftOf(object.spec, database).change);
+    const { change } = permittedChange(stores.context(), driftOf(object.spec, database).change);
     precondition(!isEmpty(change));
     const accepted = await sendAny(mutation, database.id, change);
     stores.log.updateAttempts = countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock));

@@ -163,7 +163,7 @@ export class Forecast {
       onFinal: () => {},
       onTransition: () => {},
       onCacheHit: () => {},
-      onSettling: () => {},
+      onConsistencyWait: () => {},
     }, input.object);
     if (read instanceof ProviderError) runner.stores.cache.error = read;
     else if (read) runner.stores.putObservation(read);
@@ -218,7 +218,7 @@ export class Forecast {
         deletionProtection: info.deletionProtection,
       },
       // Report the provider account as just verified. It is unlikely to change during a short plan.
-      accountAt: now,
+      accountCheckedAt: now,
       accountCheckTimes: Array.from(
         { length: ACCOUNT_VERIFIED_MS / 1_000 },
         (_, n) => now - ACCOUNT_VERIFIED_MS + 1_000 * n,
@@ -226,7 +226,7 @@ export class Forecast {
       accountSince: Number.NEGATIVE_INFINITY,
       providerError: error?.message,
       providerErrorClass: error?.errorClass,
-      settleSince: Number.NEGATIVE_INFINITY,
+      leaderSince: Number.NEGATIVE_INFINITY,
       clusterId,
       pollMs: pollIntervalMs,
       cacheTtlMs: Number.MAX_SAFE_INTEGER,
@@ -234,11 +234,11 @@ export class Forecast {
       allowAdoption: this.#options.allowAdoption,
       predecessors: error === undefined ? resolved.account.inventory.predecessors(metadata) : undefined,
       listError: error,
-      crowded: false,
-      massAbsent: breaker.isBlocked(metadata.uid),
-      massAbsence: breaker.isOpen,
-      massAbsenceOverAt: Number.NEGATIVE_INFINITY,
-      roundAt: now,
+      prefersPoll: false,
+      heldByBreaker: breaker.isBlocked(metadata.uid),
+      breakerOpen: breaker.isOpen,
+      breakerClosedAt: Number.NEGATIVE_INFINITY,
+      polledAt: now,
       ...(resolved.class === undefined ? {} : { class: resolved.class }),
     };
   }

@@ -14,7 +14,7 @@ export interface ConditionSummary {
 
 /** Returns whether a condition with this reason is unlikely to clear without user action. */
 export function needsUserAction(reason: string): boolean {
-  return Object.hasOwn(REASON_MEANINGS, reason) && REASON_MEANINGS[reason as Reason].turn === "person";
+  return Object.hasOwn(REASON_MEANINGS, reason) && REASON_MEANINGS[reason as Reason].actionBy === "user";
 }
 
 /** Returns the condition to display: `Synced` if it is the only one with a problem, otherwise `Ready`. */

@@ -49,8 +49,6 @@ export function failureReason(failure: Failure): Reason {
       return "Throttled";
     case "unauthorized":
       return "Unauthorized";
-    case "bug":
-      return "ActorFailed";
   }
   const busy = failure.errorClass === "busy"; // A busy database only delays the operation.
   const cluster = failure.errorClass === "kubernetes" || failure.errorClass === "conflict";

@@ -12,17 +12,17 @@ export type ActionOwner =
   /** The condition clears automatically. */
   | "operator"
   /** The condition is unlikely to clear without user action. */
-  | "person";
+  | "user";
 
 /** User documentation for a reason, in Markdown without links. */
 export interface ReasonMeaning {
-  readonly turn: ActionOwner;
+  readonly actionBy: ActionOwner;
   /** What the reason means. */
   readonly means: string;
   /** What the operator does automatically. */
   readonly operator: string;
   /** What the user should do. */
-  readonly person: string;
+  readonly user: string;
   /** Example commands for a resource named `orders`. */
   readonly commands?: readonly string[];
 }
@@ -35,136 +35,136 @@ const ABANDON =
 /** The documentation for every {@linkcode Reason}. */
 export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Available: {
-    turn: "nobody",
+    actionBy: "nobody",
     means: "On `Ready`, the database accepts connections. On `Synced`, the database matches the spec.",
     operator: "Polls the database, and writes nothing unless it changes.",
-    person: "Nothing.",
+    user: "Nothing.",
   },
   Pending: {
-    turn: "operator",
+    actionBy: "operator",
     means:
       "The operator is searching for the database, reading it for the first time or waiting for an earlier request. This reason also appears when the provider is busy or a Kubernetes write failed.",
     operator: "Continues automatically.",
-    person: "Wait. If the condition persists, check its message.",
+    user: "Wait. If the condition persists, check its message.",
   },
   Creating: {
-    turn: "operator",
+    actionBy: "operator",
     means: "The provider is provisioning the database.",
     operator: "Records the database ID and polls until the database is available.",
-    person: "Wait.",
+    user: "Wait.",
   },
   Updating: {
-    turn: "operator",
+    actionBy: "operator",
     means: "An update is queued or in progress.",
     operator: "Sends one update at a time and polls until it is applied. `Ready` does not change.",
-    person: "Wait.",
+    user: "Wait.",
   },
   Deleting: {
-    turn: "operator",
+    actionBy: "operator",
     means:
       "Deletion is in progress. If `status.state` is `Finalized`, the operator has finished and other finalizers are holding the resource.",
     operator: "Removes the finalizer once the recorded database is gone or retained.",
-    person: "Wait.",
+    user: "Wait.",
   },
   Paused: {
-    turn: "nobody",
+    actionBy: "nobody",
     means: "`spec.paused` is true, so the operator does not create, update or delete the database.",
     operator: "Keeps polling so that `Ready` stays accurate.",
-    person: "Set `spec.paused` to false to resume.",
+    user: "Set `spec.paused` to false to resume.",
     commands: [`${PATCH} '{"spec":{"paused":false}}'`],
   },
   ExternalMissing: {
-    turn: "person",
+    actionBy: "user",
     means: "The database was not found, or is being deleted outside the operator.",
     operator:
       "With `onMissing: Recreate`, creates a new, empty database after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
-    person:
+    user:
       "To keep the data, set `spec.onMissing` to `Report`, restore a backup and set `spec.providerId` to the restored database. Otherwise, let the operator create an empty one.",
     commands: [`${PATCH} '{"spec":{"onMissing":"Recreate"}}'`],
   },
   MassAbsence: {
-    turn: "person",
+    actionBy: "user",
     means:
       "Many databases in the account disappeared at once. The usual cause is wrong credentials or a wrong region.",
     operator: "Does not recreate the missing databases or remove their resources' finalizers.",
-    person:
+    user:
       "Check the operator's account, region and credentials. If the databases no longer exist, confirm that on each resource.",
     commands: ['kubectl annotate edb orders --overwrite db.my.domain/confirm-absence="$(date +%s)"'],
   },
   Throttled: {
-    turn: "operator",
+    actionBy: "operator",
     means: "The provider is rate limiting the account.",
     operator:
       "Waits as long as the provider requests, then sends the most urgent requests first. `Ready` does not change.",
-    person:
+    user:
       "If the condition persists, raise the account's rate limit, lower `--rate` or increase `--poll-interval`.",
   },
   ProviderUnavailable: {
-    turn: "operator",
+    actionBy: "operator",
     means:
       "The operator cannot read the database or verify the account. The database may still be healthy, and the status keeps its endpoint.",
     operator: "Retries with a backoff of up to 30 seconds.",
-    person: "If the condition persists, check the provider's health and the operator's network access to it.",
+    user: "If the condition persists, check the provider's health and the operator's network access to it.",
   },
   Unauthorized: {
-    turn: "person",
+    actionBy: "user",
     means: "The provider rejected the operator's credentials.",
     operator: "Reloads the credentials and retries as soon as they change.",
-    person: "Ask an administrator to update the credentials or their permissions. No restart is needed.",
+    user: "Ask an administrator to update the credentials or their permissions. No restart is needed.",
   },
   ObserveFailed: {
-    turn: "person",
+    actionBy: "user",
     means:
       "At least two consecutive polls failed, the provider returned invalid data, or the database is in an unrecognized state such as `Stopped`.",
     operator: "Keeps polling and does not update the database.",
-    person: "Check the database at the provider, and start it if it is stopped.",
+    user: "Check the database at the provider, and start it if it is stopped.",
   },
   CreateFailed: {
-    turn: "person",
+    actionBy: "user",
     means:
       "A create or adoption was rejected or got no response, or the provider reports an existing database that the operator cannot find.",
     operator:
       "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, looks up the database first to avoid a duplicate.",
-    person: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
+    user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
     commands: ["kubectl edit edb orders", RECONCILE],
   },
   ProvisioningFailed: {
-    turn: "person",
+    actionBy: "user",
     means: "A database failed before it was ever available.",
     operator: "Deletes and recreates the database. Stops after three consecutive failures.",
-    person: "Find the cause at the provider. Then edit the spec or request a reconcile to retry.",
+    user: "Find the cause at the provider. Then edit the spec or request a reconcile to retry.",
     commands: [RECONCILE],
   },
   DatabaseFailed: {
-    turn: "person",
+    actionBy: "user",
     means: "A database that may hold data has failed.",
     operator: "Keeps polling and never replaces the database.",
-    person: "Repair or restore the database at the provider. The status updates automatically.",
+    user: "Repair or restore the database at the provider. The status updates automatically.",
   },
   UpdateFailed: {
-    turn: "person",
+    actionBy: "user",
     means: "An update was rejected or got no response.",
     operator:
       "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, reads the database first.",
-    person: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
+    user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
     commands: ["kubectl edit edb orders"],
   },
   DeleteFailed: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The provider rejected a request to delete or retain the database, or accepted a delete without performing it.",
     operator: "Retries with a backoff of up to 10 minutes.",
-    person:
+    user:
       "Fix the problem in the message. As a last resort, set the abandon annotation to remove the resource and keep the database.",
     commands: [ABANDON],
   },
   DeletionProtected: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The resource is being deleted, but deletion protection is enabled in the spec or at the provider.",
     operator:
       "Does not delete the database while `spec.deletionProtection` is true. If protection is enabled only at the provider, retries the delete with backoff.",
-    person:
+    user:
       "Disable the protection or retain the database. You can edit the spec while the resource is terminating.",
     commands: [
       `${PATCH} '{"spec":{"deletionProtection":false}}'`,
@@ -172,124 +172,124 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     ],
   },
   SnapshotFailed: {
-    turn: "person",
+    actionBy: "user",
     means: "The final snapshot failed, so the database was not deleted.",
     operator: "Retries with backoff, and never deletes the database without the snapshot.",
-    person: "Fix the cause at the provider, or choose another deletion policy.",
+    user: "Fix the cause at the provider, or choose another deletion policy.",
     commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
   },
   SnapshotUnsupported: {
-    turn: "person",
+    actionBy: "user",
     means: "`deletionPolicy` is `Snapshot`, but the provider does not support snapshots.",
     operator: "Blocks the deletion.",
-    person: "Choose `Delete` or `Retain`.",
+    user: "Choose `Delete` or `Retain`.",
     commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
   },
   ImmutableFieldChanged: {
-    turn: "person",
+    actionBy: "user",
     means: "The database's engine differs from the spec, and an engine cannot be changed.",
     operator: "Does not change the engine, version or size.",
-    person: "Revert `spec.engine`, or create a separate resource for the other engine.",
+    user: "Revert `spec.engine`, or create a separate resource for the other engine.",
   },
   DriftNotRepairable: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The provider accepted an update three times without applying it, or the spec requires a downgrade.",
     operator: "Retries the update after 4 hours. Never downgrades a database.",
-    person: "Edit the spec to match the database, or request a reconcile to retry now.",
+    user: "Edit the spec to match the database, or request a reconcile to retry now.",
     commands: [RECONCILE],
   },
   DriftReported: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`.",
     operator: "Reports the differences and changes nothing.",
-    person: "Let the operator repair the drift, or edit the spec to match the database.",
+    user: "Let the operator repair the drift, or edit the spec to match the database.",
     commands: [`${PATCH} '{"spec":{"driftPolicy":"Repair"}}'`],
   },
   Conflict: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The database or snapshot belongs to another resource or cluster, the credentials are for the wrong account, or the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
-    person:
+    user:
       "Follow the message. To adopt or observe a database that your namespace did not create, ask an administrator for a grant on the class.",
   },
   Duplicate: {
-    turn: "person",
+    actionBy: "user",
     means:
       "Databases carry this resource's tags, but they may be copies such as replicas. The status has no database ID that shows which one the resource owns.",
     operator: "Creates, modifies and deletes nothing.",
-    person: "Set `spec.providerId` to the database that the resource should own.",
+    user: "Set `spec.providerId` to the database that the resource should own.",
     commands: [`${PATCH} '{"spec":{"providerId":"DATABASE-ID"}}'`],
   },
   DatabaseExists: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The account holds a database that another resource with this namespace and name created, in this cluster or another.",
     operator: "Creates nothing, so that the application does not start on an empty database.",
-    person:
+    user:
       "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`.",
     commands: [`${PATCH} '{"spec":{"ifExists":"Adopt"}}'`],
   },
   InvalidSpec: {
-    turn: "person",
+    actionBy: "user",
     means: "The spec is invalid, usually because it was stored under an older CRD schema.",
     operator:
       "Keeps polling, but does not create or update the database. Deletion still works if the policies are valid.",
-    person: "Fix the field named in the message.",
+    user: "Fix the field named in the message.",
     commands: ["kubectl edit edb orders"],
   },
   ClassMissing: {
-    turn: "person",
+    actionBy: "user",
     means: "The resource's class is missing or invalid, or the operator has not listed the classes yet.",
     operator: "Does not create, update or delete the database until the class is available.",
-    person:
+    user:
       "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",
     commands: [ABANDON],
   },
   NotAllowed: {
-    turn: "person",
+    actionBy: "user",
     means: "The class does not allow what the spec asks for.",
     operator: "Does not create or update the database. An existing database keeps running.",
-    person: "Edit the spec, or ask an administrator to change the class.",
+    user: "Edit the spec, or ask an administrator to change the class.",
     commands: ["kubectl edit edb orders"],
   },
   SecretPending: {
-    turn: "operator",
+    actionBy: "operator",
     means: "The connection Secret is not up to date, or its password has not been applied to the database.",
     operator: "Writes the Secret, then applies the password. Retries either step if it fails.",
-    person:
+    user:
       "Wait. If Kubernetes forbids the write, grant the operator permission to manage Secrets in the namespace.",
   },
   SecretConflict: {
-    turn: "person",
+    actionBy: "user",
     means:
       "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable.",
     operator: "Leaves the Secret unchanged and retries with a backoff of up to 10 minutes.",
-    person:
+    user:
       "Choose another name in `spec.connectionSecretRef.name`, or delete the Secret so that the operator can create it.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],
   },
   ActorFailed: {
-    turn: "person",
+    actionBy: "user",
     means: "The operator hit a bug while reconciling this resource.",
     operator:
       "Restarts the resource's actor with a backoff of 1 to 60 seconds. Other resources are not affected.",
-    person: "File a bug report with the operator's log lines for this resource.",
+    user: "File a bug report with the operator's log lines for this resource.",
   },
   WithinQuota: {
-    turn: "nobody",
+    actionBy: "nobody",
     means: "The database uses no more storage than `spec.sizeGb`.",
     operator: "Measures storage use on every poll.",
-    person: "Nothing.",
+    user: "Nothing.",
   },
   QuotaExceeded: {
-    turn: "person",
+    actionBy: "user",
     means:
       "The database uses more storage than `spec.sizeGb`. The quota is not enforced, so the database keeps working.",
     operator: "Sets this condition and emits one Event.",
-    person: "Increase `spec.sizeGb` or remove data.",
+    user: "Increase `spec.sizeGb` or remove data.",
     commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
 };

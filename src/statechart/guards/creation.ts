@@ -26,7 +26,7 @@ import {
   unrecordedDatabase,
 } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
-import { UNRECORDED_MS } from "../view.ts";
+import { MAX_OWNERSHIP_AGE_MS } from "../view.ts";
 
 /** Delay before repeating a create whose name was taken, in milliseconds. */
 const NAME_TAKEN_RETRY_MS = 600_000;
@@ -83,7 +83,7 @@ export function foundOwned(ctx: Context): boolean {
     : !observesOnly(ctx) && unrecordedDatabase(ctx) === undefined;
   const owned = ownedAmong(object, taggedDatabases(ctx));
   return trusted && owned !== undefined && owned.state !== "Deleting" &&
-    view.now - cache.lookedUpAt <= UNRECORDED_MS;
+    view.now - cache.lookedUpAt <= MAX_OWNERSHIP_AGE_MS;
 }
 
 /**

@@ -11,7 +11,7 @@ import { policiesOf } from "../model/policies.ts";
 import { recreationWaitMs } from "../model/recreation.ts";
 import { isEdited, isTerminating } from "../model/resource.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { permitted } from "../model/update_attempts.ts";
+import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf, isAbsenceConfirmed } from "../queries/absence.ts";
 import { isPasswordPending } from "../queries/connection_secret.ts";
 import { unreadAt, updateSettlesAt } from "../queries/deadlines.ts";
@@ -69,7 +69,7 @@ export function reportsDrift(ctx: Context): boolean {
 /** An update can remove the drift, and the policy, the class and the attempt limit allow it. */
 export function mayUpdate(ctx: Context): boolean {
   return presentDatabase(ctx) !== undefined && !reportsDrift(ctx) && classLimit(ctx) === undefined &&
-    !isEmpty(permitted(ctx, driftOf(ctx.object.spec, databaseOf(ctx)).change).change);
+    !isEmpty(permittedChange(ctx, driftOf(ctx.object.spec, databaseOf(ctx)).change).change);
 }
 
 /** The response to the last update was lost, and that update can still take effect. */

@@ -59,7 +59,7 @@ export function reconcileDue(object: ExternalDatabase): boolean {
 }
 
 /** Returns whether the confirm-absence annotation has a value that has not been handled yet. */
-export function absenceConfirmed(object: ExternalDatabase): boolean {
+export function userConfirmedAbsence(object: ExternalDatabase): boolean {
   const value = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
   return value !== undefined && value !== object.status?.lastHandledConfirmation;
 }

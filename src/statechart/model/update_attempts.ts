@@ -20,26 +20,26 @@ const FIELDS: readonly UpdateAttempt["field"][] = ["version", "sizeGb", "deletio
  * Returns the part of a change that is within the attempt limit, and how long until a held-back field can be
  * retried.
  */
-export function permitted(
+export function permittedChange(
   ctx: Context,
   change: Change,
-): { readonly change: Change; readonly againMs: number | undefined } {
+): { readonly change: Change; readonly retryInMs: number | undefined } {
   // A spec edit or reconcile annotation allows a few more attempts. They are limited too, because the user's
   // request stays pending for as long as status writes fail.
   const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
   const sent: Record<string, Change[UpdateAttempt["field"]]> = {};
-  let againMs: number | undefined;
+  let retryInMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
     const known = ctx.log.updateAttempts.find((r) => r.field === field && r.desired === String(value));
     const left = known === undefined || known.attempts < MAX_UPDATE_ATTEMPTS || retryRequested
       ? 0
       : Date.parse(known.lastAttemptTime) + UPDATE_RETRY_MS - ctx.view.wallNow;
     // A remaining time longer than the full delay means that the clock was set back, so do not wait.
-    if (left > 0 && left <= UPDATE_RETRY_MS) againMs = Math.min(againMs ?? left, left);
+    if (left > 0 && left <= UPDATE_RETRY_MS) retryInMs = Math.min(retryInMs ?? left, left);
     else sent[field] = value;
   }
-  return { change: sent as Change, againMs };
+  return { change: sent as Change, retryInMs };
 }
 
 function changedFields(

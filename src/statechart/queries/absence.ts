@@ -4,7 +4,7 @@
  * @module
  */
 import type { Context } from "../context.ts";
-import { absenceConfirmed, isTerminating } from "../model/resource.ts";
+import { isTerminating, userConfirmedAbsence } from "../model/resource.ts";
 import { consistencyWindowMs, type View } from "../view.ts";
 import { expectedAccount, isAccountConfirmed, isAccountVerifiedSince } from "./account.ts";
 import { clamp, consistentAt, LOOKUP_MIN_MS, nextLookupAt, nextPollAt } from "./deadlines.ts";
@@ -39,11 +39,11 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   const absentAt = id === undefined ? lookedUpAt : cache.readAt;
   const account = expectedAccount(ctx);
   const unexpected = id !== undefined && !isDeleteRequested(ctx);
-  const unconfirmed = unexpected && !absenceConfirmed(object);
+  const unconfirmed = unexpected && !userConfirmedAbsence(object);
 
   const unread = id !== undefined && (observationOf(ctx)?.kind !== "absent" || cache.invalid);
   const outdated = (account !== undefined && absentAt < view.accountSince) ||
-    (unexpected && absentAt < view.massAbsenceOverAt);
+    (unexpected && absentAt < view.breakerClosedAt);
   if (unread || outdated || lookup === undefined || lookedUpAt < absentAt) {
     return { kind: "unchecked", recheckAt: -Infinity };
   }
@@ -53,7 +53,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   const windowEnd = absenceConsistentAt(ctx);
   if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
   // The circuit breaker does not track resources that are being deleted, so they wait whenever it is open.
-  if (unconfirmed && (isTerminating(object) ? view.massAbsence : view.massAbsent)) {
+  if (unconfirmed && (isTerminating(object) ? view.breakerOpen : view.heldByBreaker)) {
     return { kind: "circuitBreaker", recheckAt: Infinity };
   }
   const missingSince = Math.max(cache.phaseSince, view.accountSince);
@@ -63,7 +63,7 @@ export function doubtOf(ctx: Context): Doubt | undefined {
     return { kind: "gracePeriod", recheckAt: Math.min(absentAt + intervalMs, graceEnd) };
   }
   // Only a complete poll shows whether other databases are missing too.
-  if (unconfirmed && view.roundAt < absentAt) return { kind: "poll", recheckAt: Infinity };
+  if (unconfirmed && view.polledAt < absentAt) return { kind: "poll", recheckAt: Infinity };
   return accountDoubt(view, account, absentAt) ?? accountDoubt(view, account, lookedUpAt);
 }
 

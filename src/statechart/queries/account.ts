@@ -6,7 +6,7 @@
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
 import { quote } from "../model/drift.ts";
-import { ACCOUNT_BRACKET_MS, type View } from "../view.ts";
+import { MAX_ACCOUNT_CHECK_GAP_MS, type View } from "../view.ts";
 
 /** Returns the account that holds the database, or that received a create with an unknown outcome. */
 export function expectedAccount({ log }: Context): string | undefined {
@@ -20,7 +20,7 @@ export function isOtherAccount({ provider }: View, account: string | undefined):
 
 /** Returns whether the provider confirmed at or after `at` that the credentials belong to `account`. */
 export function isAccountVerifiedSince(view: View, account: string | undefined, at: number): boolean {
-  return view.provider?.account === account && view.accountAt >= at;
+  return view.provider?.account === account && view.accountCheckedAt >= at;
 }
 
 /**
@@ -30,7 +30,7 @@ export function isAccountVerifiedSince(view: View, account: string | undefined, 
 export function isAccountConfirmed(view: View, account: string | undefined, at: number): boolean {
   return account === undefined ||
     (isAccountVerifiedSince(view, account, at) &&
-      view.accountCheckTimes.some((time) => time <= at && time >= at - ACCOUNT_BRACKET_MS));
+      view.accountCheckTimes.some((time) => time <= at && time >= at - MAX_ACCOUNT_CHECK_GAP_MS));
 }
 
 /**

@@ -98,7 +98,7 @@ export function isSecretInSync(ctx: Context): boolean {
 export function restartWindowMs(ctx: Context): number {
   return ctx.resource.seenSinceNew
     ? 0
-    : ctx.view.settleSince + (ctx.view.provider?.effectBoundMs ?? 0) - ctx.view.now;
+    : ctx.view.leaderSince + (ctx.view.provider?.effectBoundMs ?? 0) - ctx.view.now;
 }
 
 /** Returns the Secrets that the resource owns but no longer needs. */
@@ -194,7 +194,7 @@ export function secretWriteDueAt(ctx: Context): number {
   const known = secret.observed !== undefined || view.secretsListed || resource.seenSinceNew;
   return known || storedCondition(object, "Ready")?.status !== "True"
     ? -Infinity
-    : view.settleSince + INFORMER_TIMEOUT_MS;
+    : view.leaderSince + INFORMER_TIMEOUT_MS;
 }
 
 /** Returns when the Secret's password must be sent to the provider, ignoring backoff. */

@@ -58,14 +58,14 @@ export function unreadAt(ctx: Context, periodMs = pollMs(ctx)): number {
 export function consistentAt({ resource, log, view }: Context): number {
   const otherProcess = resource.seenSinceNew
     ? -Infinity
-    : Math.max(view.settleSince, resource.foreignWrite?.at ?? -Infinity);
+    : Math.max(view.leaderSince, resource.foreignWrite?.at ?? -Infinity);
   return Math.max(log.uncertainSince, otherProcess) + consistencyWindowMs(view);
 }
 
 /** Returns when to search again for a database that may still appear at the provider until `end`. */
 export function nextLookupAt({ cache: { lookedUpAt }, view }: Context, end: number): number {
   if (lookedUpAt === -Infinity) return -Infinity;
-  if (view.crowded) return end; // Many resources are searching, so one poll covers them all.
+  if (view.prefersPoll) return end; // Many resources are searching, so one poll covers them all.
   const elapsed = lookedUpAt - (end - consistencyWindowMs(view));
   return Math.min(end, lookedUpAt + clamp(elapsed / 9, LOOKUP_MIN_MS, POLL_CAP_MS));
 }

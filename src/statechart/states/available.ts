@@ -22,6 +22,7 @@ export const Available: StateConfig = {
     "resource.suspended": ".suspended",
     "resource.repointed": "Drifted",
     "database.inSync": [{ guard: "isUnreachable", target: ".unreachable" }, { target: ".inSync" }],
+    "database.drifted": "Drifted",
     "database.modifying": [{ guard: "isMaintenance", target: ".maintenance" }, { target: "Drifted" }],
     "database.*": "Drifted",
     "cache.empty": [{ guard: "canAwaitPoll", target: ".awaitingPoll" }, { target: ".refreshing" }],
@@ -32,7 +33,8 @@ export const Available: StateConfig = {
     checking: classifying(),
     inSync: operation("observe", {
       ...IDLE,
-      description: "Has nothing to do. The actor can hibernate.",
+      description:
+        "The database needs no changes. An actor that stays idle is stopped until something changes.",
       synced: inSyncCondition,
       ready: stillServing,
     }),

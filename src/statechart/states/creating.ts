@@ -72,10 +72,11 @@ export const Creating: StateConfig = {
   on: {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": "Pending",
-    "resource.suspended": [{ guard: "holdsUnrecordedId", target: ".recordingId" }, {
-      guard: "hasNoId",
-      target: "Pending",
-    }, { target: ".suspended" }],
+    "resource.suspended": [
+      { guard: "holdsUnrecordedId", target: ".recordingId" },
+      { guard: "hasNoId", target: "Pending" },
+      { target: ".suspended" },
+    ],
     "resource.repointed": "Drifted",
     "database.unrecorded": [
       { guard: "foundOwned", target: ".recordingId" },

@@ -48,13 +48,17 @@ export const Deleting: StateConfig = {
     "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, ...resolve],
     "database.*": [retain, retained, { target: ".present" }],
     "database.notFound": [retain, { target: ".absent" }],
-    "database.unrecorded": [{ guard: "foundOwned", target: ".recordingId" }, {
-      guard: "foundCandidates",
-      target: ".discovering",
-    }, { target: ".absent" }],
-    "database.notOwned": [{ guard: "isAdoptionUnfinished", target: ".notOwned" }, retain, retained, {
-      target: ".notOwned",
-    }],
+    "database.unrecorded": [
+      { guard: "foundOwned", target: ".recordingId" },
+      { guard: "foundCandidates", target: ".discovering" },
+      { target: ".absent" },
+    ],
+    "database.notOwned": [
+      { guard: "isAdoptionUnfinished", target: ".notOwned" },
+      retain,
+      retained,
+      { target: ".notOwned" },
+    ],
     "database.renamed": ".renamed",
     "cache.empty": [retain, { guard: "isBeingDeleted", target: ".awaitingDeletion" }, {
       target: ".refreshing",

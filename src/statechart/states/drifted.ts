@@ -13,7 +13,7 @@ import { asksToAdopt, mayReclaim, ownership, repointTarget } from "../model/owne
 import { policiesOf } from "../model/policies.ts";
 import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
 import { isObserveOnly, specOf } from "../model/spec.ts";
-import { permitted } from "../model/update_attempts.ts";
+import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf } from "../queries/absence.ts";
 import {
   clamp,
@@ -85,7 +85,7 @@ const spec: StateConfig = {
       wakeAt: (ctx) =>
         Math.min(
           unreadAt(ctx),
-          ctx.view.now + (permitted(ctx, currentDrift(ctx).change).againMs ?? Infinity),
+          ctx.view.now + (permittedChange(ctx, currentDrift(ctx).change).retryInMs ?? Infinity),
         ),
       synced: unrepairable,
       ready: stillServing,
@@ -134,10 +134,10 @@ const notOwned: StateConfig = {
   description: "The recorded database lacks the resource's tags.",
   initial: "detected",
   states: {
-    detected: choice("Checks whether the spec asks for an adoption.", [{
-      guard: "mayRetag",
-      target: "retagging",
-    }, { target: "reported" }]),
+    detected: choice("Checks whether the spec asks for an adoption.", [
+      { guard: "mayRetag", target: "retagging" },
+      { target: "reported" },
+    ]),
     retagging: operation("adopt", {
       description: "Authorizes the adoption and restores the tags.",
       synced: conflict,
@@ -157,10 +157,7 @@ export const Drifted: StateConfig = {
     "resource.suspended": [{ guard: "hasNoId", target: "Pending" }, { target: ".suspended" }],
     "resource.repointed": [
       { guard: "isSwitchingOver", target: ".renamed" },
-      {
-        guard: "isReadDue",
-        target: ".refreshing",
-      },
+      { guard: "isReadDue", target: ".refreshing" },
       { guard: "isApplyingPassword", target: ".spec.awaitingUpdate" },
       { target: ".repointing" },
     ],

@@ -48,14 +48,17 @@ export const Pending: StateConfig = {
   on: {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": ".addingFinalizer",
-    "resource.suspended": [{ guard: "holdsUnrecordedId", target: "Creating" }, ...resume, {
-      target: ".suspended",
-    }],
+    "resource.suspended": [
+      { guard: "holdsUnrecordedId", target: "Creating" },
+      ...resume,
+      { target: ".suspended" },
+    ],
     "resource.repointed": "Drifted",
-    "database.unrecorded": [{ guard: "foundOwned", target: "Creating" }, {
-      guard: "mayCreate",
-      target: "Creating",
-    }, { target: ".discovering" }],
+    "database.unrecorded": [
+      { guard: "foundOwned", target: "Creating" },
+      { guard: "mayCreate", target: "Creating" },
+      { target: ".discovering" },
+    ],
     "database.*": resume,
     "cache.*": resume,
     "secret.outdated": IGNORE,

@@ -214,8 +214,7 @@ function policy(operation: Operation, errorClass: OperationErrorClass): BackoffP
       return REJECTED;
     case "conflict":
       return CONFLICT;
-    case "bug":
-      return WRITE;
+
     case "busy":
       if (operation === "modify") return BUSY;
   }

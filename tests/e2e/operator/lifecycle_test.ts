@@ -75,7 +75,9 @@ Deno.test("conditions and Events report each stage of the lifecycle", async (t) 
       const { text } = await probe(operator, `/api/databases/${ns.name}/drifted`);
       const { entries } = (JSON.parse(text) as DatabaseDetail).history;
       assertMatch(entries.map(({ to }) => to).join(" "), /Available.* Drifted.* Available/);
-      const updates = entries.flatMap(({ calls }) => calls).filter(({ verb }) => verb === "modify");
+      const updates = entries.flatMap(({ results }) => results).flatMap(({ calls }) => calls).filter((
+        { verb },
+      ) => verb === "modify");
       assertEquals(updates.map(({ outcome }) => outcome), ["ok"]);
     },
 

@@ -82,7 +82,7 @@ Deno.test("Each reconcile is a trace that contains its operations and calls, and
     assertMatch(line.traceId, /^[0-9a-f]{32}$/);
     const childrenOf = (parent: ExportedSpan | undefined) =>
       received.spans.filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
-    const reconciles = () => received.spans.filter((span) => span.name === "pass");
+    const reconciles = () => received.spans.filter((span) => span.name === "reconcile");
     // Batches can arrive out of order, so wait until the whole chain of spans is present.
     const innermost = (path: readonly string[]): ExportedSpan | undefined =>
       path.reduce<readonly ExportedSpan[]>(

@@ -47,9 +47,9 @@ function WhatToDo(
   { reason, resource }: { readonly reason: string; readonly resource: ResourceName },
 ): JSX.Element | null {
   const meaning = helpFor(reason);
-  if (meaning === undefined || meaning.turn === "nobody") return null;
+  if (meaning === undefined || meaning.actionBy === "nobody") return null;
   return (
-    <details open={meaning.turn === "person"}>
+    <details open={meaning.actionBy === "user"}>
       <summary>Explanation and next steps</summary>
       <ReasonHelpText help={meaning} resource={resource} />
     </details>

@@ -13,7 +13,7 @@ import { displayText } from "../text/safe.ts";
 
 /** Labels that describe who needs to act. */
 export const ACTION_LABELS: Readonly<Record<ActionOwner, string>> = {
-  person: "Needs attention",
+  user: "Needs attention",
   operator: "Handled automatically",
   nobody: "No action needed",
 };
@@ -56,7 +56,7 @@ export function ReasonHelpText({ help, resource }: {
         </dd>
         <dt>What to do</dt>
         <dd>
-          <Prose text={help.person} />
+          <Prose text={help.user} />
         </dd>
       </dl>
       {commands.map((command) => (

@@ -11,7 +11,7 @@ import { count, plural } from "../text/format.ts";
 import { ACTION_LABELS, ReasonHelpText } from "./help.tsx";
 
 /** Group order. Reasons that need manual intervention come first. */
-const GROUPS: readonly ActionOwner[] = ["person", "operator", "nobody"];
+const GROUPS: readonly ActionOwner[] = ["user", "operator", "nobody"];
 const ALL = Object.keys(REASONS) as Reason[];
 
 /** The view at `/reasons`. At `/reasons/{reason}` it scrolls to that entry. */
@@ -45,11 +45,11 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
           <p class="danger">Unknown reason. Choose one from the list below.</p>
         )}
         <nav class="index" aria-label="All reasons">
-          {GROUPS.map((turn) => (
-            <section key={turn}>
-              <h2>{ACTION_LABELS[turn]}</h2>
+          {GROUPS.map((actionBy) => (
+            <section key={actionBy}>
+              <h2>{ACTION_LABELS[actionBy]}</h2>
               <ul>
-                {reasonsIn(turn).map((each) => (
+                {reasonsIn(actionBy).map((each) => (
                   <li key={each}>
                     <Link href={reasonPath(each)} current={each === selected}>{each}</Link>
                     {counts.has(each) && <span class="number">{count(counts.get(each) ?? 0)}</span>}
@@ -69,8 +69,8 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
           >
             <div class="heading">
               <h2 id={headingId(each)} tabIndex={-1}>{each}</h2>
-              <span class={REASON_MEANINGS[each].turn === "person" ? "flag danger" : "flag"}>
-                {ACTION_LABELS[REASON_MEANINGS[each].turn]}
+              <span class={REASON_MEANINGS[each].actionBy === "user" ? "flag danger" : "flag"}>
+                {ACTION_LABELS[REASON_MEANINGS[each].actionBy]}
               </span>
               <span class="muted">on {REASONS[each].join(", ")}</span>
               {counts.has(each) && (
@@ -87,8 +87,8 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
   );
 }
 
-function reasonsIn(turn: ActionOwner): Reason[] {
-  return ALL.filter((each) => REASON_MEANINGS[each].turn === turn);
+function reasonsIn(actionBy: ActionOwner): Reason[] {
+  return ALL.filter((each) => REASON_MEANINGS[each].actionBy === actionBy);
 }
 
 function headingId(reason: Reason): string {

@@ -46,12 +46,6 @@ export function count(value: number): string {
   return Math.round(value).toString().replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
-/** Formats a number compactly, for example `999`, `1.2k` or `12k`. */
-export function compactCount(value: number): string {
-  if (value < 1_000) return count(value);
-  return value < 9_950 ? `${(value / 1_000).toFixed(1)}k` : `${count(value / 1_000)}k`;
-}
-
 /** Formats a count and a noun, for example `1 database` or `2 databases`. */
 export function plural(value: number, one: string, many = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`;

@@ -7,7 +7,7 @@
 import { TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
-import { ACCOUNT_BRACKET_MS } from "../../../../src/statechart/view.ts";
+import { MAX_ACCOUNT_CHECK_GAP_MS } from "../../../../src/statechart/view.ts";
 import type { Coverage } from "../coverage.ts";
 import { ACCOUNT, type World } from "../world/world.ts";
 
@@ -88,7 +88,7 @@ export class Ledger {
   accountSwitched(): void {
     const now = this.world.clock.monotonic();
     const { account, latencyMs } = this.world.cloud.settings;
-    const unseenMs = ACCOUNT_BRACKET_MS + CALLS_BETWEEN * latencyMs;
+    const unseenMs = MAX_ACCOUNT_CHECK_GAP_MS + CALLS_BETWEEN * latencyMs;
     if (account === ACCOUNT && now - this.#switchedAt < unseenMs) this.#briefSwitchAt = now;
     this.#switchedAt = now;
   }

@@ -5,7 +5,7 @@ import {
   countAttempts,
   MAX_UPDATE_ATTEMPTS,
   pendingAttempts,
-  permitted,
+  permittedChange,
   UPDATE_RETRY_MS,
 } from "../../../../src/statechart/model/update_attempts.ts";
 import {
@@ -32,36 +32,36 @@ function contextWith(updateAttempts: UpdateAttempt[], overrides: ResourceOverrid
 
 Deno.test("a field gets three update attempts, then a long delay", () => {
   for (let n = 0; n < MAX_UPDATE_ATTEMPTS; n++) {
-    assertEquals(permitted(contextWith(n === 0 ? [] : [size(n)]), { sizeGb: 50 }), {
+    assertEquals(permittedChange(contextWith(n === 0 ? [] : [size(n)]), { sizeGb: 50 }), {
       change: { sizeGb: 50 },
-      againMs: undefined,
+      retryInMs: undefined,
     });
   }
-  assertEquals(permitted(contextWith([size(MAX_UPDATE_ATTEMPTS)]), { sizeGb: 50 }), {
+  assertEquals(permittedChange(contextWith([size(MAX_UPDATE_ATTEMPTS)]), { sizeGb: 50 }), {
     change: {},
-    againMs: UPDATE_RETRY_MS - 1_000,
+    retryInMs: UPDATE_RETRY_MS - 1_000,
   });
 });
 
 Deno.test("the attempt limit applies to each field separately", () => {
   const both = { sizeGb: 50, version: "15" };
-  assertEquals(permitted(contextWith([size(3)]), both).change, { version: "15" });
+  assertEquals(permittedChange(contextWith([size(3)]), both).change, { version: "15" });
   const version: UpdateAttempt = {
     field: "version",
     desired: "15",
     attempts: 3,
     lastAttemptTime: at(-60_000),
   };
-  assertEquals(permitted(contextWith([version]), both).change, { sizeGb: 50 });
-  assertEquals(permitted(contextWith([version, size(3)]), both), {
+  assertEquals(permittedChange(contextWith([version]), both).change, { sizeGb: 50 });
+  assertEquals(permittedChange(contextWith([version, size(3)]), both), {
     change: {},
-    againMs: UPDATE_RETRY_MS - 60_000, // The earlier of the two retries.
+    retryInMs: UPDATE_RETRY_MS - 60_000, // The earlier of the two retries.
   });
 });
 
 Deno.test("the retry delay, a spec edit, a reconcile request or a new value allows another attempt", () => {
   const allowed = (attempts: UpdateAttempt[], overrides: ResourceOverrides = {}) =>
-    permitted(contextWith(attempts, overrides), { sizeGb: 50 }).change.sizeGb;
+    permittedChange(contextWith(attempts, overrides), { sizeGb: 50 }).change.sizeGb;
   assertEquals(allowed([size(3, -UPDATE_RETRY_MS)]), 50);
   assertEquals(allowed([size(3, 1 - UPDATE_RETRY_MS)]), undefined);
   assertEquals(allowed([size(3)], { meta: { generation: 2 } }), 50);
@@ -78,7 +78,7 @@ Deno.test("the retry delay, a spec edit, a reconcile request or a new value allo
 });
 
 Deno.test("a future or invalid timestamp does not block updates", () => {
-  const allowed = (attempts: UpdateAttempt) => permitted(contextWith([attempts]), { sizeGb: 50 });
+  const allowed = (attempts: UpdateAttempt) => permittedChange(contextWith([attempts]), { sizeGb: 50 });
   assertEquals(allowed(size(3, 365 * 86_400_000)).change, { sizeGb: 50 });
   assertEquals(allowed({ ...size(3), lastAttemptTime: "yesterday" }).change, { sizeGb: 50 });
 });
