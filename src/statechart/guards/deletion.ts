@@ -147,6 +147,7 @@ export function isIntentRecorded(ctx: Context): boolean {
 
 /** The policy is to delete the database, nothing protects it, and the status already announces the delete. */
 export function mayDelete(ctx: Context): boolean {
-  return presentDatabase(ctx) !== undefined && !keepsDatabase(ctx) && !isAbandoned(ctx) &&
+  return isTerminating(ctx.object) && presentDatabase(ctx) !== undefined && !keepsDatabase(ctx) &&
+    !isAbandoned(ctx) &&
     !isProtected(ctx) && isIntentRecorded(ctx);
 }

@@ -73,6 +73,9 @@ export class ResourceStore {
     }
     if (isOlder(object, before)) return false;
 
+    // Kubernetes never undoes a deletion or lowers a generation, so either proves a restore from a backup.
+    const undeleted = isTerminating(before) && !isTerminating(object);
+    if (undeleted || object.metadata.generation < before.metadata.generation) this.restore(object);
     this.object = object;
     this.discontinuity ??= this.#discontinuitySince(before);
     const started = (hasFinalizer(object) && !hasFinalizer(before)) ||

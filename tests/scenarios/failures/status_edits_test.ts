@@ -583,3 +583,22 @@ Deno.test("wiping the status during deletion does not remove the finalizer early
     });
   }
 });
+
+Deno.test("a restore that undoes a deletion keeps the database, even if no older version is ever seen", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { deletionProtection: true });
+    const { id } = databaseOf(world, "orders");
+    const backupAt = world.clock.monotonic();
+    await world.run(1_000);
+    world.cluster.delete("default", "orders");
+    await world.reaches("orders", "Synced", "False/DeletionProtected");
+
+    // The edit gives the restored resource a higher resourceVersion than the terminating one had.
+    world.cluster.restore(backupAt, 1_000_000);
+    world.cluster.edit("default", "orders", { deletionProtection: false });
+    world.cluster.breakWatches();
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.cloud.databases().map((d) => d.id), [id]);
+    await world.available("orders");
+  }));

@@ -74,6 +74,8 @@ export function createTestCluster(clock: Clock) {
     vanish: (namespace: string, name: string) => store.vanish({ namespace, name }),
     read: (namespace: string, name: string) => store.find({ namespace, name }),
     all: () => store.all(),
+    /** Rolls the cluster back to the monotonic time `at`, and raises its resourceVersion by `bump`. */
+    restore: (at: number, bump: number) => store.restore(at, bump),
     breakWatches: () => api.breakWatches(),
     /** Discards the history and breaks all watches, which forces a relist. */
     compact() {

@@ -52,7 +52,8 @@ Deno.test("the Mermaid output shows events, ordered guards, choices and collapse
     const [state, line] of [
       [undefined, "Creating --> Available : database.inSync"],
       [undefined, "Creating --> Drifted : other database events"],
-      [undefined, "Pending --> Creating : database.unrecorded [foundOwned or mayCreate]"],
+      [undefined, "Pending --> Creating : [wasCreating]"],
+      [undefined, "database.unrecorded [foundOwned or mayCreate]"],
       ["Deleting", "state present <<choice>>"],
       ["Deleting", "resolving --> absent : database.notFound 2. [else]"],
       ["Deleting", "requesting : requesting (mutates delete)"],

@@ -29,7 +29,13 @@ export class RetryTracker {
 }
 
 function problemMessage(object: ExternalDatabase | undefined): string | undefined {
+  // If Synced reports drift, only Ready shows the retries of a Secret write.
+  const ready = object?.status?.conditions?.find((c) => c.type === "Ready");
+  const secretRetry = ready?.reason === "SecretConflict" ? ready.message : "";
   const synced = object?.status?.conditions?.find((c) => c.type === "Synced" && c.status !== "True");
   // Conflict and NotAllowed do not count as retries, because rechecking them must not rewrite the status.
-  return synced?.reason === "Conflict" || synced?.reason === "NotAllowed" ? undefined : synced?.message;
+  const syncedRetry = synced?.reason === "Conflict" || synced?.reason === "NotAllowed"
+    ? ""
+    : synced?.message ?? "";
+  return secretRetry + syncedRetry || undefined;
 }

@@ -60,6 +60,11 @@ export class SafetyOracle {
     this.mutations = new MutationOracle(world, ledger, this.#policies, fail);
     this.provenance = new Provenance(world, fail, coverage);
     world.store.listen((change) => {
+      // The store already shows a forced removal, so record it before judging cloud changes that preceded it.
+      const { uid } = change.object.metadata;
+      if (change.by === "user" && change.type === "DELETED" && this.#hadFinalizer.has(uid)) {
+        ledger.taint(uid, "forced");
+      }
       this.check();
       this.#onChange(change);
       this.provenance.onResource(change);
@@ -182,7 +187,7 @@ export class SafetyOracle {
       const id = before?.status?.providerId;
       const wiped = object.status?.incarnation === undefined;
       if (id !== undefined && id !== object.status?.providerId && !wiped) this.ledger.disowned.add(id);
-      if (change.type === "DELETED" && this.#hadFinalizer.has(uid)) this.ledger.taint(uid, "forced");
+
       if (change.type === "DELETED" && had && object.metadata.deletionTimestamp === undefined) {
         this.ledger.vanished.set(uid, { object, writer: this.#writers.get(uid) ?? "" });
       }
