@@ -238,6 +238,19 @@ for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]]
   }
 }
 
+/** Seeds that exposed operator bugs when run with client tokens. */
+const FIXED_BUGS: Readonly<Record<number, string>> = {
+  5_241: "spec.providerId still repoints after a restore erases the recorded ID",
+  6_465: "A stale Secret list does not pass a password to the next tenant of a namespace",
+};
+
+for (const [seed, name] of Object.entries(FIXED_BUGS)) {
+  Deno.test(`${name} (seed ${seed})`, async () => {
+    const plan = pinned(drawPlan(Number(seed)), { clientTokens: true });
+    assertEquals((await runAndCompare(plan)).violation, undefined);
+  });
+}
+
 /** A minimized run in which a cluster restore brings back an old condition without the operator noticing. */
 const SILENT_RESTORE: Plan = {
   ...EMPTY_PLAN,

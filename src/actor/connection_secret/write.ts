@@ -151,7 +151,10 @@ async function findKept(
   const kept = (await client.list()).filter((s) => credentialsOf(s).providerId === status.providerId);
   // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
   // chosen.
-  return kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
+  const listed = kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
+  // A stale list can show a Secret from a deleted namespace of the same name, which belonged to another tenant.
+  const current = listed && await client.get(listed.metadata.name);
+  return current && credentialsOf(current).providerId === status.providerId ? current : undefined;
 }
 
 /**

@@ -10,7 +10,13 @@ import type { Context } from "../../statechart/context.ts";
 import { foundObserved, hasNoId } from "../../statechart/guards/creation.ts";
 import { type ExternalState, idOf, isRetained, type Observation } from "../../statechart/model/database.ts";
 import { quote } from "../../statechart/model/drift.ts";
-import { belongsToOther, copiesOf, isSuccessor, repointTarget } from "../../statechart/model/ownership.ts";
+import {
+  belongsToOther,
+  copiesOf,
+  isSuccessor,
+  ownedAmong,
+  repointTarget,
+} from "../../statechart/model/ownership.ts";
 import { isAdopted, wasAdopted } from "../../statechart/model/policies.ts";
 import { recentRecreateCount } from "../../statechart/model/recreation.ts";
 import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
@@ -151,7 +157,8 @@ function identityOf({ object, cache: { lookup } }: Context, database: ExternalSt
   // Detect a blue/green switchover, after which `spec.providerId` names the old instance and must be ignored.
   // If the status has no ID, the sign is that the spec names a tagged database other than the one selected.
   const switched = status.providerId === undefined
-    ? lookup?.found.some((d) => d.id === named && !isRetained(d))
+    ? lookup?.found.some((d) => d.id === named && !isRetained(d)) &&
+      ownedAmong(object, lookup.found)?.id === id
     : repointTarget(object) === undefined;
   return {
     identifier,

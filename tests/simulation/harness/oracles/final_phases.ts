@@ -137,7 +137,11 @@ export class FinalPhases {
   #checkIdle(before: IdleBaseline): void {
     const { store, working } = this.world;
     const sent = this.#mutations() - before.mutations;
-    if (sent > 0) {
+    // A refused adoption is retried, and succeeds once the previous owner is gone. Other oracles check that it was allowed.
+    const adopted = this.world.cloud.ledger.effects().slice(this.#seenChanges).some((e) =>
+      e.by === "api" && e.kind !== "create" && e.detail.includes(`"${TAG.adopted}"`)
+    );
+    if (sent > 0 && !adopted) {
       this.fail("S5", `${sent} mutating calls while in sync`);
       this.over = true;
       return;
