@@ -87,7 +87,8 @@ export interface ProviderInfo {
   /** The fields of this object that the provider did not report, and that hold default values instead. */
   readonly unreported?: readonly InfoField[] | undefined;
   /**
-   * Set if these values are defaults assumed after a 404 that may have come from a proxy, not the provider.
+   * Set if the request for this information returned a 404 that may have come from a proxy. The other fields
+   * then hold default values.
    */
   readonly unverified?: true | undefined;
 }

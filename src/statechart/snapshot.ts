@@ -21,7 +21,11 @@ export function topStateOf({ value }: DatabaseSnapshot): TopState {
 /** Returns the `meta` of the current nested state. */
 export function metaOf(snapshot: DatabaseSnapshot): StateMeta {
   const [meta] = Object.values(snapshot.getMeta());
-  if (meta === undefined) throw new Error(`No transition leads out of ${JSON.stringify(snapshot.value)}`);
+  if (meta === undefined) {
+    throw new Error(
+      `Bug in the statechart: the actor stopped in the choice state ${JSON.stringify(snapshot.value)}`,
+    );
+  }
   return meta as StateMeta;
 }
 

@@ -43,7 +43,10 @@ export interface Credentials {
   readonly pending?: Password | undefined;
 }
 
-/** The data key and the annotations that store each password. */
+/**
+ * A Secret holds the password that clients use and, during a rotation, the next one. This table names the
+ * data key of each, and the annotations with its metadata.
+ */
 const SLOTS = {
   published: {
     key: "password",

@@ -43,7 +43,7 @@ export interface HistoryEntry {
   /** The reason of the `Synced` condition after the event. */
   readonly synced: string;
   /**
-   * The operations that finished in the new state. If the entry repeated, these are from the last repetition.
+   * The operations that finished in the new state. If identical steps were merged, those of the last step.
    */
   readonly results: readonly OperationRecord[];
   /** The number of later, equivalent entries that were merged into this one. */

@@ -35,8 +35,8 @@ function isRead(action: string): boolean {
 }
 
 /**
- * Creates the `requestHandler` for an SDK client. Requests that the SDK starts itself, such as AssumeRole,
- * are tracked as part of `boundCall`.
+ * Creates the HTTP handler for an SDK client. The SDK sends some requests on its own, such as AssumeRole.
+ * `boundCall` is the provider call that such requests belong to.
  */
 export function createHandler(transport: Transport, onRequest?: OnRequest, boundCall?: Call) {
   return {

@@ -226,7 +226,9 @@ function driftReported(ctx: Context): ConditionValue {
     : "set spec.driftPolicy to Repair";
   return no(
     "DriftReported",
-    `The database differs from the spec: ${differences(ctx)}. Edit the spec, or ${fix} to apply it.`,
+    `The database differs from the spec: ${
+      differences(ctx)
+    }. Edit the spec to match the database, or ${fix} to update the database.`,
   );
 }
 
