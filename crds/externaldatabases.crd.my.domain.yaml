@@ -146,7 +146,7 @@ spec:
                   minLength: 1
                   maxLength: 253
                 connectionSecretRef:
-                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.
+                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, sslmode and ca.crt. With providers that always require a password, the Secret is created even if this field is unset.
                   type: object
                   properties:
                     name:
@@ -155,6 +155,21 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    labels:
+                      description: Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    annotations:
+                      description: Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    extraKeys:
+                      description: Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.
+                      type: object
+                      additionalProperties:
+                        type: string
                 paused:
                   description: If true, the operator makes no changes at the provider, even when this resource is deleted.
                   type: boolean
@@ -277,7 +292,7 @@ spec:
                   type: string
                   format: date-time
                 observedGeneration:
-                  description: The metadata.generation that the operator last reconciled.
+                  description: The metadata.generation that the operator last reconciled, or 0 for a new resource.
                   type: integer
                   minimum: 0
                   format: int32
@@ -377,7 +392,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size)."
+                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true."
                       status:
                         type: string
                         enum:
@@ -413,7 +428,8 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
               description: Observed state of the database. Set by the operator.
-              default: {}
+              default:
+                observedGeneration: 0
           x-kubernetes-validations:
             - rule: |-
                 has(self.spec) ||

@@ -94,13 +94,14 @@ spec:
                     - simulated
                     - http
                     - postgres
+                    - mysql
                     - aws-rds
                     - local
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: provider is immutable; create a new class to use a different provider
                       reason: FieldValueForbidden
-                  description: "Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."
+                  description: "Provider that hosts the databases: simulated, http, postgres, mysql, aws-rds or local. Immutable."
                 parameters:
                   description: Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.
                   type: object
@@ -109,7 +110,7 @@ spec:
                     maxLength: 4096
                   maxProperties: 64
                 credentialsSecretRef:
-                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
+                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres and mysql; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
                   type: object
                   properties:
                     namespace:
@@ -504,7 +505,7 @@ spec:
                   minLength: 1
                   maxLength: 253
                 connectionSecretRef:
-                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.
+                  description: Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, sslmode and ca.crt. With providers that always require a password, the Secret is created even if this field is unset.
                   type: object
                   properties:
                     name:
@@ -513,6 +514,21 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    labels:
+                      description: Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    annotations:
+                      description: Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    extraKeys:
+                      description: Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.
+                      type: object
+                      additionalProperties:
+                        type: string
                 paused:
                   description: If true, the operator makes no changes at the provider, even when this resource is deleted.
                   type: boolean
@@ -635,7 +651,7 @@ spec:
                   type: string
                   format: date-time
                 observedGeneration:
-                  description: The metadata.generation that the operator last reconciled.
+                  description: The metadata.generation that the operator last reconciled, or 0 for a new resource.
                   type: integer
                   minimum: 0
                   format: int32
@@ -735,7 +751,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size)."
+                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true."
                       status:
                         type: string
                         enum:
@@ -771,7 +787,8 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
               description: Observed state of the database. Set by the operator.
-              default: {}
+              default:
+                observedGeneration: 0
           x-kubernetes-validations:
             - rule: |-
                 has(self.spec) ||

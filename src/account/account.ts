@@ -14,7 +14,7 @@ import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster } from "../kube/port.ts";
 import { passwordSupport } from "../providers/info.ts";
-import type { DatabaseProvider, ProviderError } from "../providers/provider.ts";
+import { type DatabaseProvider, ProviderError } from "../providers/provider.ts";
 import type { View } from "../statechart/view.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
 import { AccountIdentity } from "./identity.ts";
@@ -101,6 +101,8 @@ export class ProviderAccount {
   blockedReason: string | undefined;
   readonly #o: ProviderAccountOptions;
   #periodMs: number;
+  /** Send time of the last list that reached every server. */
+  #completeAt = Number.NEGATIVE_INFINITY;
   #listError: ProviderError | undefined;
 
   constructor(options: ProviderAccountOptions) {
@@ -176,9 +178,18 @@ export class ProviderAccount {
       clusterId: options.clusterId,
       pollSoon: () => resources.prefersList(this),
       sink: {
-        onInventory: (databases, sentAt) => {
-          this.#listError = undefined;
-          this.inventory.replace(databases, sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000);
+        onInventory: (databases, sentAt, outages) => {
+          const [outage] = outages;
+          const wasBlocked = !this.listed && this.#listError !== undefined;
+          this.#listError = outage && new ProviderError("retryable", outage.message);
+          // A server that was never listed may hold the database of an earlier resource with the same name.
+          if (outage === undefined) this.#completeAt = sentAt;
+          else if (outages.some((o) => o.unreachable === "always")) {
+            this.#completeAt = Number.NEGATIVE_INFINITY;
+          }
+          const asOf = sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000;
+          this.inventory.replace(databases, asOf, outage !== undefined);
+          if (wasBlocked || (outage && !this.listed)) resources.onAccountChanged(this);
         },
         onList: async (list) => {
           await resources.onList(list, this);
@@ -207,7 +218,7 @@ export class ProviderAccount {
 
   /** Whether all databases have been listed since the account ID or the provider instance last changed. */
   get listed(): boolean {
-    const { listedAt } = this.poller;
+    const listedAt = this.#completeAt;
     return Number.isFinite(listedAt) &&
       listedAt >= Math.max(this.identity.changedAt, this.identity.replacedAt);
   }

@@ -212,6 +212,7 @@ export class ProviderClient {
     tags: Readonly<Record<string, string>>,
     priority: Priority,
     signal: AbortSignal,
+    { skipUnreachable = false } = {},
   ): Promise<TimedResponse<readonly Database[]>> {
     const found: Database[] = [];
     let nonEmptyPages = 0;
@@ -226,8 +227,8 @@ export class ProviderClient {
         }`,
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
-      throwIfUnreadable(page.value);
-      const { items, nextPageToken } = page.value;
+      const { items, nextPageToken, unreadable = [] } = page.value;
+      throwIfUnreadable({ items, unreadable: unreadable.filter((u) => !(skipUnreachable && u.unreachable)) });
       sentAt = Math.min(sentAt, page.sentAt);
       receivedAt = page.receivedAt;
       found.push(...items);
@@ -240,7 +241,7 @@ export class ProviderClient {
 
   /**
    * Creates a database. `prepare` is awaited when the call leaves the queue, and `precondition` runs
-   * immediately before sending.
+   * immediately before sending. The caller must have ruled out an earlier database with the same token.
    */
   create(
     request: CreateRequest,
@@ -249,7 +250,8 @@ export class ProviderClient {
     precondition: () => void,
     prepare?: () => Promise<void>,
   ): Promise<TimedResponse<Database>> {
-    const call = (o: CallOptions) => this.#indexed(this.#provider.create(request, o));
+    const call = (o: CallOptions) =>
+      this.#indexed(this.#provider.create(request, { ...o, tokenUnused: true }));
     return this.#traced({ verb: "create", priority, signal, precondition, call, request, prepare });
   }
 

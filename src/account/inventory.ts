@@ -17,11 +17,14 @@ export class Inventory {
   readonly #updatedAt = new Map<string, number>();
 
   /**
-   * Replaces the index with a new list. Entries updated since `asOf` are kept, because the list may be older.
+   * Replaces the contents with a list that reflects every change made before `asOf` (monotonic milliseconds).
+   * A partial list removes nothing.
    */
-  replace(databases: Iterable<Database>, asOf: number): void {
+  replace(databases: Iterable<Database>, asOf: number, partial = false): void {
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
-    for (const id of this.#nameById.keys()) if (!this.#updatedAt.has(id)) this.#set(id, undefined);
+    for (const id of this.#nameById.keys()) {
+      if (!partial && !this.#updatedAt.has(id)) this.#set(id, undefined);
+    }
     for (const database of databases) if (!this.#updatedAt.has(database.id)) this.#set(database.id, database);
   }
 

@@ -12,7 +12,7 @@ import { jitter, type Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { eachPage } from "../providers/paging.ts";
-import { type Database, ProviderError } from "../providers/provider.ts";
+import { type Database, ProviderError, type UnreadableDatabase } from "../providers/provider.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { ProviderClient } from "./client.ts";
 
@@ -45,7 +45,11 @@ export function parseErrorFor({ unreadable, unidentified }: ListResult, id: stri
 /** Receives the results of a {@linkcode Poller}. */
 export interface PollerSink {
   /** Receives every listed database, including those that belong to other Kubernetes clusters. */
-  onInventory?(databases: readonly Database[], sentAt: number): void;
+  onInventory?(
+    databases: readonly Database[],
+    sentAt: number,
+    unreachable: readonly UnreadableDatabase[],
+  ): void;
   /** Called with each complete list. */
   onList(list: ListResult): Promise<void> | void;
   /** Called for each failed poll once two or more have failed in a row. */
@@ -179,6 +183,7 @@ export class Poller {
     const byId = new Map<string, ListedDatabase>();
     const all: Database[] = [];
     const unreadable = new Map<string, string>();
+    const unreachable: UnreadableDatabase[] = [];
     let unidentified: string | undefined;
     let sentAt = Number.POSITIVE_INFINITY;
     const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", signal);
@@ -192,6 +197,7 @@ export class Poller {
           byId.set(database.id, { database, sentAt: page.sentAt });
         }
       }
+      unreachable.push(...page.value.unreadable?.filter((entry) => entry.unreachable) ?? []);
       for (const { id, message } of page.value.unreadable ?? []) {
         if (id === undefined) unidentified ??= message;
         else unreadable.set(id, message);
@@ -199,7 +205,7 @@ export class Poller {
       this.#listDurationMs = Math.max(this.#listDurationMs, clock.monotonic() - start);
     }
     this.#listDurationMs = clock.monotonic() - start;
-    this.#o.sink.onInventory?.(all, sentAt);
+    this.#o.sink.onInventory?.(all, sentAt, unreachable);
     return { sentAt, byId, byUid: groupByUid(byId), unreadable, unidentified };
   }
 }

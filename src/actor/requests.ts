@@ -138,12 +138,13 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
 }
 
 /** Finds and caches the databases that carry the resource's UID tag. */
-export async function lookUp(run: OperationRun): Promise<Lookup> {
+export async function lookUp(run: OperationRun, options?: { skipUnreachable: boolean }): Promise<Lookup> {
   const { env, stores, ctx, signal } = run;
   const { value: found, sentAt } = await env.client.lookup(
     { [TAG.uid]: ctx.object.metadata.uid },
     priorityOf(run),
     signal,
+    options,
   );
   stores.cache.putLookup({ found, sentAt }, env.clock.monotonic());
   return { found, sentAt };

@@ -43,7 +43,9 @@ export const classSpecSchema = z.object({
       message: "provider is immutable; create a new class to use a different provider",
       reason: "FieldValueForbidden",
     }],
-  }).describe("Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."),
+  }).describe(
+    "Provider that hosts the databases: simulated, http, postgres, mysql, aws-rds or local. Immutable.",
+  ),
   parameters: z.record(z.string(), z.string().max(4096)).meta({ maxProperties: 64 }).optional()
     .describe(
       "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
@@ -56,7 +58,7 @@ export const classSpecSchema = z.object({
     ),
   }).optional()
     .describe(
-      "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart.",
+      "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres and mysql; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart.",
     ),
   allowed: z.object({
     namespaceSelector: labelSelectorSchema.optional().describe(

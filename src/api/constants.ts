@@ -52,6 +52,8 @@ export const SECRET_ANNOTATION = {
   pendingRotation: "db.my.domain/pending-password-rotation",
   /** ID of the database that the passwords are for. */
   providerId: "db.my.domain/provider-id",
+  /** Lists the optional keys, labels and annotations that the operator wrote. */
+  extras: "db.my.domain/extras",
   /** The owning resource, as `NAME/UID`. */
   resource: "db.my.domain/resource",
 } as const;
@@ -108,7 +110,7 @@ export const CLASS_PLURAL = "externaldatabaseclasses";
 /** Name of the classes' CustomResourceDefinition object. */
 export const CLASS_CRD_NAME = `${CLASS_PLURAL}.${GROUP}`;
 /** The providers that a class can use. */
-export const CLASS_PROVIDERS = ["simulated", "http", "postgres", "aws-rds", "local"] as const;
+export const CLASS_PROVIDERS = ["simulated", "http", "postgres", "mysql", "aws-rds", "local"] as const;
 /** One of {@linkcode CLASS_PROVIDERS}. */
 export type ClassProvider = typeof CLASS_PROVIDERS[number];
 /** Set this annotation to "true" to make a class the default, as with a StorageClass. */

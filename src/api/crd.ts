@@ -170,8 +170,9 @@ export function customResourceDefinition(): Json {
       status: {
         ...structuralSchema(statusSchema),
         description: "Observed state of the database. Set by the operator.",
-        // Without this default, a JSON patch could not add a status field to a new resource.
-        default: {},
+        // Without this default, a JSON patch could not add a status field to a new resource, and Helm and Flux
+        // would consider that resource ready.
+        default: { observedGeneration: 0 },
       },
     },
     rules: RULES,

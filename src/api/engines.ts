@@ -30,3 +30,8 @@ export function uriSchemeOf(engine: string): string {
   if (name.includes("mysql") || name.includes("mariadb")) return "mysql";
   return name;
 }
+
+/** Returns the number of components in a major version: one for PostgreSQL 16, two for MySQL 8.0 or MariaDB 10.11. */
+export function majorVersionParts(engine: string): number {
+  return uriSchemeOf(engine) === "mysql" ? 2 : 1;
+}

@@ -75,9 +75,21 @@ export const specSchema = z.object({
       .describe(
         "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection.",
       ),
+    labels: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
+      ),
+    annotations: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
+      ),
+    extraKeys: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.",
+      ),
   }).optional()
     .describe(
-      "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri. With providers that always require a password, the Secret is created even if this field is unset.",
+      "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, sslmode and ca.crt. With providers that always require a password, the Secret is created even if this field is unset.",
     ),
   paused: z.boolean().optional()
     .describe("If true, the operator makes no changes at the provider, even when this resource is deleted."),
@@ -87,7 +99,7 @@ export const specSchema = z.object({
 export const conditionSchema = z.object({
   type: z.string().min(1).max(316)
     .describe(
-      "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size).",
+      "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true.",
     ),
   status: z.enum(["True", "False", "Unknown"]).describe(
     "Status of the condition. Unknown if the operator cannot read the database.",
@@ -171,7 +183,7 @@ export const statusSchema = z.object({
     "When the operator last started to recreate a missing database.",
   ),
   observedGeneration: z.int32().min(0).optional().describe(
-    "The metadata.generation that the operator last reconciled.",
+    "The metadata.generation that the operator last reconciled, or 0 for a new resource.",
   ),
   observed: z.object({
     engine: z.string().max(253).optional().describe("Engine of the database."),

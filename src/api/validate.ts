@@ -7,6 +7,7 @@
 import { escapeUnsafe } from "../util/text.ts";
 import { parseDuration } from "./duration.ts";
 import { type ExternalDatabaseSpec, POLL_INTERVAL_MS, specSchema } from "./schema.ts";
+import { templateProblem } from "./secret_template.ts";
 
 /** A valid spec, or a message that names the invalid field. */
 export type SpecValidation =
@@ -34,6 +35,12 @@ export function validateSpec(value: unknown): SpecValidation {
       pollInterval,
       "must be a duration from 10s to 24h, such as 30s, 5m or 1h30m",
     );
+  }
+  // Check the stored value, because parsing drops a key named __proto__.
+  const entry = templateProblem((value as ExternalDatabaseSpec).connectionSecretRef);
+  if (entry !== undefined) {
+    const key = escapeUnsafe(JSON.stringify(entry.key.slice(0, 80)));
+    return { ok: false, message: `spec.connectionSecretRef.${entry.field}[${key}] ${entry.problem}` };
   }
   return { ok: true, spec: parsed.data };
 }

@@ -139,7 +139,7 @@ export interface StatusGuard {
 
 /**
  * Returns a patch for the status subresource, or `undefined` if nothing would change. The patch also works on
- * a new resource, because the CRD defaults `status` to `{}`.
+ * a new resource, because the CRD has a default for `status`.
  */
 export function patchStatus(
   object: Resource,

@@ -41,10 +41,7 @@ export interface ClassProviderOptions {
   readonly fetch?: Fetch | undefined;
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /**
-   * Makes the `local` provider read its data folder without locking it, and reject all changes.
-   * @default false
-   */
+  /** Reads have no side effects: `local` does not lock its folder, and `mysql` does not create its schema. @default false */
   readonly readOnly?: boolean | undefined;
   /** The logger of the `local` provider. By default, nothing is logged. */
   readonly log?: Logger | undefined;
@@ -68,6 +65,7 @@ const PARAMETERS = {
   simulated: none,
   http: z.strictObject({ url: httpUrl.describe("Base URL of the cloud.") }),
   postgres: none,
+  mysql: none,
   local: z.strictObject({
     folder: z.string().min(1).max(4_096).describe(
       "Folder on the operator's machine that stores the databases. Classes cannot share a folder.",
@@ -92,21 +90,24 @@ export function createClassProvider(request: ClassRequest, options: ClassProvide
       const token = credentials && (() => secretValue(credentials, "token"));
       return createHttpProvider({ url, clock, currentToken: token, fetch, timeoutMs, caller });
     }
+    case "mysql":
     case "postgres": {
-      check(PARAMETERS.postgres, request);
+      check(PARAMETERS[request.provider], request);
       if (credentials === undefined) {
         throw new ClassError(
           'credentialsSecretRef is missing. Reference a Secret whose "servers" key has one URL per line',
         );
       }
-      return createLazyProvider("postgres", async () => {
-        const { createPostgresProvider } = await import("./postgres/provider.ts");
-        return createPostgresProvider({
-          clock,
+      return createLazyProvider(request.provider, async () => {
+        const create = request.provider === "mysql"
+          ? (await import("./mysql/provider.ts")).createMysqlProvider
+          : (await import("./postgres/provider.ts")).createPostgresProvider;
+        return create({
+          ...options,
           urlFile: "key servers in the class's Secret",
           readFile: () => secretValue(credentials, "servers"),
+          readCa: async () => (await credentials())["ca.crt"],
           cacheMs: 0,
-          timeoutMs,
         });
       });
     }

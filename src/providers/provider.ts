@@ -11,6 +11,12 @@ import { truncateText } from "../util/text.ts";
 /** The state of a database. Each provider maps its own status values to the closest of these. */
 export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Deleting" | "Failed";
 
+/** The TLS modes of libpq, which are used for every engine. */
+export const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+
+/** One of {@linkcode SSL_MODES}. */
+export type SslMode = typeof SSL_MODES[number];
+
 /** An external database, as read from its provider. */
 export interface Database {
   /** The opaque ID that the provider assigned. It is never reused for another database. */
@@ -48,7 +54,15 @@ export interface Database {
    * `type` is the URI scheme, such as `postgresql` or `mysql`.
    */
   readonly access?:
-    | { readonly type: string; readonly database?: string | undefined; readonly username: string }
+    | {
+      readonly type: string;
+      readonly database?: string | undefined;
+      readonly username: string;
+      /** The TLS mode that applications should use. Absent if the client's default applies. */
+      readonly sslmode?: SslMode | undefined;
+      /** The PEM certificates that verify the server. */
+      readonly caCert?: string | undefined;
+    }
     | undefined;
   /**
    * Whether the provider manages this database's password itself, as RDS can with Secrets Manager. If set, it
@@ -84,6 +98,8 @@ export interface ProviderInfo {
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
+  /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
+  readonly insecureServers?: readonly string[] | undefined;
   /** The fields of this object that the provider did not report, and that hold default values instead. */
   readonly unreported?: readonly InfoField[] | undefined;
   /**
@@ -94,7 +110,7 @@ export interface ProviderInfo {
 }
 
 /** The name of a {@linkcode ProviderInfo} field whose value comes from the provider. */
-export type InfoField = Exclude<keyof ProviderInfo, "unreported" | "unverified">;
+export type InfoField = Exclude<keyof ProviderInfo, "unreported" | "unverified" | "insecureServers">;
 
 /** A request for a new database. */
 export interface CreateRequest {
@@ -135,6 +151,8 @@ export interface CallOptions {
    * rethrown.
    */
   readonly beforeSend?: (() => void) | undefined;
+  /** For a create: the caller has ruled out an earlier database with this token, so any server can host it. */
+  readonly tokenUnused?: boolean | undefined;
   /** The expected {@linkcode Database.identifier}. A modify or delete fails as `busy` after a rename. */
   readonly identifier?: string | undefined;
 }
@@ -154,6 +172,8 @@ export interface UnreadableDatabase {
   readonly id?: string;
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
+  /** Set if this entry stands for a whole server. It is `always` if the server has not responded since it was configured. */
+  readonly unreachable?: "now" | "always";
 }
 
 /** One page of a list. */

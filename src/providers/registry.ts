@@ -13,7 +13,7 @@ import { SimulatedCloud } from "./simulated/cloud.ts";
 import { createSimulatedProvider } from "./simulated/provider.ts";
 
 /** The valid values of `--provider`. */
-export const PROVIDER_NAMES = ["simulated", "http", "postgres", "aws-rds", "local", "none"] as const;
+export const PROVIDER_NAMES = ["simulated", "http", "postgres", "mysql", "aws-rds", "local", "none"] as const;
 
 /** One of {@linkcode PROVIDER_NAMES}. */
 export type ProviderName = typeof PROVIDER_NAMES[number];
@@ -26,6 +26,8 @@ export interface ProviderOptions extends ClassProviderOptions {
   readonly cloudTokenFile?: string | undefined;
   /** `--postgres-url-file`, for `postgres`. */
   readonly postgresUrlFile?: string | undefined;
+  /** `--mysql-url-file`, for `mysql`. */
+  readonly mysqlUrlFile?: string | undefined;
   /** `--aws-region`, for `aws-rds`. */
   readonly awsRegion?: string | undefined;
   /** `--aws-endpoint-url`, for `aws-rds`. */
@@ -67,6 +69,14 @@ export function createProvider(name: string, options: ProviderOptions): Database
       return createLazyProvider("postgres", async () => {
         const { createPostgresProvider } = await import("./postgres/provider.ts");
         return createPostgresProvider({ clock, urlFile, timeoutMs });
+      });
+    }
+    case "mysql": {
+      const { mysqlUrlFile: urlFile, readOnly } = options;
+      if (urlFile === undefined) throw new Error("--provider mysql requires --mysql-url-file");
+      return createLazyProvider("mysql", async () => {
+        const { createMysqlProvider } = await import("./mysql/provider.ts");
+        return createMysqlProvider({ clock, urlFile, timeoutMs, readOnly });
       });
     }
     case "aws-rds":

@@ -37,7 +37,7 @@ export type Operation = (typeof OPERATIONS)[number];
 export const READS: ReadonlySet<Operation> = new Set(["lookup", "observe", "confirm"]);
 
 /** The types of the conditions that the operator owns. */
-export const CONDITION_TYPES = ["Ready", "Synced", "WithinQuota"] as const;
+export const CONDITION_TYPES = ["Ready", "Synced", "WithinQuota", "Reconciling", "Stalled"] as const;
 /** A condition type that the operator owns. */
 export type ConditionType = (typeof CONDITION_TYPES)[number];
 
@@ -45,7 +45,8 @@ export type ConditionType = (typeof CONDITION_TYPES)[number];
  * The condition reasons, and the condition types that use each.
  *
  * `Ready` reports whether the database is usable, `Synced` whether it matches the spec, and `WithinQuota`
- * whether its measured storage use is within `sizeGb`.
+ * whether its measured storage use is within `sizeGb`. `Reconciling` and `Stalled` copy their reason from
+ * `Synced` or `Ready`.
  */
 export const REASONS = {
   Available: ["Ready", "Synced"],
@@ -63,6 +64,8 @@ export const REASONS = {
   CreateFailed: ["Ready", "Synced"],
   ProvisioningFailed: ["Ready", "Synced"],
   DatabaseFailed: ["Ready", "Synced"],
+  DatabaseStopped: ["Ready", "Synced"],
+  StorageFull: ["Ready", "Synced"],
   UpdateFailed: ["Synced"],
   DeleteFailed: ["Ready", "Synced"],
   DeletionProtected: ["Ready", "Synced"],

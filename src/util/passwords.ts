@@ -17,12 +17,14 @@ export const systemEntropy: Entropy = { bytes: (n) => crypto.getRandomValues(new
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 /** Gives 190 bits of entropy. RDS accepts at most 41 characters. */
 const PASSWORD_LENGTH = 32;
+/** The longest password that Oracle accepts. */
+const ORACLE_PASSWORD_LENGTH = 30;
 /** Long enough that two revision IDs of one database will not collide. */
 const REVISION_LENGTH = 12;
 
-/** Returns a password of 32 random letters and digits. */
-export function newPassword(entropy: Entropy): string {
-  return text(entropy, PASSWORD_LENGTH);
+/** Returns a password of random letters and digits that the engine accepts. */
+export function newPassword(entropy: Entropy, engine = ""): string {
+  return text(entropy, /oracle/i.test(engine) ? ORACLE_PASSWORD_LENGTH : PASSWORD_LENGTH);
 }
 
 /** Returns a random ID that identifies a password without revealing it. */

@@ -34,7 +34,15 @@ Deno.test("values.yaml matches the schema and has a default for every value", ()
  * Operator flags that the chart computes from other Helm values, instead of exposing them under `operator`.
  */
 const DERIVED_FLAGS = new Set([
-  ...["provider", "cloud-url", "cloud-token-file", "postgres-url-file", "namespace", "listen"],
+  ...[
+    "provider",
+    "cloud-url",
+    "cloud-token-file",
+    "postgres-url-file",
+    "mysql-url-file",
+    "namespace",
+    "listen",
+  ],
   ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],
   ...["leader-elect", "lease-name", "http-auth", "tls-cert-file", "tls-key-file"],
 ]);

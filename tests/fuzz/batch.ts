@@ -38,7 +38,7 @@ const FAILURE_REASONS: Readonly<Record<string, RegExp>> = {
 };
 
 function conditions(object: ExternalDatabase) {
-  return object.status?.conditions ?? [];
+  return object.status?.conditions?.filter(({ type }) => type === "Ready" || type === "Synced") ?? [];
 }
 
 /** Returns whether a resource is available or reports why it is not. */

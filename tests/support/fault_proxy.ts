@@ -21,6 +21,16 @@ export const postgresProtocol: Protocol<string> = (bytes) => {
   return { length, request: { Q: first, P: second }[bytes.toString("ascii", 0, 1)] };
 };
 
+/** Decodes the SQL of MySQL COM_QUERY packets. */
+export const mysqlProtocol: Protocol<string> = (bytes) => {
+  if (bytes.length < 4) return undefined;
+  const length = 4 + bytes.readUIntLE(0, 3);
+  if (bytes.length < length) return undefined;
+  if (bytes[3] !== 0 || bytes[4] !== 3) return { length };
+  // On MySQL, two bytes for an empty list of query attributes precede the text.
+  return { length, request: bytes.toString("utf8", bytes[5] === 0 ? 7 : 5, length) };
+};
+
 export interface AwsRequest {
   readonly action: string;
   readonly mutates: boolean;

@@ -13,10 +13,11 @@ import type { Transition } from "../../src/actor/runner.ts";
 import { createOperator, type Operator, type OperatorDeps } from "../../src/controller/manager.ts";
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
+import type { ConditionType } from "../../src/statechart/vocabulary.ts";
 import { ManualClock } from "./manual_clock.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
 
-export type ConditionType = "Ready" | "Synced" | "WithinQuota";
+export type { ConditionType };
 
 /** An operator process. */
 export interface Process {

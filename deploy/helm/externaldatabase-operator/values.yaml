@@ -13,7 +13,7 @@ image:
 # The replicas use leader election, so only one is active.
 replicas: 2
 
-# The provider for resources without a class: none (use classes only), simulated, http, postgres or aws-rds.
+# The provider for resources without a class: none (use classes only), simulated, http, postgres, mysql or aws-rds.
 provider: none
 
 # Settings for provider: http, a service that implements docs/cloud-api.md.
@@ -25,6 +25,13 @@ http:
 # Settings for provider: postgres, which creates databases on existing servers.
 postgres:
   # An existing Secret that holds one postgres:// URL per line.
+  serversSecret: { name: "", key: servers }
+  # The host:port of each server.
+  hosts: []
+
+# Settings for provider: mysql, which creates databases on existing MySQL and MariaDB servers.
+mysql:
+  # An existing Secret that holds one mysql:// URL per line.
   serversSecret: { name: "", key: servers }
   # The host:port of each server.
   hosts: []

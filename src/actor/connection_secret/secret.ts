@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { createHash } from "node:crypto";
 import {
   API_VERSION,
   KIND,
@@ -13,16 +12,21 @@ import {
   SECRET_OWNER_LABEL,
 } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { expand } from "../../api/secret_template.ts";
 import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import type { NewSecret, OwnerReference, StoredSecret } from "../../kube/secrets_port.ts";
 import {
   type ConnectionDetails,
+  extrasVersion,
   isComplete,
   type ObservedSecret,
   serializeDetails,
 } from "../../statechart/model/connection_secret.ts";
+import { checksum } from "../../util/checksum.ts";
 import { equal } from "../../util/equal.ts";
+import { recordedExtras, recordExtras, type Sections, storedExtrasVersion } from "./extras.ts";
+import { jdbcUriOf, uriOf } from "./uri.ts";
 
 /** A password and its metadata. */
 export interface Password {
@@ -163,7 +167,10 @@ export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readon
   const facts = storedDetails(secret);
   const marked = labels[MANAGED_BY] === OPERATOR_NAME && SECRET_OWNER_LABEL in labels &&
     !ownerReferences.some(isResource);
-  const intact = published === undefined || decode(secret.data?.["uri"]) === uriOf(facts, published.password);
+  // The URI's parameters are checked with the extras.
+  const withoutParameters = (uri?: string) => uri?.split("?")[0];
+  const intact = published === undefined ||
+    withoutParameters(decode(secret.data?.["uri"])) === withoutParameters(uriOf(facts, published.password));
   return {
     kind: "ours",
     name,
@@ -174,6 +181,7 @@ export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readon
     revision: published?.revision,
     rotation: published?.rotation,
     facts: marked && intact ? serializeDetails(facts) : "",
+    extras: storedExtrasVersion(secret),
   };
 }
 
@@ -184,15 +192,11 @@ export function newSecret(
   facts: ConnectionDetails,
   credentials: Credentials,
 ): NewSecret {
+  const { data, labels, annotations } = contents(object, facts, credentials);
   return {
-    metadata: {
-      name,
-      namespace: object.metadata.namespace,
-      labels: labelsOf(object.metadata.uid),
-      annotations: defined(annotationsOf(credentials, object)),
-    },
+    metadata: { name, namespace: object.metadata.namespace, labels, annotations },
     type: `servicebinding.io/${facts.type}`,
-    data: encoded(contents(facts, credentials)),
+    data,
   };
 }
 
@@ -222,8 +226,17 @@ export function secretPatch(
   facts: ConnectionDetails,
   credentials: Credentials,
 ): JsonPatchOperation[] {
-  const data = { ...absent(KEYS), ...encoded(contents(facts, credentials)) };
-  return patchOf(secret, object, annotationsOf(credentials, object), data);
+  const { data, labels, annotations } = contents(object, facts, credentials);
+  const previous = recordedExtras(secret);
+  return patchOf(secret, {
+    data: { ...absent(previous?.data), ...absent(KEYS), ...data },
+    labels: { ...absent(previous?.labels), ...labels },
+    annotations: {
+      ...absent(previous?.annotations),
+      ...absent(Object.values(SECRET_ANNOTATION)),
+      ...annotations,
+    },
+  });
 }
 
 /**
@@ -231,7 +244,11 @@ export function secretPatch(
  * Secret.
  */
 export function markOwner(secret: StoredSecret, object: ExternalDatabase): JsonPatchOperation[] {
-  return patchOf(secret, object, annotationsOf(credentialsOf(secret), object), {});
+  return patchOf(secret, {
+    data: {},
+    labels: labelsOf(object.metadata.uid),
+    annotations: annotationsOf(credentialsOf(secret), object),
+  });
 }
 
 /** Changes to a map; `undefined` removes the key. */
@@ -239,14 +256,12 @@ type Entries = Record<string, string | undefined>;
 
 function patchOf(
   secret: StoredSecret,
-  object: ExternalDatabase,
-  annotations: Entries,
-  data: Entries,
+  { data, labels, annotations }: Record<keyof Sections, Entries>,
 ): JsonPatchOperation[] {
   const { metadata } = secret;
   const writes = [
     ...merged("/data", secret.data, data),
-    ...merged("/metadata/labels", metadata.labels, labelsOf(object.metadata.uid)),
+    ...merged("/metadata/labels", metadata.labels, labels),
     ...merged("/metadata/annotations", metadata.annotations, annotations),
   ];
   if (metadata.ownerReferences?.some(isResource)) {
@@ -268,7 +283,7 @@ const KEYS = [
   SLOTS.pending.key,
 ];
 
-function absent(names: readonly string[]): Entries {
+function absent(names: readonly string[] = []): Entries {
   return Object.fromEntries(names.map((name) => [name, undefined]));
 }
 
@@ -287,33 +302,35 @@ function merged(
   return Object.entries(change).flatMap(([name, value]): JsonPatchOperation[] => {
     const at = `${path}/${escapePointer(name)}`;
     if (value !== undefined) return before[name] === value ? [] : [{ op: "add", path: at, value }];
-    return before[name] === undefined ? [] : [{ op: "remove", path: at }];
+    return Object.hasOwn(before, name) ? [{ op: "remove", path: at }] : [];
   });
 }
 
-function contents(facts: ConnectionDetails, { published, pending }: Credentials): Entries {
-  return {
-    ...facts,
-    password: published?.password,
-    uri: published && uriOf(facts, published.password),
-    [SLOTS.pending.key]: pending?.password,
+/** Returns all entries that the operator writes. The operator's own entries take precedence over the spec's. */
+function contents(object: ExternalDatabase, facts: ConnectionDetails, credentials: Credentials): Sections {
+  const { labels = {}, annotations = {}, extraKeys = {} } = object.spec.connectionSecretRef ?? {};
+  const { sslmode, caCert, ...details } = facts;
+  const { published, pending } = credentials;
+  const login = { ...details, password: published?.password };
+  const derived = {
+    sslmode,
+    "ca.crt": caCert,
+    "uri": published && uriOf(facts, published.password),
+    "jdbc-uri": published && jdbcUriOf(facts, published.password),
   };
-}
-
-/** Returns the RFC 3986 connection URI, or `undefined` if the details are incomplete. */
-export function uriOf(facts: ConnectionDetails, password: string): string | undefined {
-  if (!isComplete(facts)) return undefined;
-  const { type, host = "", port, database = "", username = "" } = facts;
-  const [user, pass, path] = [username, password, database].map(percentEncoded);
-  return `${type}://${user}:${pass}@${host.includes(":") ? `[${host}]` : host}:${port}/${path}`;
-}
-
-/** Escapes all RFC 3986 reserved characters, including those that `encodeURIComponent` skips. */
-function percentEncoded(part: string): string {
-  return encodeURIComponent(part).replace(
-    /[!'()*]/g,
-    (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
+  // A pod that starts with a partly expanded value would keep it, so extra keys appear together with `uri`.
+  const templates = derived.uri === undefined ? [] : Object.entries(extraKeys);
+  const expanded = templates.map(([key, template]) => [key, expand(template, { ...login, ...derived })]);
+  const data = encoded({ ...Object.fromEntries(expanded), ...derived });
+  return {
+    data: { ...data, ...encoded({ ...login, [SLOTS.pending.key]: pending?.password }) },
+    labels: { ...labels, ...labelsOf(object.metadata.uid) },
+    annotations: defined({
+      ...annotations,
+      ...annotationsOf(credentials, object),
+      [SECRET_ANNOTATION.extras]: recordExtras({ data, labels, annotations }, extrasVersion(object, facts)),
+    }),
+  };
 }
 
 function annotationsOf({ providerId, published, pending }: Credentials, owner?: ExternalDatabase): Entries {
@@ -334,15 +351,10 @@ function labelsOf(owner: string): Record<string, string> {
   return { [MANAGED_BY]: OPERATOR_NAME, [SECRET_OWNER_LABEL]: owner };
 }
 
-/** An unsalted hash is safe here because generated passwords have 190 bits of entropy. */
-function checksum(password: string): string {
-  return createHash("sha256").update(password).digest("hex");
-}
-
 function encoded(values: Readonly<Record<string, string | undefined>>): Record<string, string> {
   const result: Record<string, string> = {};
   for (const [name, value] of Object.entries(values)) {
-    if (value !== undefined) result[name] = btoa(String.fromCharCode(...new TextEncoder().encode(value)));
+    if (value !== undefined) result[name] = new TextEncoder().encode(value).toBase64();
   }
   return result;
 }

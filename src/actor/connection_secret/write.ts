@@ -27,6 +27,7 @@ import { readResource } from "../requests.ts";
 import { emit } from "../status/events.ts";
 import { archive, ownSecrets } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
+import { storedExtrasVersion } from "./extras.ts";
 import {
   ARCHIVED,
   type Credentials,
@@ -60,6 +61,13 @@ export async function writeSecret(run: OperationRun): Promise<void> {
   stores.secret.removed =
     ctx.view.secrets?.flatMap((s) => s.kind === "ours" && s.name !== name ? [s.uid] : []) ?? [];
   stores.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
+  // Without a failure and its backoff, the write would repeat in a tight loop.
+  if (secret !== undefined && storedExtrasVersion(secret) === undefined) {
+    throw new OperationError(
+      "taken",
+      "An admission controller changed entries of the Secret. Remove those entries from spec.connectionSecretRef, or exempt the Secret",
+    );
+  }
 }
 
 interface SecretWrite {
@@ -161,12 +169,12 @@ async function findKept(
  * Advances a password rotation: makes the pending password current once the provider has applied it, and
  * generates a new pending password if one is needed.
  */
-function advance({ env, ctx }: SecretWrite, { published, pending }: Credentials): Credentials {
+function advance({ env, ctx, facts }: SecretWrite, { published, pending }: Credentials): Credentials {
   if (pending !== undefined && pending.revision === appliedRevision(ctx)) {
     [published, pending] = [pending, undefined];
   }
   if (published === undefined || isRotationDue(ctx.object, published.rotation)) {
-    pending ??= fresh(env, ctx.object);
+    pending ??= fresh(env, ctx.object, facts.type);
   }
   return { providerId: ctx.object.status?.providerId, published, pending };
 }
@@ -179,9 +187,9 @@ function losesPassword(secret: StoredSecret, next: Credentials): boolean {
   return [published, pending].some((held) => held !== undefined && !kept.includes(held.password));
 }
 
-function fresh({ entropy }: OperationEnv, object: ExternalDatabase): Password {
+function fresh({ entropy }: OperationEnv, object: ExternalDatabase, engine: string): Password {
   return {
-    password: newPassword(entropy),
+    password: newPassword(entropy, engine),
     revision: newRevision(entropy),
     rotation: object.metadata.annotations?.[ANNOTATION.rotatePassword],
   };

@@ -9,6 +9,7 @@ import { belongsToOther, copiesOf } from "../../statechart/model/ownership.ts";
 import { isTerminating } from "../../statechart/model/resource.ts";
 import { isObserveOnly, observedId } from "../../statechart/model/spec.ts";
 import { expectedAccount } from "../../statechart/queries/account.ts";
+import { isDeleteRequested } from "../../statechart/queries/observation.ts";
 import type { OperationRun } from "../env.ts";
 import { checkAccount, lookUp, readById, readRecorded, storeRead } from "../requests.ts";
 import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
@@ -46,7 +47,9 @@ export async function confirm(run: OperationRun): Promise<void> {
   if (isNotFound(ctx)) await checkAccount(run);
   if (await readRecorded(run) !== undefined) return;
   await checkAccount(run);
-  const { found } = await lookUp(run);
+  // The database's own server confirmed our delete, and no create follows. Other servers can hold only copies.
+  const skipUnreachable = isTerminating(ctx.object) && isDeleteRequested(ctx);
+  const { found } = await lookUp(run, { skipUnreachable });
   stores.cache.copies = copiesOf(id, found.filter((d) => !belongsToOther(ctx, d)));
   if (expectedAccount(ctx) !== undefined) env.requestAccountCheck();
 }

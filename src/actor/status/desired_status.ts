@@ -6,6 +6,7 @@
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { type ConditionValue, oneLine } from "../../statechart/conditions/condition.ts";
+import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
 import type { Context } from "../../statechart/context.ts";
 import { driftOf } from "../../statechart/model/drift.ts";
@@ -38,10 +39,11 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   const before = object.status ?? {};
   const generation = object.metadata.generation;
   const database = presentDatabase(ctx);
-  const conditions = [
-    condition("Ready", report.ready, object),
-    condition("Synced", report.synced, object),
-  ];
+  const main = {
+    ready: condition("Ready", report.ready, object),
+    synced: condition("Synced", report.synced, object),
+  };
+  const conditions = [main.ready, main.synced];
   const status: Draft = {
     ...before,
     state: report.state,
@@ -85,6 +87,10 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   if (database === undefined && before.providerId !== undefined) {
     const last = before.conditions?.find(({ type }) => type === "WithinQuota");
     if (last !== undefined) conditions.push(withoutTime(last));
+  }
+  const progress = report.state === "Finalized" ? undefined : progressOf(report);
+  if (progress !== undefined) {
+    conditions.push({ ...main[progress.cause], type: progress.type, status: "True" });
   }
   const policy = defaultDeletionPolicy(object);
   if (

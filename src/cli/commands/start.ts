@@ -42,15 +42,23 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
  * provider outage later.
  */
 async function checkProviderSettings(options: StartOptions, clock: Clock): Promise<void> {
-  const { cloudTokenFile, postgresUrlFile, awsCredentialsFile } = options;
+  const { cloudTokenFile, postgresUrlFile, mysqlUrlFile, awsCredentialsFile } = options;
   const invalid = (flag: string) => (cause: unknown) =>
     Promise.reject(new Error(`Invalid ${flag}`, { cause }));
   if (cloudTokenFile !== undefined) {
     await readTokenFile(cloudTokenFile, { clock }).catch(invalid("--cloud-token-file"));
   }
   if (postgresUrlFile !== undefined) {
-    const { readServersFile } = await import("../../providers/postgres/servers.ts");
-    await readServersFile({ clock, urlFile: postgresUrlFile }).catch(invalid("--postgres-url-file"));
+    const { readServersFile } = await import("../../providers/sql/servers_file.ts");
+    const { POSTGRES_URL } = await import("../../providers/postgres/servers.ts");
+    await readServersFile({ clock, urlFile: postgresUrlFile }, POSTGRES_URL).catch(
+      invalid("--postgres-url-file"),
+    );
+  }
+  if (mysqlUrlFile !== undefined) {
+    const { readServersFile } = await import("../../providers/sql/servers_file.ts");
+    const { MYSQL_URL } = await import("../../providers/mysql/server.ts");
+    await readServersFile({ clock, urlFile: mysqlUrlFile }, MYSQL_URL).catch(invalid("--mysql-url-file"));
   }
   if (options.provider === "aws-rds") {
     const { readRdsParameters } = await import("../../providers/aws-rds/parameters.ts");

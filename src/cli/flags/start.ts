@@ -19,7 +19,7 @@ import {
 } from "./values.ts";
 
 /** The values of `--provider`. */
-export const PROVIDERS = ["simulated", "http", "postgres", "aws-rds", "local", "none"] as const;
+export const PROVIDERS = ["simulated", "http", "postgres", "mysql", "aws-rds", "local", "none"] as const;
 /** A value of `--provider`. */
 export type ProviderName = typeof PROVIDERS[number];
 
@@ -35,6 +35,7 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly cloudUrl?: string | undefined;
   readonly cloudTokenFile?: string | undefined;
   readonly postgresUrlFile?: string | undefined;
+  readonly mysqlUrlFile?: string | undefined;
   readonly localFolder?: string | undefined;
   readonly awsRegion?: string | undefined;
   readonly awsEndpointUrl?: string | undefined;
@@ -110,6 +111,11 @@ export const START_FLAGS: readonly Flag[] = [
     name: "postgres-url-file",
     value: "file",
     description: "postgres provider: file with one postgres:// server URL per line",
+  },
+  {
+    name: "mysql-url-file",
+    value: "file",
+    description: "mysql provider: file with one mysql:// server URL per line",
   },
   {
     name: "local-folder",
@@ -302,6 +308,7 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     cloudUrl: values["cloud-url"] as string | undefined,
     cloudTokenFile: values["cloud-token-file"] as string | undefined,
     postgresUrlFile: values["postgres-url-file"] as string | undefined,
+    mysqlUrlFile: values["mysql-url-file"] as string | undefined,
     localFolder: values["local-folder"] as string | undefined,
     awsRegion: values["aws-region"] as string | undefined,
     awsEndpointUrl: values["aws-endpoint-url"] as string | undefined,
@@ -346,6 +353,7 @@ export const PROVIDER_FLAGS: readonly { name: string; provider: ProviderName; re
   { name: "cloud-url", provider: "http", required: true },
   { name: "cloud-token-file", provider: "http" },
   { name: "postgres-url-file", provider: "postgres", required: true },
+  { name: "mysql-url-file", provider: "mysql", required: true },
   { name: "local-folder", provider: "local", required: true },
   { name: "aws-region", provider: "aws-rds" },
   { name: "aws-endpoint-url", provider: "aws-rds" },

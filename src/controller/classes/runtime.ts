@@ -170,6 +170,7 @@ export class ClassRuntime {
       specError: this.#problem,
       clamped: this.#check.clamped,
       credentials: this.#secretProblem(),
+      insecureServers: info?.insecureServers,
       account: info && { name: info.account },
       error: error === undefined ? undefined : { message: error, errorClass },
     };

@@ -24,6 +24,8 @@ export interface ClassState {
   /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials: string | undefined;
   readonly account: { readonly name: string | undefined } | undefined;
+  /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
+  readonly insecureServers?: readonly string[] | undefined;
   /** The error of the last account check, if it failed. */
   readonly error: { readonly message: string; readonly errorClass: string | undefined } | undefined;
 }
@@ -76,9 +78,28 @@ function ready({ specError, credentials, account, error }: ClassState): Conditio
   return condition("True", "Available", `Connected to provider account ${name}`);
 }
 
+function verified({ insecureServers }: ClassState): ConditionFields[] {
+  if (insecureServers === undefined) return [];
+  const type = "ConnectionVerified";
+  if (insecureServers.length === 0) {
+    return [{
+      type,
+      status: "True",
+      reason: "Verified",
+      message: "Every server must present a trusted certificate",
+    }];
+  }
+  const message = normalize(
+    `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. Set sslmode=verify-full`,
+  );
+  return [{ type, status: "False", reason: "Unverified", message }];
+}
+
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
-  return withoutVarying(JSON.stringify([accepted(state), ready(state), state.account?.name]));
+  return withoutVarying(
+    JSON.stringify([accepted(state), ready(state), ...verified(state), state.account?.name]),
+  );
 }
 
 /** Returns the desired status of a class. `time` is the transition time for conditions that changed. */
@@ -88,7 +109,7 @@ export function classStatusOf(
   time: string,
 ): ClassStatus {
   const before = status.conditions ?? [];
-  const own = [accepted(state), ready(state)].map((c): Condition => {
+  const own = [accepted(state), ready(state), ...verified(state)].map((c): Condition => {
     const same = before.find((b) => b.type === c.type);
     const unchanged = same?.status === c.status && same.reason === c.reason &&
       isSameMessage(same.message, c.message);

@@ -31,8 +31,8 @@ export async function create(
   parameters: RdsParameters,
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
-  // RDS requires a password, so generate a fallback. Cut it to 30 characters, the limit of the Oracle engine.
-  const input = inputOf(request, parameters, newPassword(entropy).slice(0, 30));
+  // RDS requires a password even if the request has none.
+  const input = inputOf(request, parameters, newPassword(entropy, request.engine));
   const identifier = input.DBInstanceIdentifier!;
   try {
     const command = new CreateDBInstanceCommand(input);

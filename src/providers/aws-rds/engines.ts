@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { majorVersionParts } from "../../api/engines.ts";
 
 /** The properties of an RDS engine. */
 export interface RdsEngine {
@@ -12,27 +13,23 @@ export interface RdsEngine {
   readonly fallback?: string;
   /** Whether `DBName` creates a database. SQL Server rejects it, and Oracle uses it as the SID. */
   readonly supportsDbName: boolean;
-  /** Number of components in a major version: one for PostgreSQL 16, two for MySQL 8.0. */
-  readonly majorParts: 1 | 2;
 }
 
 const sqlServer: RdsEngine = {
   type: "sqlserver",
   fallback: "master",
   supportsDbName: false,
-  majorParts: 1,
 };
-const oracle: RdsEngine = { type: "oracle", fallback: "ORCL", supportsDbName: false, majorParts: 1 };
+const oracle: RdsEngine = { type: "oracle", fallback: "ORCL", supportsDbName: false };
 
 const ENGINES: Readonly<Record<string, RdsEngine>> = {
   postgres: {
     type: "postgresql",
     fallback: "postgres",
     supportsDbName: true,
-    majorParts: 1,
   },
-  mysql: { type: "mysql", supportsDbName: true, majorParts: 2 },
-  mariadb: { type: "mysql", supportsDbName: true, majorParts: 2 },
+  mysql: { type: "mysql", supportsDbName: true },
+  mariadb: { type: "mysql", supportsDbName: true },
   "sqlserver-ee": sqlServer,
   "sqlserver-se": sqlServer,
   "sqlserver-ex": sqlServer,
@@ -74,5 +71,5 @@ export function unsupportedEngineMessage(name: string): string {
 
 /** Returns the major version, such as 16 for PostgreSQL 16.3 or 8.0 for MySQL 8.0.39. */
 export function majorOf(engine: string, version: string): string {
-  return version.split(".").slice(0, engineOf(engine)?.majorParts ?? 1).join(".");
+  return version.split(".").slice(0, majorVersionParts(engine)).join(".");
 }

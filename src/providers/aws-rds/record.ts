@@ -100,7 +100,9 @@ function accessOf(instance: DBInstance, engine: string): Pick<Database, "access"
   const database = instance.DBName || known?.fallback;
   const username = instance.MasterUsername;
   if (known === undefined || !username) return {};
-  return { access: { type: known.type, ...(database ? { database } : {}), username } };
+  // RDS for PostgreSQL always offers TLS, and from version 15 requires it by default.
+  const tls = known.type === "postgresql" ? { sslmode: "require" as const } : {};
+  return { access: { type: known.type, ...(database ? { database } : {}), username, ...tls } };
 }
 
 /** Returns changes that RDS has accepted but not yet applied. */

@@ -29,7 +29,7 @@ import { Installations } from "./installations.ts";
 import { Instance } from "./instance.ts";
 import { databaseNameFor, type LocalRecord, requestDigest } from "./record.ts";
 import { applyChange, applyDelete, fail, idOf, validateCreate } from "./requests.ts";
-import { Semaphore } from "./semaphore.ts";
+import { Semaphore } from "../../util/semaphore.ts";
 import { LocalServer } from "./server.ts";
 import { localInfo, pageOf } from "./view.ts";
 

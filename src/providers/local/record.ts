@@ -5,7 +5,7 @@
  */
 import { createHmac } from "node:crypto";
 import { z } from "zod";
-import { MAX_NAME_BYTES } from "../postgres/names.ts";
+import { MAX_NAME_BYTES } from "../sql/names.ts";
 import type { CreateRequest } from "../provider.ts";
 
 /**

@@ -12,12 +12,13 @@ import { TAG } from "../../api/constants.ts";
 import { ACTIONS, printable } from "../classify.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../sql/call.ts";
 import { absent, classifySqlState, isStatementError, sqlState } from "./errors.ts";
-import { databaseName } from "./names.ts";
-import type { DatabaseRecord } from "./record.ts";
+import { databaseName } from "../sql/names.ts";
+import { type DatabaseRecord, formatRecord } from "./record.ts";
 import { type CatalogEntry, CREATE_INTERRUPTED } from "./rows.ts";
-import type { Server, ServerSet } from "./servers.ts";
+import type { ServerSet } from "../sql/servers.ts";
+import type { Server } from "./servers.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Session } from "./session.ts";
 import {
@@ -33,7 +34,11 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 const ACTION = ACTIONS.create;
 
 /** Creates a database, or returns the database already created with the same token. */
-export async function create(servers: ServerSet, request: CreateRequest, call: Call): Promise<Database> {
+export async function create(
+  servers: ServerSet<Server>,
+  request: CreateRequest,
+  call: Call,
+): Promise<Database> {
   check(request);
   const { name, tags, clientToken, password } = request;
   const verifier = password === undefined ? undefined : await scramVerifier(password);
@@ -83,7 +88,7 @@ interface CreateContext {
 async function runSteps(call: Call, session: Session, context: CreateContext): Promise<void> {
   const { server, name, found, record, verifier } = context;
   if (found === undefined) {
-    await session.mutate(createRole(name, record, server.info!.version.major, verifier));
+    await session.mutate(createRole(name, formatRecord(record), server.info!.version.major, verifier));
   }
   try {
     // The interrupted create may have used a different password.
@@ -142,7 +147,7 @@ export async function finish(
 async function rollBack(call: Call, session: Session, name: string, failure: unknown): Promise<void> {
   try {
     // After duplicate_database, the database with this name belongs to someone else.
-    if (sqlState(failure) !== "42P04") await session.mutate(dropDatabase(name));
+    if (sqlState(failure) !== "42P04") await session.mutateAs(name, dropDatabase(name));
     await session.mutate(dropRole(name));
     call.markRolledBack();
   } catch (cause) {

@@ -6,8 +6,8 @@
 import { DeadlineError } from "../../util/wait.ts";
 import { ACTIONS, lostResponseClass, printable } from "../classify.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
-import type { Call } from "./call.ts";
-import type { DatabaseId } from "./names.ts";
+import type { Call } from "../sql/call.ts";
+import type { DatabaseId } from "../sql/names.ts";
 
 /** Returns the SQLSTATE of a server error, or `undefined` for any other error. */
 export function sqlState(error: unknown): string | undefined {
@@ -37,8 +37,13 @@ const CLASSES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^(53...|57P0.|08...|40...|25006)$/, "retryable"], // out of resources, restarting, conflict, read-only
 ];
 
+/** What to do about a URL that points at a connection pooler. */
+export const POOLER_ADVICE =
+  "connect directly to the primary, and name the pooler in the URL parameter clientEndpoint";
+
 /** Advice appended to the server's message. */
 const HINTS: Readonly<Record<string, string>> = {
+  "08P01": `if this is PgBouncer, ${POOLER_ADVICE}`,
   "42501": "see the grants in docs/providers.md",
   "55006":
     "the database is in use by a replication slot, a prepared transaction or a session that cannot be terminated",

@@ -7,9 +7,10 @@
 import { ACTIONS, printable } from "../classify.ts";
 import type { Database, ModifyRequest } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../sql/call.ts";
 import { absent } from "./errors.ts";
-import type { DatabaseId } from "./names.ts";
+import { loginSql } from "./login.ts";
+import type { DatabaseId } from "../sql/names.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
@@ -48,11 +49,14 @@ export async function modify(
     const owned = found.row.role === true;
     const statements: string[] = [];
     if (record !== undefined) {
+      const next = { ...record, address: server.label };
       statements.push(
-        (owned ? commentOnRole : commentOnDatabase)(found.name, { ...record, address: server.label }),
+        owned ? commentOnRole(found.name, next) : commentOnDatabase(found.name, found.row.owner!, next),
       );
     }
-    if (verifier !== undefined) statements.push(setPassword(found.name, verifier));
+    if (verifier !== undefined) {
+      statements.push(owned ? setPassword(found.name, verifier) : await loginSql(session, found, verifier));
+    }
     if (statements.length === 0) return found.database;
     await session.mutate(statements.join("; "));
     return (await read()).database;
@@ -76,8 +80,8 @@ function applyChange(
   if (password !== undefined && database.access === undefined) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot set the password of an adopted database, because the operator does not manage its owner role`,
-      { code: "PasswordOfOwner" },
+      `${ACTION}: cannot set the password of a database that has not been adopted`,
+      { code: "NotManaged" },
     );
   }
   if (version !== undefined && !satisfies(versionOf(row.version), version)) {

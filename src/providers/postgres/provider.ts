@@ -11,35 +11,30 @@
  *
  * @module
  */
-import { createHash } from "node:crypto";
-import type { Clock } from "../../util/clock.ts";
-import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb, printable } from "../classify.ts";
-import type { CallOptions, Database, DatabasePage, DatabaseProvider, ListOptions } from "../provider.ts";
+import type { Database, DatabaseProvider, ListOptions } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
-import { Call } from "./call.ts";
+import type { Call } from "../sql/call.ts";
+import { listPage, type ServerPage } from "../sql/list.ts";
+import { ServerSet } from "../sql/servers.ts";
+import type { ServersFileOptions } from "../sql/servers_file.ts";
 import { create, finish } from "./create.ts";
 import { absent, asProviderError } from "./errors.ts";
 import { modify } from "./modify.ts";
-import { type DatabaseId, formatId, parseId } from "./names.ts";
+import { type DatabaseId, formatId, parseId } from "../sql/names.ts";
 import { tagFragment } from "./record.ts";
 import { remove } from "./remove.ts";
-import { type CatalogRow, CREATE_INTERRUPTED } from "./rows.ts";
-import { type Server, ServerSet } from "./servers.ts";
-import { IDLE_SECONDS, statementMs } from "./session.ts";
+import { CREATE_INTERRUPTED } from "./rows.ts";
+import { POSTGRES_URL, Server } from "./servers.ts";
+import { IDLE_SECONDS, ServerPool } from "./session.ts";
 
 /** The default page size. One query must have time to measure this many databases. */
 const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
-export interface PostgresProviderOptions {
-  readonly clock: Clock;
-  /** Path of a file with one connection URL per line. It is reread periodically and after a failed login. */
-  readonly urlFile: string;
+export interface PostgresProviderOptions extends ServersFileOptions {
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** @default Deno.readTextFile */
-  readonly readFile?: ((path: string) => Promise<string>) | undefined;
   /** How long the file's content is cached. @default 60_000 */
   readonly cacheMs?: number | undefined;
   /** A test hook, called in the tick that sends each statement. */
@@ -54,29 +49,15 @@ export interface PostgresProvider extends DatabaseProvider {
 
 /** Creates the provider. It performs no I/O until the first call. */
 export function createPostgresProvider(options: PostgresProviderOptions): PostgresProvider {
-  const { clock, timeoutMs = 30_000 } = options;
-  const servers = new ServerSet({ ...options, timeoutMs });
-
-  /** Runs a call with a timeout and classifies its errors. */
-  async function perform<T>(
-    verb: CallVerb,
-    { signal, beforeSend }: CallOptions,
-    work: (call: Call) => Promise<T>,
-  ): Promise<T> {
-    const latest = clock.monotonic() + timeoutMs - statementMs(timeoutMs);
-    const isLate = () => clock.monotonic() > latest;
-    let call = new Call(verb, signal, beforeSend, isLate);
-    try {
-      return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, (inner) => {
-        call = new Call(verb, inner, beforeSend, isLate);
-        return work(call);
-      });
-    } catch (cause) {
-      const error = asProviderError(call, cause);
-      if (error instanceof ProviderError && error.errorClass === "unauthorized") servers.invalidate();
-      throw error;
-    }
-  }
+  const { clock, onStatement, timeoutMs = 30_000 } = options;
+  const servers = new ServerSet({
+    ...options,
+    timeoutMs,
+    format: POSTGRES_URL,
+    classify: asProviderError,
+    open: (address, peers) =>
+      new Server(address, new ServerPool({ address, clock, timeoutMs, onStatement }), clock, peers),
+  });
 
   async function serverOf(call: Call, id: DatabaseId): Promise<Server> {
     return await servers.byIdentity(call, id.server);
@@ -85,12 +66,9 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
   return {
     name: "postgres",
     async info(options) {
-      return await perform("info", options, async (call) => {
-        // The first server identifies the account, so appending servers does not change the account.
-        const [first] = await servers.current(call);
-        const { identity } = await first!.probe(call);
+      return await servers.perform("info", options, async (call) => {
         return {
-          account: `postgres/${identity}`,
+          ...await servers.account(call, "postgres"),
           clientTokens: true,
           readLagSeconds: 0,
           effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
@@ -100,7 +78,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
     },
     async get(id, options) {
       const parsed = idOf("get", id);
-      return await perform("get", options, async (call): Promise<Database> => {
+      return await servers.perform("get", options, async (call): Promise<Database> => {
         const server = await serverOf(call, parsed);
         return await server.run(call, async (session) => {
           const found = await server.read(call, session, parsed.name, parsed.server);
@@ -112,16 +90,21 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     },
     async list(options) {
-      return await perform("list", options, async (call) => {
-        return await listPage(await servers.current(call), options, call);
+      return await servers.perform("list", options, async (call) => {
+        return await listPage(
+          servers,
+          call,
+          options.pageToken,
+          (server, after) => readPage(server, after, options, call),
+        );
       });
     },
     async create(request, options) {
-      return await perform("create", options, (call) => create(servers, request, call));
+      return await servers.perform("create", options, (call) => create(servers, request, call));
     },
     async modify(id, request, options) {
       const parsed = idOf("modify", id);
-      return await perform("modify", options, async (call) => {
+      return await servers.perform("modify", options, async (call) => {
         return await modify(await serverOf(call, parsed), parsed, request, call);
       });
     },
@@ -134,7 +117,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         );
       }
       const parsed = idOf("delete", id);
-      await perform("delete", options, async (call) => {
+      await servers.perform("delete", options, async (call) => {
         await remove(await serverOf(call, parsed), parsed, call);
       });
     },
@@ -155,31 +138,16 @@ function idOf(verb: CallVerb, id: string): DatabaseId {
   );
 }
 
-/**
- * Returns a page from one server. An unreachable server is reported as unreadable, so that its databases do
- * not look deleted and the other servers are still listed.
- */
-async function listPage(
-  servers: readonly Server[],
+/** Returns the page of a server that starts after the name `after`. */
+async function readPage(
+  server: Server,
+  after: string,
   options: ListOptions,
   call: Call,
-): Promise<DatabasePage> {
+): Promise<ServerPage> {
   const limit = options.limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(options.limit)));
   const wanted = Object.entries(options.tags);
-  const at = readToken(options.pageToken, servers);
-  const server = servers[at.index]!;
-  const next = (index: number, after: string) =>
-    index < servers.length ? { nextPageToken: writeToken({ index, after }, servers) } : {};
-  let page: { readonly rows: readonly CatalogRow[]; readonly identity: string };
-  try {
-    page = await server.page(call, at.after, limit, wanted.map(([key, value]) => tagFragment(key, value)));
-  } catch (cause) {
-    if (servers.length === 1 || call.signal.aborted) throw cause;
-    const error = asProviderError(call, cause);
-    const why = error instanceof Error ? error.message : "no response";
-    const message = `the server ${server.label} cannot be read: ${why}`;
-    return { items: [], unreadable: [{ message }], ...next(at.index + 1, "") };
-  }
+  const page = await server.page(call, after, limit, wanted.map(([key, value]) => tagFragment(key, value)));
   const items: Database[] = [];
   const unreadable: { id: string; message: string }[] = [];
   for (const row of page.rows) {
@@ -197,32 +165,6 @@ async function listPage(
   return {
     items,
     ...(unreadable.length === 0 ? {} : { unreadable }),
-    ...(last === undefined || last === null ? next(at.index + 1, "") : next(at.index, last)),
+    last: last ?? undefined,
   };
-}
-
-interface Cursor {
-  readonly index: number;
-  /** The last name on the previous page. */
-  readonly after: string;
-}
-
-function generation(servers: readonly Server[]): string {
-  return createHash("sha256").update(servers.map(({ label }) => label).join("\n")).digest("hex").slice(0, 8);
-}
-
-function writeToken({ index, after }: Cursor, servers: readonly Server[]): string {
-  return `${generation(servers)}.${index}.${encodeURIComponent(after)}`;
-}
-
-/** Parses a page token. Fails if the server list has changed, because continuing could skip databases. */
-function readToken(token: string | undefined, servers: readonly Server[]): Cursor {
-  if (token === undefined) return { index: 0, after: "" };
-  const match = /^([0-9a-f]{8})\.(\d{1,4})\.(.*)$/.exec(token);
-  if (match?.[1] === generation(servers) && servers[Number(match[2])] !== undefined) {
-    return { index: Number(match[2]), after: decodeURIComponent(match[3]!) };
-  }
-  throw new ProviderError("retryable", `${ACTIONS.list}: the server list changed between pages`, {
-    code: "InvalidPageToken",
-  });
 }

@@ -6,15 +6,17 @@
  */
 import { ACTIONS } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import type { Call } from "../sql/call.ts";
 import { absent, sqlState } from "./errors.ts";
-import type { DatabaseId } from "./names.ts";
+import { loginMemberships } from "./login.ts";
+import { type DatabaseId, loginName } from "../sql/names.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
 import {
   closeDatabase,
   commentOnDatabase,
   commentOnRole,
+  disableLogin,
   dropDatabase,
   dropRole,
   dropUnusedDatabase,
@@ -45,22 +47,36 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
       });
     }
     const owned = row.role === true;
+    const owner = row.owner ?? name;
     if (record.deleting !== true) {
-      const comment = (owned ? commentOnRole : commentOnDatabase)(name, { ...record, deleting: true });
+      const next = { ...record, deleting: true };
+      const comment = owned ? commentOnRole(name, next) : commentOnDatabase(name, owner, next);
       // A limit of -2 marks an interrupted DROP DATABASE, after which ALTER fails.
       const close = row.database === true && row.limit !== -2;
-      await session.mutate(close ? `${comment}; ${closeDatabase(name)}` : comment);
+      await session.mutate(close ? `${comment}; ${closeDatabase(name, owner)}` : comment);
     }
-    if (row.database === true) await drop(session, name);
-    if (!owned) return;
-    try {
-      await session.mutate(dropRole(name));
-    } catch (error) {
-      if (sqlState(error) !== HAS_DEPENDENTS) throw error;
-      // A clone of the database still needs the role, and must not block the deletion.
-      await session.mutate(releaseRole(name));
+    let role = owned ? name : undefined;
+    // The record of an adopted database disappears with it, so a repeated delete could not find its login role.
+    if (!owned && await loginMemberships(session, name) !== undefined) {
+      const login = loginName(name);
+      await session.mutate(`${disableLogin(login)}; ${endSessions(name)}`);
+      if (!await tryDropRole(session, login)) role = login;
     }
+    if (row.database === true) await drop(session, name, owner);
+    // A clone of the database may still need the role, and must not block the deletion.
+    if (role !== undefined && !await tryDropRole(session, role)) await session.mutate(releaseRole(role));
   });
+}
+
+/** Drops a role. Returns false if a database depends on it. */
+async function tryDropRole(session: Session, role: string): Promise<boolean> {
+  try {
+    await session.mutate(dropRole(role));
+    return true;
+  } catch (error) {
+    if (sqlState(error) !== HAS_DEPENDENTS) throw error;
+    return false;
+  }
 }
 
 /** SQLSTATE for dropping a role that owns objects in other databases. */
@@ -71,16 +87,16 @@ const FORBIDDEN = "42501";
 const IN_USE = "55006";
 
 /**
- * Drops a database. `WITH (FORCE)` fails if the operator may not terminate one of the sessions. That session
+ * Drops a database. `WITH (FORCE)` fails if the owner may not terminate one of the sessions. That session
  * may be autovacuum, which a plain DROP cancels, so a plain DROP is the fallback.
  */
-async function drop(session: Session, name: string): Promise<void> {
+async function drop(session: Session, name: string, owner: string): Promise<void> {
   try {
-    await session.mutate(dropDatabase(name));
+    await session.mutateAs(owner, dropDatabase(name));
   } catch (failure) {
     if (sqlState(failure) !== FORBIDDEN) throw failure;
     await session.mutate(endSessions(name));
-    await session.mutate(dropUnusedDatabase(name)).catch((error: unknown) => {
+    await session.mutateAs(owner, dropUnusedDatabase(name)).catch((error: unknown) => {
       throw sqlState(error) === IN_USE ? failure : error; // The permission error is the more useful one.
     });
   }

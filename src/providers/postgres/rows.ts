@@ -6,9 +6,10 @@
 import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
-import { databaseName, formatId } from "./names.ts";
+import { databaseName, formatId, loginName } from "../sql/names.ts";
 import { type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
-import { LOCK_CLASS } from "./session.ts";
+import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
+import { literal } from "./statements.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 
 /** The server details that every query returns. */
@@ -16,6 +17,8 @@ export interface ServerInfoRow {
   readonly identity: string;
   readonly version: number;
   readonly standby: boolean;
+  /** False behind a connection pooler. */
+  readonly direct: boolean;
   readonly now: Date;
 }
 
@@ -26,6 +29,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly role: boolean | null;
   /** Whether the database exists and, if there is a managed role, belongs to it. */
   readonly database: boolean | null;
+  /** The role that owns the database. */
+  readonly owner: string | null;
   readonly template: boolean | null;
   readonly connectable: boolean | null;
   /** The connection limit. -2 marks a database whose DROP was interrupted. */
@@ -38,13 +43,19 @@ export interface CatalogRow extends ServerInfoRow {
   readonly size: number | null;
 }
 
-const SERVER_INFO = `SELECT (SELECT system_identifier::text FROM pg_control_system()) AS identity,
+const SYSTEM_IDENTIFIER = "(SELECT system_identifier::text FROM pg_control_system())";
+
+/** Returns the query for server details. Given an identity, it avoids `pg_control_system()`, which may be revoked. */
+export const serverInfoSql = (identity: string | undefined) =>
+  `SELECT ${
+    identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
+  } AS identity, ${IS_DIRECT} AS direct,
     current_setting('server_version_num')::int AS version, pg_is_in_recovery() AS standby, now() AS now`;
 
 const HAS_MARKER = `LIKE '${MARKER}%'`;
 
 const DETAILS = `d.oid IS NOT NULL AS database, d.datistemplate AS template, d.datallowconn AS connectable,
-    d.datconnlimit AS limit`;
+    d.datconnlimit AS limit, pg_get_userbyid(d.datdba)::text AS owner`;
 
 const LOCKED = (name: string) =>
   `EXISTS (SELECT 1 FROM pg_locks l WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 2
@@ -63,12 +74,9 @@ const SIZE = `CASE WHEN clock_timestamp() < statement_timestamp() + interval '${
 
 const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
-/** The query for server details only. */
-export const SERVER_INFO_SQL = SERVER_INFO;
-
 /** Returns the query for one name ($1). It always yields one row and ignores unmanaged roles. */
-export const oneSql = (measured: boolean) =>
-  `WITH f AS (${SERVER_INFO})
+export const oneSql = (measured: boolean, identity: string | undefined) =>
+  `WITH f AS (${serverInfoSql(identity)})
 SELECT f.*, coalesce(r.rolname, d.datname)::text AS name, r.oid IS NOT NULL AS role, ${DETAILS},
   shobj_description(r.oid, 'pg_authid') AS role_comment, shobj_description(d.oid, 'pg_database') AS database_comment,
   ${LOCKED("$1")}, ${sizeOf(measured)}
@@ -79,8 +87,8 @@ LEFT JOIN pg_database d ON d.datname = $1 AND (r.oid IS NULL OR d.datdba = r.oid
 /**
  * Returns the query for up to $2 managed databases, after name $1, whose record contains every string in $3.
  */
-export const pageSql = (measured: boolean) =>
-  `WITH f AS (${SERVER_INFO}), managed AS (
+export const pageSql = (measured: boolean, identity: string | undefined) =>
+  `WITH f AS (${serverInfoSql(identity)}), managed AS (
   SELECT r.rolname::text COLLATE "C" AS name, true AS role, d.oid AS db, s.description AS role_comment,
     NULL::text AS database_comment
   FROM pg_shdescription s JOIN pg_roles r ON r.oid = s.objoid
@@ -113,8 +121,8 @@ export interface CatalogEntry {
 export interface RowOrigin {
   /** The server part of database ids. */
   readonly identity: string;
-  readonly host: string;
-  readonly port: number;
+  readonly endpoint: string;
+  readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
 }
 
 /** Converts a row, or returns `undefined` if there is no such database. Throws if the record is invalid. */
@@ -122,8 +130,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   const { name } = row;
   if (name === null || (row.role !== true && row.database !== true)) return undefined;
   if (row.role !== true && row.template === true) return undefined; // Templates cannot be managed.
-  const record = parseRecord(row.role === true ? row.role_comment : row.database_comment);
-  const host = origin.host.includes(":") ? `[${origin.host}]` : origin.host;
+  const stored = parseRecord(row.role === true ? row.role_comment : row.database_comment);
+  // A database's owner can write its comment, which must not make the operator resume a create.
+  const record = stored && { ...stored, ready: stored.ready || row.role !== true };
+  const username = row.role === true ? name : loginName(name);
   const provisioned = record === undefined || record.ready;
   return {
     name,
@@ -140,9 +150,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(record === undefined || row.size === null ? {} : { usedGb: row.size }),
       ...stateOf(row, record),
       // Keep the endpoint even after a failure. The operator may replace a failed database that has none.
-      ...(provisioned ? { endpoint: `${host}:${origin.port}` } : {}),
-      // The operator does not manage the owner role of an adopted database.
-      ...(row.role === true ? { access: { type: "postgresql", database: name, username: name } } : {}),
+      ...(provisioned ? { endpoint: origin.endpoint } : {}),
+      ...(record === undefined
+        ? {}
+        : { access: { type: "postgresql", database: name, username, ...origin.tls } }),
       tags: record?.tags ?? {},
       // PostgreSQL stores no creation time. The epoch sorts adopted databases before created ones.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",

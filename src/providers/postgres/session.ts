@@ -9,23 +9,22 @@
 // @ts-types="@types/pg"
 import type { Pool, PoolClient } from "pg";
 import { abortable } from "@std/async";
+import type { Clock } from "../../util/clock.ts";
+import { Semaphore } from "../../util/semaphore.ts";
+import { withDeadline } from "../../util/wait.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
-import { isStatementError } from "./errors.ts";
-import type { ServerAddress } from "./servers_file.ts";
+import { type Call, statementMs } from "../sql/call.ts";
+import { isStatementError, sqlState } from "./errors.ts";
+import type { ServerAddress } from "../sql/servers_file.ts";
+import { tlsOptions } from "../sql/tls.ts";
+import { identifier } from "./statements.ts";
 
 /** The server closes a session that is idle for this long. */
 export const IDLE_SECONDS = 10;
 /** The pool closes idle connections well before the server would. */
 const POOL_IDLE_MS = 4_000;
-const CONNECT_MS = 10_000;
 /** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
-
-/** Returns the `statement_timeout` for a given call timeout. */
-export function statementMs(timeoutMs: number): number {
-  return Math.ceil(timeoutMs / 2);
-}
 
 /**
  * The first key of the operator's advisory locks: "EDB" and a version byte. The second key is a hash of the
@@ -33,8 +32,16 @@ export function statementMs(timeoutMs: number): number {
  */
 export const LOCK_CLASS = 0x45444201;
 
+/**
+ * Whether the server process received this connection's startup parameters. Behind a pooler it does not, so the
+ * timeouts would not apply and advisory locks would leak.
+ */
+export const IS_DIRECT =
+  "EXISTS (SELECT 1 FROM pg_settings WHERE name = 'idle_session_timeout' AND source = 'client')";
+
 /** Options for {@linkcode ServerPool}. */
 export interface PoolOptions {
+  readonly clock: Clock;
   readonly address: ServerAddress;
   /** Timeout of each call. */
   readonly timeoutMs: number;
@@ -66,13 +73,26 @@ export class Session {
     await this.client.query(text);
   }
 
+  /** Runs a statement that cannot be part of a transaction as another role. */
+  async mutateAs(role: string, text: string): Promise<void> {
+    await this.query(`SET ROLE ${identifier(role)}`);
+    try {
+      await this.mutate(text);
+    } finally {
+      // A plain Error makes the pool discard the connection.
+      await this.query("RESET ROLE").catch((cause: unknown) =>
+        Promise.reject(new Error("cannot reset the role", { cause }))
+      );
+    }
+  }
+
   /**
    * Tries to take the advisory lock for a database name. If the client dies, the server holds the lock until
    * the running statement ends.
    */
   async lock(name: string): Promise<boolean> {
     const [row] = await this.query<{ locked: boolean }>(
-      "SELECT pg_try_advisory_lock($1, hashtext($2)) AS locked",
+      `SELECT pg_try_advisory_lock($1, hashtext($2)) AS locked WHERE ${IS_DIRECT}`,
       [LOCK_CLASS, name],
     );
     if (row?.locked !== true) return false;
@@ -90,16 +110,28 @@ export class Session {
 
 /** The connections to one server. */
 export class ServerPool {
-  #pool: Promise<Pool> | undefined;
+  /** One pool for each transport that `sslmode` permits, in order of preference. */
+  #pools: Promise<Pool[]> | undefined;
+  readonly #slots = new Semaphore(MAX_CONNECTIONS);
+  #encrypted = false;
   #closed = false;
 
   constructor(private readonly options: PoolOptions) {}
+
+  /** Whether any connection has used TLS. It stays true, so that a failed handshake cannot downgrade applications. */
+  get encrypted(): boolean {
+    return this.#encrypted;
+  }
 
   /**
    * Runs `work` with its own session. After a cancellation or connection error, the connection is closed
    * instead of reused.
    */
-  async run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+  run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+    return this.#slots.run(() => this.#run(call, work), call.signal);
+  }
+
+  async #run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
     const client = await this.#acquire(call.signal);
     let held = true;
     const release = (clean: boolean) => {
@@ -129,36 +161,47 @@ export class ServerPool {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    const pool = await this.#pool?.catch(() => undefined);
-    await pool?.end();
+    const pools = await this.#pools?.catch(() => undefined) ?? [];
+    await Promise.all(pools.map((pool) => pool.end()));
   }
 
   async #acquire(signal: AbortSignal): Promise<PoolClient> {
-    signal.throwIfAborted();
-    this.#pool ??= this.#open().catch((error: unknown) => {
-      this.#pool = undefined; // Let the next call retry.
+    const { address: { sslmode, connectMs }, clock, timeoutMs } = this.options;
+    const transports = sslmode === "prefer"
+      ? [true, false]
+      : sslmode === "allow"
+      ? [false, true]
+      : [sslmode !== "disable"];
+    this.#pools ??= Promise.all(transports.map((tls) => this.#open(tls))).catch((error: unknown) => {
+      this.#pools = undefined; // Let the next call retry.
       throw error;
     });
-    const connecting = this.#pool.then((pool) => pool.connect());
-    try {
-      return await abortable(connecting, signal);
-    } catch (error) {
-      connecting.then((late) => late.release(), () => {}); // Release a connection that arrives after the abort.
-      throw error;
-    }
+    const [preferred, fallback] = await this.#pools;
+    const deadline = {
+      clock,
+      ms: Math.min(connectMs, timeoutMs),
+      action: "Connecting to the server",
+      signal,
+    };
+    return await withDeadline(deadline, async (signal) => {
+      if (fallback !== undefined && fallback.idleCount > fallback.waitingCount) {
+        return await connect(fallback, signal);
+      }
+      try {
+        return await connect(preferred!, signal);
+      } catch (error) {
+        // Of the server's own errors, only a refusal by pg_hba.conf (28000) depends on the transport.
+        const state = sqlState(error);
+        if (fallback === undefined || (state !== undefined && state !== "28000")) throw error;
+        return await connect(fallback, signal).catch((second: unknown) => {
+          throw state !== undefined && sqlState(second) === undefined ? error : second;
+        });
+      }
+    });
   }
 
-  async #open(): Promise<Pool> {
+  async #open(tls: boolean): Promise<Pool> {
     const { address, timeoutMs } = this.options;
-    let tls: { rejectUnauthorized: true; ca?: string } | false = false;
-    try {
-      if (address.tls) {
-        tls = { rejectUnauthorized: true };
-        if (address.caFile !== undefined) tls.ca = await Deno.readTextFile(address.caFile);
-      }
-    } catch (cause) {
-      throw new Error(`Cannot read the sslrootcert file on line ${address.line}`, { cause });
-    }
     // @ts-types="@types/pg"
     const { default: pg } = await import("pg");
     const pool = new pg.Pool({
@@ -167,10 +210,10 @@ export class ServerPool {
       user: address.user,
       ...(address.password === undefined ? {} : { password: address.password }),
       database: address.database,
-      ssl: tls,
+      ssl: tls && tlsOptions(address),
       max: MAX_CONNECTIONS,
       idleTimeoutMillis: POOL_IDLE_MS,
-      connectionTimeoutMillis: Math.min(CONNECT_MS, timeoutMs),
+      connectionTimeoutMillis: Math.min(address.connectMs, timeoutMs) + 1_000, // Closes an abandoned attempt.
       query_timeout: timeoutMs + 1_000, // Let the call's timeout fire first.
       statement_timeout: statementMs(timeoutMs),
       idle_in_transaction_session_timeout: IDLE_SECONDS * 1_000,
@@ -181,7 +224,21 @@ export class ServerPool {
     });
     // An unhandled error event would crash the process. The pool replaces broken connections.
     pool.on("error", () => {});
-    pool.on("connect", (client) => client.on("error", () => {}));
+    pool.on("connect", (client) => {
+      client.on("error", () => {});
+      this.#encrypted ||= tls;
+    });
     return pool;
+  }
+}
+
+async function connect(pool: Pool, signal: AbortSignal): Promise<PoolClient> {
+  signal.throwIfAborted();
+  const connecting = pool.connect();
+  try {
+    return await abortable(connecting, signal);
+  } catch (error) {
+    connecting.then((late) => late.release(), () => {}); // Release a connection that arrives after the abort.
+    throw error;
   }
 }

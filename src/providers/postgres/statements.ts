@@ -21,23 +21,39 @@ export function literal(text: string): string {
   return text.includes("\\") ? `E${quoted}` : quoted;
 }
 
-/** Creates the owner role and its record atomically. Without a verifier, the role has no password. */
+/** Runs SQL as a role whose privileges the operator does not inherit. */
+function asRole(role: string, sql: string): string {
+  return `SET LOCAL ROLE ${identifier(role)}; ${sql}; RESET ROLE`;
+}
+
+/** Creates a role and its comment atomically. Without a verifier, the role has no password. */
 export function createRole(
   name: string,
-  record: DatabaseRecord,
+  comment: string,
   major: number,
   verifier: string | undefined,
 ): string {
   const role = identifier(name);
-  // Since PostgreSQL 16, a role's creator gets only ADMIN OPTION and must grant itself the other options.
-  const options = major >= 16 ? " WITH INHERIT TRUE, SET TRUE" : "";
+  // PostgreSQL 16 requires ADMIN OPTION and gives it to the creator. Older roles need it after pg_upgrade.
+  const options = major >= 16 ? "INHERIT FALSE, SET TRUE" : "ADMIN OPTION";
   const login = verifier === undefined ? "LOGIN" : `LOGIN PASSWORD ${literal(verifier)}`;
-  return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER${options}; ${
-    commentOnRole(name, record)
-  }`;
+  return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER WITH ${options}; ` +
+    `COMMENT ON ROLE ${role} IS ${literal(comment)}`;
 }
 
-/** Changes the owner role's password. Open sessions stay connected. */
+/** Makes a login role act as a database's owner, so that new objects belong to the owner. */
+export function actAsOwner(login: string, owner: string, database: string): string {
+  const role = identifier(login);
+  return `GRANT ${identifier(owner)} TO ${role}; ` +
+    `ALTER ROLE ${role} IN DATABASE ${identifier(database)} SET role = ${literal(owner)}`;
+}
+
+/** Prevents a role from logging in. */
+export function disableLogin(name: string): string {
+  return `ALTER ROLE ${identifier(name)} NOLOGIN PASSWORD NULL`;
+}
+
+/** Changes a role's password. Open sessions stay connected. */
 export function setPassword(name: string, verifier: string): string {
   return `ALTER ROLE ${identifier(name)} LOGIN PASSWORD ${literal(verifier)}`;
 }
@@ -51,12 +67,12 @@ export function createDatabase(name: string): string {
   return `CREATE DATABASE ${both} OWNER ${both} TEMPLATE template0 ALLOW_CONNECTIONS false`;
 }
 
-/** Allows connections from the owner only. By default, every role could connect. */
+/** Allows connections only from the owner and the operator, which needs CONNECT to measure the size. */
 export function openDatabase(name: string, record: DatabaseRecord): string {
   const database = identifier(name);
-  return `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; ALTER DATABASE ${database} ALLOW_CONNECTIONS true; ${
-    commentOnRole(name, record)
-  }`;
+  const open = `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; ` +
+    `GRANT CONNECT ON DATABASE ${database} TO SESSION_USER; ALTER DATABASE ${database} ALLOW_CONNECTIONS true`;
+  return `${commentOnRole(name, record)}; ${asRole(name, open)}`;
 }
 
 /** Writes the record of a database that the operator created. */
@@ -65,13 +81,13 @@ export function commentOnRole(name: string, record: DatabaseRecord): string {
 }
 
 /** Writes the record of an adopted database. */
-export function commentOnDatabase(name: string, record: DatabaseRecord): string {
-  return `COMMENT ON DATABASE ${identifier(name)} IS ${literal(formatRecord(record))}`;
+export function commentOnDatabase(name: string, owner: string, record: DatabaseRecord): string {
+  return asRole(owner, `COMMENT ON DATABASE ${identifier(name)} IS ${literal(formatRecord(record))}`);
 }
 
 /** Refuses new sessions. */
-export function closeDatabase(name: string): string {
-  return `ALTER DATABASE ${identifier(name)} ALLOW_CONNECTIONS false`;
+export function closeDatabase(name: string, owner: string): string {
+  return asRole(owner, `ALTER DATABASE ${identifier(name)} ALLOW_CONNECTIONS false`);
 }
 
 /** Terminates the database's sessions and drops it. */
@@ -79,10 +95,20 @@ export function dropDatabase(name: string): string {
   return `DROP DATABASE IF EXISTS ${identifier(name)} WITH (FORCE)`;
 }
 
-/** Terminates the sessions that the operator has permission to terminate. */
+/** Terminates the sessions that the operator may terminate, as itself or as one of its roles. */
 export function endSessions(name: string): string {
-  return `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = ${literal(name)}
-    AND pid <> pg_backend_pid() AND usesysid IS NOT NULL AND pg_has_role(usesysid, 'USAGE')`;
+  const body = `DECLARE s record; BEGIN
+    FOR s IN SELECT pid, unnest(ARRAY[current_user, usename, 'pg_signal_backend']) AS actor
+      FROM pg_stat_activity WHERE datname = ${
+    literal(name)
+  } AND pid <> pg_backend_pid() AND usename IS NOT NULL
+    LOOP BEGIN
+      PERFORM set_config('role', s.actor, true);
+      PERFORM pg_terminate_backend(s.pid);
+    EXCEPTION WHEN insufficient_privilege THEN NULL;
+    END; END LOOP;
+  END`;
+  return `DO ${literal(body)}`;
 }
 
 /** Drops a database without forcing. PostgreSQL waits a few seconds for sessions to exit. */
@@ -90,9 +116,9 @@ export function dropUnusedDatabase(name: string): string {
   return `DROP DATABASE IF EXISTS ${identifier(name)}`;
 }
 
-/** Drops the owner role and its privileges. */
+/** Drops a role and its privileges. */
 export function dropRole(name: string): string {
-  return `DROP OWNED BY ${identifier(name)}; DROP ROLE ${identifier(name)}`;
+  return `${asRole(name, `DROP OWNED BY ${identifier(name)}`)}; DROP ROLE ${identifier(name)}`;
 }
 
 /** Replaces the record on an owner role, so that the operator no longer manages the role. */

@@ -135,13 +135,7 @@ export class CloudModel {
       }
       return this.#success(200, first, "replayed");
     }
-    if (settings.engines !== null) {
-      const versions = settings.engines[body.engine.toLowerCase()];
-      if (versions === undefined) throw invalid(`Engine ${body.engine} is not offered`);
-      if (!versions.some((v) => isVersionPrefix(v, body.version))) {
-        throw invalid(`Version ${body.version} of ${body.engine} is not offered`);
-      }
-    }
+    this.#requireOffered(body.engine, body.version);
     const record = this.insert({ ...body, tags: { ...body.tags } }, at, account);
     this.tokens.remember(body, account, record.id, at);
     this.#scheduleCompletion("provisioned", record, at, settings.provisionMs);
@@ -180,6 +174,16 @@ export class CloudModel {
     return record;
   }
 
+  #requireOffered(engine: string, version: string): void {
+    const { engines } = this.parts.settings;
+    if (engines === null) return;
+    const versions = engines[engine.toLowerCase()];
+    if (versions === undefined) throw invalid(`Engine ${engine} is not offered`);
+    if (!versions.some((v) => isVersionPrefix(v, version))) {
+      throw invalid(`Version ${version} of ${engine} is not offered`);
+    }
+  }
+
   #modify(record: CloudRecord, body: ModifyBody, context: CallContext): Applied {
     const { settings } = this.parts;
     const { at } = context;
@@ -194,6 +198,7 @@ export class CloudModel {
     if (version !== undefined && !satisfied && compareVersions(version, record.version) < 0) {
       throw invalid(`Cannot downgrade from version ${record.version} to ${version}`);
     }
+    if (version !== undefined && !satisfied) this.#requireOffered(record.engine, version);
     if (body.tags !== undefined) {
       const tags = { ...record.tags };
       for (const [key, value] of Object.entries(body.tags)) {

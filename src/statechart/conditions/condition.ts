@@ -15,6 +15,8 @@ export interface ConditionValue {
   readonly message: string;
   /** The message contains a provider error. It is not rewritten if only IDs or times in it change. */
   readonly fromProvider?: true | undefined;
+  /** A retry is likely to succeed without user action. */
+  readonly retrying?: boolean | undefined;
   /** The situation normally ends within moments, so it is not worth a status write. */
   readonly transient?: true | undefined;
 }

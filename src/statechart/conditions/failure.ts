@@ -97,6 +97,9 @@ const HINTS: Readonly<Record<string, string>> = {
     ". The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain",
 };
 
+/** Error classes that usually clear without user action. */
+export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
+
 /** Returns the condition for a failed operation: the error, advice and the backoff step. */
 export function failureCondition(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
@@ -118,7 +121,9 @@ export function failureCondition(failure: Failure): ConditionValue {
   // These operations are status writes. Do not report their failure with another status write, which would
   // fail too.
   if (failure.operation === "recordId" || failure.operation === "recordIntent") return transient(condition);
-  return failure.errorClass === "taken" ? condition : { ...condition, fromProvider: true };
+  return failure.errorClass === "taken"
+    ? condition
+    : { ...condition, fromProvider: true, retrying: TRANSIENT_ERRORS.has(failure.errorClass) };
 }
 
 /** Describes the next retry. The text has no timestamp, so the status changes at most once per attempt. */

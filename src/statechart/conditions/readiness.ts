@@ -69,11 +69,18 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
   }
   const database = presentDatabase(ctx);
   if (database === undefined || !isServing(database) || !mayBeShown(ctx)) return undefined;
-  return {
+  return storageFull(database) ?? {
     status: "True",
     reason: "Available",
     message: `The database accepts connections at ${database.endpoint}`,
   };
+}
+
+/** A full database keeps the state `Available`, so that it can be resized. */
+function storageFull(database: ExternalState | undefined): ConditionValue | undefined {
+  return database && /^storage[-_ ]?full$/i.test(database.providerState)
+    ? no("StorageFull", `The database has used all of its ${database.sizeGb} GiB. Increase its size.`)
+    : undefined;
 }
 
 /**
@@ -129,11 +136,14 @@ export function inSyncCondition(ctx: Context): ConditionValue {
   const { object, backoff: { failures }, view } = ctx;
   const unreachable = pollFailure(ctx) ?? (view.now >= unreadAt(ctx) ? UNREAD : undefined);
   if (unreachable !== undefined) return unreachable;
+  const full = storageFull(presentDatabase(ctx));
   if (isObserveOnly(object)) {
-    return repointTarget(object) === undefined ? synced(" The management policy is ObserveOnly.") : no(
-      "Conflict",
-      "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
-    );
+    return repointTarget(object) === undefined
+      ? full ?? synced(" The management policy is ObserveOnly.")
+      : no(
+        "Conflict",
+        "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
+      );
   }
   const failure = failures.writeSecret && secretWriteDueAt(ctx) < Infinity
     ? failures.writeSecret
@@ -142,7 +152,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     : undefined;
   const emulated = object.spec.deletionProtection === true &&
     presentDatabase(ctx)?.deletionProtection === undefined;
-  return classLimit(ctx) ?? (failure && failureCondition(failure)) ??
+  return classLimit(ctx) ?? (failure && failureCondition(failure)) ?? full ??
     synced(
       emulated
         ? " Only the operator enforces deletion protection, because the provider does not support it."

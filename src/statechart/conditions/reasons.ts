@@ -115,9 +115,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ObserveFailed: {
     actionBy: "user",
     means:
-      "At least two consecutive polls failed, the provider returned invalid data, or the database is in an unrecognized state such as `Stopped`.",
+      "At least two consecutive polls failed, the provider returned invalid data, or the database is in an unrecognized state such as `rebooting`.",
     operator: "Keeps polling and does not update the database.",
-    user: "Check the database at the provider, and start it if it is stopped.",
+    user: "Check the database at the provider.",
   },
   CreateFailed: {
     actionBy: "user",
@@ -140,6 +140,19 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means: "A database that may hold data has failed.",
     operator: "Keeps polling and never replaces the database.",
     user: "Repair or restore the database at the provider. The status updates automatically.",
+  },
+  DatabaseStopped: {
+    actionBy: "user",
+    means: "The database is stopped or stopping.",
+    operator: "Keeps polling, and never starts, updates or replaces the database.",
+    user: "Start the database at the provider. The status updates automatically.",
+  },
+  StorageFull: {
+    actionBy: "user",
+    means: "The database has run out of storage and may refuse writes and connections.",
+    operator: "Keeps polling and still applies changes to the spec.",
+    user: "Set `spec.sizeGb` above `status.observed.sizeGb`.",
+    commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
   },
   UpdateFailed: {
     actionBy: "user",

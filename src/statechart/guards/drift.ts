@@ -56,8 +56,13 @@ export function isUnreachable(ctx: Context): boolean {
 
 /** The provider is working on a database that matches its spec, for example to take a backup. */
 export function isMaintenance(ctx: Context): boolean {
-  const { change, pending, engine } = driftOf(ctx.object.spec, databaseOf(ctx));
-  return isEmpty(change) && !pending && !engine;
+  const { spec, status } = ctx.object;
+  const database = databaseOf(ctx);
+  const { change, pending, engine } = driftOf(spec, database);
+  // Some providers report new values before an update ends. After a restart, only the status has the old values.
+  const { sizeGb = database.sizeGb, version = database.version } = status?.observed ?? {};
+  const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version }).change);
+  return isEmpty(change) && !pending && !engine && !updating;
 }
 
 /** The policy is to report drift instead of repairing it. */

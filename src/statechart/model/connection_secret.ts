@@ -3,7 +3,12 @@
  *
  * @module
  */
+import { LRUCache } from "lru-cache";
 import { uriSchemeOf } from "../../api/engines.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { checksum } from "../../util/checksum.ts";
+import type { ExternalState } from "./database.ts";
+import { specOf } from "./spec.ts";
 
 /**
  * The Service Binding keys of a connection Secret, except `password` and `uri`, which contain the password.
@@ -17,6 +22,10 @@ export interface ConnectionDetails {
   readonly port?: string | undefined;
   readonly database?: string | undefined;
   readonly username?: string | undefined;
+  /** The TLS mode for clients, as libpq names it. */
+  readonly sslmode?: string | undefined;
+  /** The server's CA certificates in PEM format. */
+  readonly caCert?: string | undefined;
 }
 
 /** The last observed state of a connection Secret. */
@@ -39,6 +48,8 @@ export type ObservedSecret =
      * rewrite.
      */
     readonly facts: string;
+    /** The {@linkcode extrasVersion} of the optional entries; absent if they are missing or were edited. */
+    readonly extras?: string | undefined;
   }
   /** The resource owns no Secret. */
   | { readonly kind: "absent" }
@@ -59,12 +70,7 @@ export function splitEndpoint(
 export function connectionDetails(
   provider: string,
   engine: string,
-  database: {
-    readonly access?:
-      | { readonly type: string; readonly database?: string | undefined; readonly username: string }
-      | undefined;
-    readonly endpoint?: string | undefined;
-  } = {},
+  database: Pick<ExternalState, "access" | "endpoint"> = {},
 ): ConnectionDetails {
   const { access, endpoint } = database;
   const where = endpoint === undefined ? undefined : splitEndpoint(endpoint);
@@ -77,6 +83,8 @@ export function connectionDetails(
     port: where?.port,
     database: access?.database,
     username: access?.username,
+    sslmode: access?.sslmode,
+    caCert: access?.caCert,
   };
 }
 
@@ -86,9 +94,20 @@ export function isComplete(facts: ConnectionDetails): boolean {
     facts.username !== undefined;
 }
 
-/** Serializes connection details for comparison. */
+/** Serializes the address and login for comparison. TLS settings do not identify a database, so they are omitted. */
 export function serializeDetails(
   { type, provider, host, port, database, username }: ConnectionDetails,
 ): string {
   return JSON.stringify([type, provider, host ?? null, port ?? null, database ?? null, username ?? null]);
+}
+
+/** Many databases share one CA bundle, which can be too large to hash on every reconcile. */
+const caChecksums = new LRUCache<string, string>({ max: 64, memoMethod: (pem) => checksum(pem) });
+
+/** Returns a value that changes with the TLS settings and with the entries that the spec adds to the Secret. */
+export function extrasVersion(object: ExternalDatabase, { sslmode, caCert }: ConnectionDetails): string {
+  const { labels, annotations, extraKeys } = specOf(object).connectionSecretRef ?? {};
+  return checksum(
+    JSON.stringify([sslmode, caCert && caChecksums.memo(caCert), labels, annotations, extraKeys]),
+  );
 }

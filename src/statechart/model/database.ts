@@ -32,7 +32,13 @@ export interface ExternalState {
   readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
   /** The login details other than the endpoint and password. */
   readonly access?:
-    | { readonly type: string; readonly database?: string | undefined; readonly username: string }
+    | {
+      readonly type: string;
+      readonly database?: string | undefined;
+      readonly username: string;
+      readonly sslmode?: string | undefined;
+      readonly caCert?: string | undefined;
+    }
     | undefined;
   /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
   readonly managedPassword?: boolean | undefined;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { isSameEngine } from "../../api/engines.ts";
+import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec } from "../../api/schema.ts";
 import { escapeUnsafe, truncateText } from "../../util/text.ts";
 import type { ExternalState } from "./database.ts";
@@ -45,14 +45,17 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   if (engine) {
     irreparable.push(`cannot change engine from ${quote(database.engine)} to ${quote(spec.engine)}`);
   }
-  const match = matchVersion(spec.version, database.version);
+  const majorParts = majorVersionParts(database.engine);
+  const match = matchVersion(spec.version, database.version, majorParts);
   const pendingVersion = database.pending?.version;
   if (match === "newerMajor") {
     irreparable.push(
       `cannot downgrade version from ${quote(database.version)} to ${quote(spec.version)}`,
     );
   } else if (match !== "satisfied") {
-    if (pendingVersion !== undefined && matchVersion(spec.version, pendingVersion) === "satisfied") {
+    if (
+      pendingVersion !== undefined && matchVersion(spec.version, pendingVersion, majorParts) === "satisfied"
+    ) {
       pending = true;
     } else change.version = spec.version;
   }

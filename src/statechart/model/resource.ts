@@ -16,7 +16,13 @@ export function hasFinalizer(object: ExternalDatabase): boolean {
  * status.
  */
 export function isNew(object: ExternalDatabase): boolean {
-  return !hasFinalizer(object) && (Object.keys(object.status ?? {}).length === 0 || isBlockedByClass(object));
+  return !hasFinalizer(object) && (hasDefaultStatus(object) || isBlockedByClass(object));
+}
+
+function hasDefaultStatus({ status }: ExternalDatabase): boolean {
+  return Object.entries(status ?? {}).every(([field, value]) =>
+    field === "observedGeneration" && value === 0
+  );
 }
 
 /** Reasons reported when the class blocks provisioning. */

@@ -23,7 +23,7 @@ function parts(version: string): readonly (number | string)[] {
 export type VersionMatch = "satisfied" | "older" | "newerMajor" | "different";
 
 /** Compares versions by component. `14.2-R10` is newer than `14.2-R2`, which is newer than `14.2`. */
-export function matchVersion(wanted: string, observed: string): VersionMatch {
+export function matchVersion(wanted: string, observed: string, majorParts = 1): VersionMatch {
   const w = normal(wanted);
   const o = normal(observed);
   if (o === w || o.startsWith(w) && /^[._+-]/.test(o.slice(w.length))) return "satisfied";
@@ -37,7 +37,7 @@ export function matchVersion(wanted: string, observed: string): VersionMatch {
     if (op[i] === undefined && typeof a === "string") return "older";
     if (typeof a === "string" || typeof b === "string") return "different";
     if (b < a) return "older";
-    return i === 0 ? "newerMajor" : "satisfied";
+    return i < majorParts ? "newerMajor" : "satisfied";
   }
   return "satisfied"; // For example, 14 and 14.0.
 }

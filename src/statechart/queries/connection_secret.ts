@@ -10,6 +10,7 @@ import type { Context } from "../context.ts";
 import {
   type ConnectionDetails,
   connectionDetails,
+  extrasVersion,
   isComplete,
   type ObservedSecret,
   serializeDetails,
@@ -90,8 +91,9 @@ export function isSecretInSync(ctx: Context): boolean {
   const due = secret.pending === undefined
     ? isRotationDue(ctx.object, secret.rotation)
     : secret.pending === appliedRevision(ctx);
+  const facts = desiredDetails(ctx);
   return !due && secret.providerId === ctx.object.status?.providerId &&
-    secret.facts === serializeDetails(desiredDetails(ctx));
+    secret.facts === serializeDetails(facts) && secret.extras === extrasVersion(ctx.object, facts);
 }
 
 /** Returns how long a request from the previous operator process can still take effect, in milliseconds. */

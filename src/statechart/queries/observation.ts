@@ -62,7 +62,7 @@ export function mayBeShown({ object, cache: { observation } }: Context): boolean
 
 /**
  * Returns whether the database may hold data, in which case it is never replaced after a failure. That
- * applies if it was adopted, had an endpoint, was available or was already reported as `DatabaseFailed`.
+ * applies if it was adopted, had an endpoint, was available or was already reported as failed or stopped.
  */
 export function everAvailable(ctx: Context): boolean {
   const { object } = ctx;
@@ -72,7 +72,7 @@ export function everAvailable(ctx: Context): boolean {
   if (database === undefined ? isAdopted(object) : wasAdopted(object, database)) return true;
   if (providerId === undefined || (database !== undefined && database.id !== providerId)) return false;
   return /^available$/i.test(providerState) ||
-    conditions.some((c) => c.reason === "DatabaseFailed");
+    conditions.some((c) => c.reason === "DatabaseFailed" || c.reason === "DatabaseStopped");
 }
 
 /** Returns whether this or an earlier operator process requested the deletion of the recorded database. */

@@ -136,7 +136,7 @@ function beingProvisioned({ id }: ExternalState): ConditionValue {
 }
 
 function replacing(ctx: Context): ConditionValue {
-  return failure(ctx, "The operator is replacing it.");
+  return { ...failure(ctx, "The operator is replacing it."), retrying: true };
 }
 
 function failure(ctx: Context, advice: string): ConditionValue {

@@ -295,6 +295,9 @@ function conflict(ctx: Context): ConditionValue {
 
 function unhealthy(ctx: Context): ConditionValue {
   const id = quotedId(ctx);
+  if (/^stopp(ed|ing)$/i.test(databaseOf(ctx).providerState)) {
+    return no("DatabaseStopped", `Database ${id} is stopped. Start it at the provider.`);
+  }
   switch (databaseOf(ctx).state) {
     case "Failed":
       return no(

@@ -111,12 +111,14 @@ export const Pending: StateConfig = {
         "The provider reported that the database already exists. Searches by tag until it appears.",
       dueAt: (ctx) =>
         ctx.cache.lookedUpAt + (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : 60_000),
-      synced: (ctx) =>
-        no(
+      synced: (ctx) => ({
+        ...no(
           "CreateFailed",
           `The create request returned ${quote(duplicateCreate(ctx)?.code ?? "exists")}, ` +
             "but no database is tagged with this resource's UID. Waiting for the database to appear.",
         ),
+        retrying: ctx.cache.lookedUpAt < consistentAt(ctx),
+      }),
     }),
     renewingToken: operation("clearId", {
       description:

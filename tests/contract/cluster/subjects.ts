@@ -69,7 +69,7 @@ export function fakeSubject(): ClusterSubject {
       edit: (name, spec) => store.edit({ namespace, name }, spec),
       finalizers: (name, finalizers) => store.meta({ namespace, name }, { finalizers }),
       annotate: (name, annotations) => store.annotate({ namespace, name }, annotations),
-      wipeStatus: (name) => store.setStatus({ namespace, name }, {}),
+      wipeStatus: (name) => store.setStatus({ namespace, name }, { observedGeneration: 0 }),
       delete: (name) => store.delete({ namespace, name }),
     },
     run: (work) => clock.resolve(work()),

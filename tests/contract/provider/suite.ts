@@ -25,6 +25,8 @@ export interface ContractFixture {
   readonly advance?: () => Promise<unknown>;
   /** Registers a function to call whenever a mutation is sent. */
   readonly onSend?: ((fn: () => void) => void) | undefined;
+  /** @default "postgres" */
+  readonly engine?: string | undefined;
   /** A supported version and, if upgrades are supported, a version to upgrade to. @default 14.2 and 15.1 */
   readonly versions?: { readonly first: string; readonly next?: string } | undefined;
   /** Whether all operations finish before the call returns. @default false */
@@ -65,7 +67,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   const { provider, instant, quickChanges, oddTag, logsIn, snapshots, failSnapshot } = fixture;
   const { versions = { first: "14.2", next: "15.1" } } = fixture;
   const request = (change: Partial<CreateRequest> = {}) =>
-    createRequest({ version: versions.first, ...change });
+    createRequest({ engine: fixture.engine ?? "postgres", version: versions.first, ...change });
   const eventually = <T>(what: string, read: () => Promise<T | undefined | false>) =>
     waitFor(what, read, fixture.advance);
   const available = (id: string) =>
@@ -124,7 +126,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
       const now = await provider.get(id, CALL);
       return now.state === "Available" && now.sizeGb === 30 ? now : undefined;
     });
-    assertEquals([changed.version, changed.tags, changed.engine], [next ?? first, wanted.tags, "postgres"]);
+    assertEquals([changed.version, changed.tags, changed.engine], [next ?? first, wanted.tags, engine]);
     await provider.delete(id, CALL);
     await eventually("absence", async () => {
       try {

@@ -45,7 +45,7 @@ Deno.test("a valid spec is stored without defaults and with an empty status", as
     const { status, body } = await create(spec);
     assertEquals(status, 201, body.message);
     const stored = await ns.get(body.metadata.name);
-    assertEquals<unknown>([stored?.spec, stored?.status], [spec, {}]);
+    assertEquals<unknown>([stored?.spec, stored?.status], [spec, { observedGeneration: 0 }]);
   }
 });
 

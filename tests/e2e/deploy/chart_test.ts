@@ -82,6 +82,7 @@ Deno.test("optional values appear in the rendered objects", () => {
 for (
   const [provider, variable, secret, hosts] of [
     ["http", "EDB_CLOUD_TOKEN_FILE", "externaldatabase-cloud", "cloud.example:443"],
+    ["mysql", "EDB_MYSQL_URL_FILE", "externaldatabase-servers", "mysql.internal:3306"],
     [
       "postgres",
       "EDB_POSTGRES_URL_FILE",
@@ -176,6 +177,8 @@ const INVALID_VALUES = {
   "image.digest=latest": "digest",
   "awsRds.parameters.multiAz=true": "multiAz",
   "provider=http": "http.url",
+  "provider=mysql": "mysql.serversSecret.name",
+  "provider=mysql,mysql.serversSecret.name=s": "mysql.hosts",
   "provider=postgres": "postgres.serversSecret.name",
   "provider=postgres,postgres.serversSecret.name=s": "postgres.hosts",
   "provider=aws-rds": "awsRds.region",

@@ -55,10 +55,16 @@ Deno.test("the finalizer is added once and removed without affecting other final
 });
 
 Deno.test("a status patch fails if the UID or the database ID has changed", async () => {
-  const status = { state: "Creating", providerId: "db-1", incarnation: 1, account: "x" } as const;
+  const status = {
+    observedGeneration: 1,
+    state: "Creating",
+    providerId: "db-1",
+    incarnation: 1,
+    account: "x",
+  } as const;
   const recorded = await writeStatus(await create("guarded"), status);
   assertEquals(recorded.status, status);
-  const otherId = { ...recorded, status: { ...status, providerId: "db-0" } };
+  const otherId = { observedGeneration: 1, ...recorded, status: { ...status, providerId: "db-0" } };
   const otherUid = { ...recorded, metadata: { ...recorded.metadata, uid: "another" } };
   for (const stale of [otherId, otherUid]) {
     await assertFails(writeStatus(stale, { state: "Available" }), "invalid");
@@ -66,7 +72,7 @@ Deno.test("a status patch fails if the UID or the database ID has changed", asyn
   const cleared = await writeStatus(recorded, { incarnation: 2, providerId: undefined }, {
     resourceVersion: true,
   });
-  assertEquals(cleared.status, { state: "Creating", account: "x", incarnation: 2 });
+  assertEquals(cleared.status, { observedGeneration: 1, state: "Creating", account: "x", incarnation: 2 });
 });
 
 Deno.test("a patch from a stale copy overwrites no finalizer, annotation or ID", async () => {
@@ -79,7 +85,7 @@ Deno.test("a patch from a stale copy overwrites no finalizer, annotation or ID",
 });
 
 Deno.test("status preconditions work with an ID that the API server escapes in JSON", async () => {
-  const id = { providerId: "a&b<c>\u2028-1", incarnation: 1 };
+  const id = { observedGeneration: 1, providerId: "a&b<c>\u2028-1", incarnation: 1 };
   const recorded = await writeStatus(await create("escaped"), { state: "Creating", ...id });
   assertEquals((await writeStatus(recorded, { state: "Available" })).status, { state: "Available", ...id });
   await assertFails(writeStatus(recorded, { state: "Drifted" }), "invalid");
@@ -96,8 +102,11 @@ Deno.test("a validation error names the resource and the field", async () => {
 Deno.test("a status that was set to null can be patched again", async () => {
   await writeStatus(await create("wiped"), { state: "Creating", providerId: "db-1" });
   const wiped = await ns.patch("wiped/status", { status: null });
-  assertEquals(wiped.status, {});
-  assertEquals((await writeStatus(wiped, { providerId: "db-2" })).status, { providerId: "db-2" });
+  assertEquals(wiped.status, { observedGeneration: 0 });
+  assertEquals((await writeStatus(wiped, { providerId: "db-2" })).status, {
+    observedGeneration: 0,
+    providerId: "db-2",
+  });
 });
 
 Deno.test("the reflector lists once, in pages, and resumes expired watches without duplicates", async () => {

@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { installCrd } from "../support/crd.ts";
+import { parseManifests, ROOT } from "../support/helm.ts";
 import { sharedKube } from "../support/kube.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { fastCloud } from "../support/operator.ts";
@@ -34,7 +35,10 @@ Deno.test("the lifecycle of a connection Secret", async (t) => {
     await assertNewWorkingPassword();
     const data = (await ns.secret(SECRET))!;
     const { status } = await ns.ready("orders");
-    assertEquals(Object.keys(data).sort().join(), "database,host,password,port,provider,type,uri,username");
+    assertEquals(
+      Object.keys(data).sort().join(),
+      "database,host,jdbc-uri,password,port,provider,type,uri,username",
+    );
     assertEquals(data.uri, `postgresql://dbadmin:${data.password}@${status?.endpoint}/orders`);
     assertEquals(status?.binding?.name, SECRET);
     const { type, metadata } = JSON.parse(await ns.kubectl(`get secret ${SECRET} -o json`));
@@ -52,6 +56,32 @@ Deno.test("the lifecycle of a connection Secret", async (t) => {
     await ns.kubectl(`patch secret ${SECRET} -p {"data":{"host":null}}`);
     await until("the key is restored", async () => (await ns.secret(SECRET))?.host !== undefined);
     assertEquals(await ns.secret(SECRET), before);
+  });
+
+  await step("entries from the spec are added and removed, and other entries are kept", async () => {
+    const metadata = async () => JSON.parse(await ns.kubectl(`get secret ${SECRET} -o json`)).metadata;
+    const other = { other: "kept" };
+    const patch = { stringData: other, metadata: { labels: other, annotations: other } };
+    await ns.kubectl(`patch secret ${SECRET} -p ${JSON.stringify(patch)}`);
+    const [data, before] = [(await ns.secret(SECRET))!, await metadata()];
+
+    const [example] = parseManifests(await Deno.readTextFile(`${ROOT}examples/connection-secret.yaml`));
+    const { connectionSecretRef } = example!.spec;
+    Object.assign(connectionSecretRef.extraKeys, { EMPTY: "", constructor: "x" });
+    await ns.provision("orders", { connectionSecretRef });
+    assertEquals(await ns.secret(SECRET), {
+      ...data,
+      ...connectionSecretRef.extraKeys,
+      DATABASE_URL: data.uri,
+      DATABASE_ADDRESS: `${data.host}:${data.port}`,
+    });
+    const added = await metadata();
+    assertEquals(added.labels, { ...before.labels, ...connectionSecretRef.labels });
+    assertEquals(added.annotations["reloader.stakater.com/match"], "true");
+
+    await ns.provision("orders", { connectionSecretRef: { name: SECRET } });
+    const { labels, annotations } = await metadata();
+    assertEquals([await ns.secret(SECRET), labels, annotations], [data, before.labels, before.annotations]);
   });
 
   await step("the password is rotated on request", async () => {

@@ -12,7 +12,7 @@ import { leftovers, logsIn, MAJORS, OPERATOR, providerOn, requestFor, sharedServ
 const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"];
 
 /** Statements that change something. */
-const MUTATES = /^(CREATE|COMMENT|ALTER|REVOKE|DROP)/;
+const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP)/;
 const CUTS = Array.from({ length: LONG ? 10 : 1 }, () => ["before", "after"] as const).flat();
 /** Number of concurrent cases. Each uses its own database. */
 const WORKERS = 8;

@@ -49,12 +49,12 @@ async function survivesKills(major: PostgresMajor): Promise<void> {
       });
       assertEquals((await leftovers(server)).length, 2 * names.length);
     };
-    await killDuring([/^CREATE ROLE/, /^CREATE DATABASE/, /^REVOKE ALL/], (name) => cluster.apply(name));
+    await killDuring([/^CREATE ROLE/, /^CREATE DATABASE/, /REVOKE ALL/], (name) => cluster.apply(name));
     await assertHealthy();
     await killDuring([/^ALTER ROLE/], (name) => cluster.rotatePassword(name, "1"));
     await assertHealthy("1");
     await killDuring(
-      [/ALLOW_CONNECTIONS false/, /^DROP DATABASE/, /^DROP OWNED/],
+      [/ALLOW_CONNECTIONS false/, /^DROP DATABASE/, /DROP OWNED/],
       (name) => cluster.delete(name, { wait: false }),
     );
     await forAll((name) => cluster.gone(name));
@@ -103,6 +103,13 @@ async function serverSideFailures(): Promise<void> {
   await sql(server, `DROP ROLE "${before.username}"`);
   await cluster.ready("orders", (status) => status.providerId !== providerId);
   await logIn();
+
+  await sql(server, `CREATE ROLE legacy ADMIN "${OPERATOR.user}"`);
+  await sql(server, "CREATE DATABASE legacy OWNER legacy");
+  const id = providerId!.replace(/\/.*/, "/legacy");
+  await cluster.grant(id);
+  await cluster.create("legacy", { providerId: id, sizeGb: 1 });
+  await runOrThrow("psql", ["-Xwc", "CREATE TABLE t ()", (await cluster.secret("legacy"))["uri"]!]);
 }
 
 const listing = (...servers: PostgresServer[]) => ({
@@ -135,7 +142,39 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
     async "SIGKILL causes no duplicate, leak or lost password"() {
       for (const major of MAJORS) await survivesKills(major);
     },
-    "rejected changes keep the old password, and a dropped database is recreated": serverSideFailures,
+    "rejected changes keep the old password, a dropped database is recreated, and an adopted one gets a login":
+      serverSideFailures,
+
+    async "a healthy server keeps working, and an unreachable server never looks empty"() {
+      await using cleanup = new AsyncDisposableStack();
+      const { first: down, second: healthy, cluster } = await setUp(cleanup);
+      const kept = await cluster.create("kept", { deletionPolicy: "Retain" });
+      await cluster.delete("kept");
+      const servers = `${down.urlOf(OPERATOR)}?identity=${kept.split("/")[0]}\n${healthy.urlOf(OPERATOR)}`;
+      await cluster.setCredentials({ servers });
+      await cluster.edit("orders", { sizeGb: 21 });
+      await cluster.ready("orders");
+      await down.halt();
+      await cluster.until("a partial list", () => cluster.operator!.out.includes("DatabaseUnreadable"));
+      await cluster.delete("orders", { wait: false });
+      await cluster.apply("kept");
+      await cluster.reports("kept", "DatabaseExists");
+      await cluster.delete("kept");
+      await Promise.all(["a", "b", "c", "d"].map((name) => cluster.create(name)));
+      await cluster.delete("a");
+
+      await cluster.restart();
+      await Promise.all(["b", "c", "d"].map((name) => cluster.delete(name)));
+      await cluster.apply("kept");
+      await cluster.reports("kept", "ProviderUnavailable", `:${down.port}`);
+      await cluster.create("new", { ifExists: "Create" });
+      assert(await cluster.get("orders"));
+
+      await down.start();
+      await cluster.reports("kept", "DatabaseExists");
+      await cluster.gone("orders");
+      for (const server of [down, healthy]) assertEquals((await leftovers(server)).length, 2);
+    },
 
     async "two primaries with one identity are refused, and Secrets stay"() {
       await using cleanup = new AsyncDisposableStack();
@@ -187,3 +226,26 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
     },
   });
 });
+
+Deno.test(
+  "rotation, resizing and deletion work after pg_upgrade from 15 to 17",
+  { ignore: !LONG },
+  async () => {
+    const installations = Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql";
+    await using server = await newServer(15);
+    await using cluster = await TestCluster.start({ provider: "postgres" }, listing(server));
+    const id = await cluster.create("orders", { version: "15" });
+    await server.upgradeMajor(`${installations}/15`, `${installations}/17`);
+    await cluster.setCredentials({ servers: `${server.urlOf(OPERATOR)}?identity=${id.split("/")[0]}` });
+    await cluster.edit("orders", { version: "17", sizeGb: 30 });
+    await cluster.rotatePassword("orders", "1");
+    await cluster.ready(
+      "orders",
+      ({ binding, observed }) => binding?.rotation === "1" && observed?.sizeGb === 30,
+    );
+    const { username = "", password = "" } = await cluster.secret("orders");
+    assert(await logsIn(server, username, password));
+    await cluster.delete("orders");
+    assertEquals(await leftovers(server), []);
+  },
+);

@@ -47,6 +47,9 @@ for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
     const tenant = { user: name, password: "tenant", database: name };
     await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant);
     assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 1 }]);
+    if (major >= 16) {
+      assertEquals(await sql(server, "TABLE t", { ...tenant, ...OPERATOR }).catch((e) => e.code), "42501");
+    }
     const barred = await sql(server, "SELECT 1", { ...tenant, database: neighbor }).catch((e) => e.code);
     assertEquals(barred, "42501");
     // A tenant cannot change its own record or another tenant's.
@@ -251,8 +254,8 @@ const PASSWORD = "operator-0123456789";
 /** Returns the SQL blocks of docs/providers.md. */
 async function documented(): Promise<string[]> {
   const text = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
-
-  return [...text.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
+  const section = text.split(/^## /m).find((part) => part.startsWith("postgres"))!;
+  return [...section.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
 }
 
 for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
@@ -269,10 +272,84 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     const within = { ...tenant, database: made.access!.database };
     await sql(server, "CREATE TABLE t AS SELECT 1 AS x", within);
     assertEquals(await sql(server, "SELECT x FROM t", within), [{ x: 1 }]);
+    const asOperator = { ...within, ...operator };
+    assertEquals(await sql(server, "SELECT x FROM t", asOperator).catch((error) => error.code), "42501");
+    assertEquals(made.usedGb, 1);
+    // Without this option, the operator loses control of the role after pg_upgrade to version 16.
+    const admin = `SELECT 1 FROM pg_auth_members WHERE roleid = '${tenant.user}'::regrole AND admin_option`;
+    assertEquals((await sql(server, admin)).length, 1);
     assertEquals(await sql(server, "SELECT 1", tenant).catch((error) => error.code), "42501");
     assertEquals((await listAll(provider)).items, [made]);
+    await sql(
+      server,
+      `CREATE ROLE guest LOGIN PASSWORD 'guest'; GRANT CONNECT ON DATABASE ${within.database} TO guest`,
+    );
+    const guest = await openSession(server.urlOf({ ...within, user: "guest", password: "guest" }));
     await provider.delete(made.id, CALL);
-    await sql(server, "DROP ROLE legacy_owner");
+    await guest.ended;
+    await guest.close();
+    await sql(server, "DROP ROLE legacy_owner, guest");
     assertEquals(await leftovers(server), ["role edb_operator"]);
+  });
+}
+
+Deno.test("a URL with an identity does not need pg_control_system()", async () => {
+  await using server = await newServer(18);
+  await sql(server, "REVOKE EXECUTE ON FUNCTION pg_control_system() FROM PUBLIC");
+  await using provider = providerOn(`${server.urlOf(OPERATOR)}?identity=123456789012345`);
+  assertEquals((await provider.info(CALL)).account, "postgres/123456789012345");
+  const made = await provider.create(requestFor(server), CALL);
+  assertEquals((await listAll(provider)).items, [made]);
+  await provider.delete(made.id, CALL);
+});
+
+for (const major of [14, 18] as const) {
+  Deno.test(`PostgreSQL ${major}: an adopted database gets a login that is confined to it`, async () => {
+    await using server = await newServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const owner = { user: "Shop's owner", password: "unchanged", database: "Shop's" };
+    const role = `"${owner.user}"`;
+    await sql(
+      server,
+      `ALTER ROLE "${OPERATOR.user}" NOINHERIT; CREATE ROLE ${role} LOGIN PASSWORD 'unchanged'`,
+    );
+    await sql(server, `GRANT ${role} TO "${OPERATOR.user}" WITH ADMIN OPTION`);
+    await sql(server, `CREATE DATABASE "${owner.database}" OWNER ${role}`);
+    await sql(server, "CREATE TABLE old AS SELECT 1 AS x", owner);
+    const id = `${(await provider.info(CALL)).account!.split("/")[1]}/${encodeURIComponent(owner.database)}`;
+    const setPassword = (password = PASSWORD) => provider.modify(id, { password }, CALL);
+    assertEquals((await failure(setPassword())).code, "NotManaged");
+    const user = (await provider.modify(id, { tags: { a: "1" } }, CALL)).access!.username;
+    const refusedAfter = async (change: string, undo: string, code = "UnsafeLogin") => {
+      await sql(server, change);
+      assertEquals((await failure(setPassword())).code, code, change);
+      await sql(server, undo);
+    };
+    await refusedAfter(`ALTER ROLE ${role} CREATEROLE`, `ALTER ROLE ${role} NOCREATEROLE`);
+    await refusedAfter(`GRANT pg_read_all_data TO ${role}`, `REVOKE pg_read_all_data FROM ${role}`);
+    await refusedAfter(`CREATE DATABASE other OWNER ${role}`, "DROP DATABASE other");
+    await refusedAfter(`CREATE TABLE other (); GRANT SELECT ON other TO ${role}`, "DROP TABLE other");
+    await refusedAfter(`CREATE ROLE ${user}`, `DROP ROLE ${user}`, "42710");
+
+    await setPassword("first-0123456789");
+    await refusedAfter(`GRANT pg_monitor TO ${user}`, `REVOKE pg_monitor FROM ${user}`);
+    await setPassword();
+    const login = { ...owner, user, password: PASSWORD };
+    await sql(server, "CREATE TABLE copy AS TABLE old; SET ROLE NONE; CREATE TABLE own ()", login);
+    assertEquals(await sql(server, "TABLE copy", owner), [{ x: 1 }]);
+
+    const forged = { name: "x", sizeGb: 1, tags: {}, createdAt: "2026-01-01", ready: false };
+    await sql(
+      server,
+      `COMMENT ON DATABASE "${owner.database}" IS 'externaldatabase/1 ${JSON.stringify(forged)}'`,
+      login,
+    );
+    assertEquals((await provider.get(id, CALL)).state, "Available");
+
+    const session = await openSession(server.urlOf(login));
+    await provider.delete(id, CALL);
+    await session.ended;
+    await session.close();
+    assertEquals(await leftovers(server), [`role ${owner.user}`]);
   });
 }

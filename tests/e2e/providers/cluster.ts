@@ -15,7 +15,7 @@ import { Child } from "../../unit/cli/support.ts";
 
 export const RESOURCES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
 export const SECRETS = "/api/v1/namespaces/default/secrets";
-const CLASSES = "/apis/crd.my.domain/v1/externaldatabaseclasses";
+export const CLASSES = "/apis/crd.my.domain/v1/externaldatabaseclasses";
 
 type Status = NonNullable<ExternalDatabase["status"]>;
 

@@ -32,8 +32,8 @@ const SCENARIOS = {
     await cluster.apply("orders");
     await cluster.available("orders");
     const first = await cluster.secret("orders");
-    const keys = ["database", "host", "password", "port", "provider", "type", "uri", "username"];
-    assertEquals(Object.keys(first).sort(), keys);
+    const keys = ["database", "host", "jdbc-uri", "password", "port", "provider", "type", "uri", "username"];
+    assertEquals(Object.keys(first).filter((key) => key !== "sslmode").sort(), keys);
     assertEquals(await cluster.logsIn("orders"), true);
 
     await cluster.request("DELETE", `${SECRETS}/orders-connection`);
@@ -243,8 +243,8 @@ const SCENARIOS = {
       return `${host}:${port}` === moved.status?.endpoint;
     });
     const has = await cluster.secret("orders");
-    const { host: _host, port: _port, uri: _uri, ...kept } = has;
-    const { host: _was, port: _at, uri: _by, ...keptBefore } = had;
+    const { host: _host, port: _port, uri: _uri, "jdbc-uri": _jdbc, ...kept } = has;
+    const { host: _was, port: _at, uri: _by, "jdbc-uri": _jdbcBefore, ...keptBefore } = had;
     assertEquals(kept, keptBefore);
     assertEquals(
       has["uri"]!.includes(`@${moved.status?.endpoint}/`),

@@ -113,6 +113,34 @@ async function connectionSecrets(t: Deno.TestContext, server: RdsServer): Promis
     assertEquals([database, uri], [undefined, `mysql://${username}:${password}@${host}:${port}/`]);
   });
 
+  await t.step("Oracle accepts the initial and the rotated password", async () => {
+    const id = await cluster.create("oracle", { engine: "oracle-se2", version: "19" });
+    await cluster.rotatePassword("oracle", "1");
+    await cluster.ready("oracle", ({ binding }) => binding?.rotation === "1");
+    assertEquals((await cluster.secret("oracle"))["password"], (await instance(id)).password);
+  });
+
+  await t.step(
+    "a stopped instance, a full disk and a newer MySQL major version have their own reasons",
+    async () => {
+      const { identifier } = await instance(
+        await cluster.create("mysql", { engine: "mysql", version: "8.0" }),
+      );
+      const changes = {
+        DatabaseStopped: { status: "stopped" },
+        StorageFull: { status: "storage-full" },
+        DriftNotRepairable: { status: "available", engine_version: "8.4.3" },
+      };
+      for (const [reason, attributes] of Object.entries(changes)) {
+        await server.set(identifier, attributes);
+        await cluster.request("PATCH", `${RESOURCES}/mysql`, {
+          metadata: { annotations: { [ANNOTATION.reconcile]: reason } },
+        });
+        await cluster.reports("mysql", reason);
+      }
+    },
+  );
+
   await t.step("managedMasterPassword affects only new instances", async () => {
     await cluster.request("PATCH", "/apis/crd.my.domain/v1/externaldatabaseclasses/production", {
       spec: { parameters: { managedMasterPassword: "true" } },

@@ -57,7 +57,7 @@ export async function createDatabase(kube: Kube, namespace: string, name: string
   const response = await kube.fetch(`/api/v1/namespaces/${namespace}/secrets/${name}-connection`);
   assertEquals(
     Object.keys((await response.json()).data).toSorted(),
-    ["database", "host", "password", "port", "provider", "type", "uri", "username"],
+    ["database", "host", "jdbc-uri", "password", "port", "provider", "type", "uri", "username"],
   );
 }
 

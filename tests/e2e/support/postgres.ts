@@ -20,6 +20,8 @@ export interface PostgresServer extends AsyncDisposable {
   /** The full version, such as `16.14`. */
   readonly version: string;
   readonly port: number;
+  /** A temporary folder. The data directory is its subfolder `data`. */
+  readonly dir: string;
   /** The superuser's URL. */
   readonly url: string;
   /** The URL of another user, database or port. */
@@ -30,6 +32,8 @@ export interface PostgresServer extends AsyncDisposable {
   start(): Promise<void>;
   /** Restarts the server with the newest minor version. */
   upgrade(): Promise<void>;
+  /** Runs pg_upgrade between two full installations, and starts the new version on the same port. */
+  upgradeMajor(from: string, to: string): Promise<void>;
   /** Stops the server and removes its data. */
   stop(): Promise<void>;
 }
@@ -80,6 +84,7 @@ export async function startPostgres(
       major,
       version: formatVersion(build.version),
       port,
+      dir,
       url: urlOf({}),
       urlOf,
       halt,
@@ -91,6 +96,15 @@ export async function startPostgres(
         await halt();
         native = `${dir}/newest`;
         port = await launch(native, dir, port);
+      },
+      async upgradeMajor(from, to) {
+        await halt();
+        const script = `cd "$0" && mv data old &&
+          "$2/bin/initdb" -D data -U admin -A scram-sha-256 --pwfile=password --no-locale -E UTF8 --no-sync &&
+          PGPASSWORD=$(cat password) "$2/bin/pg_upgrade" -b "$1/bin" -d old -D data -U admin --no-sync >&2`;
+        await asServer("sh", ["-c", script, dir, from, to]);
+        native = to;
+        await launch(native, dir, port);
       },
       [Symbol.asyncDispose](this: PostgresServer) {
         return this.stop();

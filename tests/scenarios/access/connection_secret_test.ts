@@ -56,6 +56,9 @@ Deno.test("the Secret has all Service Binding keys and needs no provider call be
     assertEquals(rest, {
       type: "postgresql",
       provider: "simulated",
+      "jdbc-uri": `jdbc:postgresql://${
+        world.get("orders")?.status?.endpoint
+      }/orders?user=dbadmin&password=${password}`,
       host,
       port,
       database: "orders",

@@ -164,21 +164,26 @@ Deno.test("a database stays Ready during a known maintenance state", () =>
     assertEquals(world.get("orders")?.status?.providerState, "Available");
   }));
 
-for (const word of ["Stopped", "rebooting"]) {
-  Deno.test(`a database in the unrecognized state "${word}" is not Ready and is not changed`, () =>
+for (
+  const [word, expected] of [["Stopped", "False/DatabaseStopped"], [
+    "rebooting",
+    "Unknown/ObserveFailed",
+  ]] as const
+) {
+  Deno.test(`a database in the state "${word}" is not Ready and is not changed`, () =>
     inWorld({}, async (world) => {
       world.start();
       await provision(world);
       const { id, endpoint } = databaseOf(world, "orders");
       world.cloud.edit(id, { word });
       const mark = world.cloud.ledger.mark();
-      await world.reaches("orders", "Ready", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
+      await world.reaches("orders", "Ready", expected, 2 * POLL_INTERVAL);
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.run(2 * POLL_INTERVAL);
       assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-      assertEquals(world.condition("orders", "Ready"), "Unknown/ObserveFailed");
-      assertEquals(world.condition("orders", "Synced"), "Unknown/ObserveFailed");
-      assertStringIncludes(message(world, "orders", "Ready"), word);
+      assertEquals(world.condition("orders", "Ready"), expected);
+      assertEquals(world.condition("orders", "Synced"), expected);
+      assertStringIncludes(message(world, "orders", "Ready"), word.toLowerCase());
       const { status } = world.get("orders")!;
       assertEquals([status?.providerState, status?.endpoint], [word, endpoint]);
       world.cloud.edit(id, { word: undefined });
@@ -233,5 +238,23 @@ for (const engineCase of ["lower", "upper", "title"] as const) {
       await provision(world, "orders", { engine: "PostgreSQL", version: "14" });
       assertEquals(databaseOf(world, "orders").version, "14.2");
       await assertQuiet(world, TWENTY_POLLS);
+    }));
+}
+
+for (
+  const [engine, version, actual, expected] of [
+    ["mysql", "8.0", "8.4.3", "False/DriftNotRepairable"],
+    ["MariaDB", "10.6.18", "10.11.8", "False/DriftNotRepairable"],
+    ["mysql", "8.0.39", "8.0.40", "True/Available"],
+    ["mysql", "8", "8.4.3", "True/Available"],
+  ] as const
+) {
+  Deno.test(`${engine} ${version} that was upgraded to ${actual} has Synced=${expected}`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      await provision(world, "orders", { engine, version });
+      world.cloud.edit(databaseOf(world, "orders").id, { version: actual });
+      await world.run(2 * POLL_INTERVAL);
+      assertEquals(world.condition("orders", "Synced"), expected);
     }));
 }

@@ -67,7 +67,7 @@ export class KubeStore extends ObjectStore<ExternalDatabase> {
       resourceVersion: "0",
       creationTimestamp: rfc3339(this.clock.now()),
     });
-    const object = { apiVersion: API_VERSION, kind: KIND, metadata, spec, status: {} };
+    const object = { apiVersion: API_VERSION, kind: KIND, metadata, spec, status: { observedGeneration: 0 } };
     return this.put(object, USER);
   }
 

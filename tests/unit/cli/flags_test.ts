@@ -37,6 +37,7 @@ Deno.test("start has the documented defaults", async () => {
     cloudUrl: undefined,
     cloudTokenFile: undefined,
     postgresUrlFile: undefined,
+    mysqlUrlFile: undefined,
     localFolder: undefined,
     awsRegion: undefined,
     awsEndpointUrl: undefined,
@@ -152,6 +153,7 @@ Deno.test("Conflicting or incomplete flags are rejected", async () => {
     const [flags, missing] of [
       ["--provider http", "--cloud-url"],
       ["--provider postgres", "--postgres-url-file"],
+      ["--provider mysql", "--mysql-url-file"],
       ["--provider local", "--local-folder"],
       ["--cloud-url http://x", "--provider http"],
       ["--provider simulated --cloud-token-file x", "--provider http"],

@@ -114,7 +114,7 @@ Deno.test("a create sends the identifier, tags, size and class parameters", asyn
 
 Deno.test("a create without a password uses a random or RDS-managed password", async () => {
   const [first, second] = [await sentCreate(), await sentCreate()];
-  assertMatch(first["MasterUserPassword"]!, /^[A-Za-z0-9]{30}$/);
+  assertMatch(first["MasterUserPassword"]!, /^[A-Za-z0-9]{32}$/);
   assertNotEquals(first["MasterUserPassword"], second["MasterUserPassword"]);
   const managed = await sentCreate({ managedMasterPassword: true, masterPasswordKmsKeyId: "k" });
   assertEquals([
@@ -281,7 +281,12 @@ Deno.test("a read reports storage growth, pending changes and connection details
   });
   assertEquals(creating.endpoint, undefined);
   assert(Math.abs(Date.parse(creating.createdAt) - Date.now()) < 60_000);
-  assertEquals(creating.access, { type: "postgresql", database: "app", username: "dbadmin" });
+  assertEquals(creating.access, {
+    type: "postgresql",
+    database: "app",
+    username: "dbadmin",
+    sslmode: "require",
+  });
   assertEquals((await read({ DBName: undefined })).access?.database, "postgres");
   assertEquals((await read({ Engine: "mysql", DBName: undefined })).access, {
     type: "mysql",

@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { Call } from "../../../src/providers/postgres/call.ts";
+import { Call } from "../../../src/providers/sql/call.ts";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
-import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/postgres/names.ts";
+import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/sql/names.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { formatRecord, parseRecord, tagFragment } from "../../../src/providers/postgres/record.ts";
 import { toEntry } from "../../../src/providers/postgres/rows.ts";
-import { Server } from "../../../src/providers/postgres/servers.ts";
-import { parseServers } from "../../../src/providers/postgres/servers_file.ts";
+import { POSTGRES_URL, Server } from "../../../src/providers/postgres/servers.ts";
+import { parseServers } from "../../../src/providers/sql/servers_file.ts";
 import { identifier, literal } from "../../../src/providers/postgres/statements.ts";
 import { satisfies, versionOf } from "../../../src/providers/postgres/versions.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
@@ -116,6 +116,7 @@ Deno.test("records round-trip and contain a searchable fragment for each tag", (
 Deno.test("the server list is parsed, and errors give the line number without the password", () => {
   const servers = parseServers(
     "# ours\r\n\npostgres://op:p%40ss%23@db1:6432/admin\n postgresql://op@[::1]?sslmode=verify-full&sslrootcert=/ca.pem\n",
+    POSTGRES_URL,
   );
   assertEquals(
     servers.map(({ host, port, user, password, database }) => [host, port, user, password, database]),
@@ -124,10 +125,8 @@ Deno.test("the server list is parsed, and errors give the line number without th
       ["::1", 5432, "op", undefined, "postgres"],
     ],
   );
-  assertEquals(servers.map(({ tls, caFile: tlsAuthorities }) => [tls, tlsAuthorities]), [[false, undefined], [
-    true,
-    "/ca.pem",
-  ]]);
+  assertEquals(servers.map(({ sslmode }) => sslmode), ["prefer", "verify-full"]);
+  assertEquals(servers.map(({ caFile }) => caFile), [undefined, "/ca.pem"]);
   for (
     const line of [
       "",
@@ -138,12 +137,17 @@ Deno.test("the server list is parsed, and errors give the line number without th
       "postgres://op:hun#hunter2@h",
       "postgres://op:hunter2%@h",
       "postgres://op:hunter2@h?options=-c%20x",
-      "postgres://op:hunter2@h?sslmode=prefer",
+      "postgres://op:hunter2@h?sslmode=yes",
+      "postgres://op:hunter2@h?sslmode=require&sslrootcert=system",
+      "postgres://op:hunter2@h?connect_timeout=1s",
+      "postgres://op:hunter2@h?clientEndpoint=pooler",
+      "postgres://op:hunter2@h?clientEndpoint=op:hunter2@pooler:6432",
+      "postgres://op:hunter2@h?clientEndpoint=pooler:99999",
       "postgres://op:hunter2@h?identity=a/b",
       "postgres://a:hunter2@h\npostgres://b:hunter2@h:5432/y",
     ]
   ) {
-    const error = assertThrows(() => parseServers(line), Error);
+    const error = assertThrows(() => parseServers(line, POSTGRES_URL), Error);
     assert(!error.message.includes("hunter2") && /line|no server/.test(error.message), error.message);
     assertEquals(maskUrls(error.message), error.message, "log redaction would garble the message");
   }
@@ -258,9 +262,10 @@ class StubServer {
   sizeQueries = 0;
 
   readonly server = new Server(
-    { host: "pg", port: 5432, user: "operator", database: "postgres", line: 1, tls: false } as never,
+    { host: "pg", port: 5432, user: "operator", database: "postgres", line: 1 } as never,
     {
       run: (_call, work) => work(new Proxy({}, { get: () => this.#query }) as never),
+      encrypted: false,
       close: () => Promise.resolve(),
     },
     this.clock,
@@ -278,6 +283,7 @@ class StubServer {
       identity: "42",
       version: 160_004,
       standby: false,
+      direct: true,
       now: new Date(0),
       name,
       role: false,
@@ -294,7 +300,7 @@ class StubServer {
 
   async listed(): Promise<(number | undefined)[]> {
     const { rows, identity } = await this.server.page(newCall(), "", 100, []);
-    return rows.map((row) => toEntry(row, { identity, host: "pg", port: 5432 })?.database.usedGb);
+    return rows.map((row) => toEntry(row, { identity, endpoint: "pg:5432" })?.database.usedGb);
   }
 
   async read(name: string) {

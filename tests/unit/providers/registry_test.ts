@@ -112,7 +112,7 @@ interface Graph {
 }
 
 /** Specifier prefixes of the provider SDKs. */
-const LIBRARIES = ["npm:pg@", "npm:@aws-sdk/"];
+const LIBRARIES = ["npm:pg@", "npm:mysql2@", "npm:@aws-sdk/"];
 
 /**
  * Returns the modules reachable from `main.ts`. `follows` selects the modules whose dynamic imports count.
@@ -129,7 +129,7 @@ function reached({ roots, modules }: Graph, follows: (specifier: string) => bool
   return found;
 }
 
-Deno.test("pg and the AWS SDK are loaded only through the providers' dynamic imports", async () => {
+Deno.test("pg, mysql2 and the AWS SDK are loaded only through the providers' dynamic imports", async () => {
   const main = new URL("../../../main.ts", import.meta.url).pathname;
   const { stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["info", "--json", ...mapFlags(), main],
@@ -139,10 +139,10 @@ Deno.test("pg and the AWS SDK are loaded only through the providers' dynamic imp
   const libraries = (names: Iterable<string>) =>
     LIBRARIES.map((library) => [...names].some((name) => name.startsWith(library)));
   const all = reached(graph, () => true);
-  assertEquals(libraries(all), [true, true], "the module graph should include both");
+  assertEquals(libraries(all), [true, true, true], "the module graph should include them all");
   // `demo psql` also needs pg, and is loaded on demand.
   graph.modules = graph.modules.filter(({ specifier }) => !specifier.endsWith("/psql.ts"));
   const eager = reached(graph, (name) => !name.includes("/src/providers/"));
   assert([...eager].some((name) => name.endsWith("/src/providers/from_class.ts")));
-  assertEquals(libraries(eager), [false, false]);
+  assertEquals(libraries(eager), [false, false, false]);
 });

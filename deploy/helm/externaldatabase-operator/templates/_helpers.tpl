@@ -57,8 +57,8 @@ subjects:
 {{- $hosts := list "kubernetes.default.svc:443" "0.0.0.0:8080" -}}
 {{- if eq .Values.provider "http" -}}
 {{- $hosts = append $hosts (include "edb.hostOf" .Values.http.url) -}}
-{{- else if eq .Values.provider "postgres" -}}
-{{- $hosts = concat $hosts .Values.postgres.hosts -}}
+{{- else if has .Values.provider (list "postgres" "mysql") -}}
+{{- $hosts = concat $hosts (get .Values .Values.provider).hosts -}}
 {{- else if eq .Values.provider "aws-rds" -}}
 {{- if .Values.awsRds.endpointUrl -}}
 {{- $hosts = append $hosts (include "edb.hostOf" .Values.awsRds.endpointUrl) -}}
@@ -79,11 +79,11 @@ subjects:
 {{- if and (eq .Values.provider "http") (not .Values.http.url) -}}
 {{- fail "The http provider needs a base URL. Set http.url." -}}
 {{- end -}}
-{{- if and (eq .Values.provider "postgres") (not .Values.postgres.serversSecret.name) -}}
-{{- fail "The postgres provider needs a Secret with one postgres:// URL per line. Set postgres.serversSecret.name." -}}
+{{- if and (has .Values.provider (list "postgres" "mysql")) (not (get .Values .Values.provider).serversSecret.name) -}}
+{{- fail (printf "The %[1]s provider needs a Secret with one %[1]s:// URL per line. Set %[1]s.serversSecret.name." .Values.provider) -}}
 {{- end -}}
-{{- if and (eq .Values.provider "postgres") (not .Values.postgres.hosts) -}}
-{{- fail "The operator can connect only to listed hosts. Set postgres.hosts to the host:port of each server." -}}
+{{- if and (has .Values.provider (list "postgres" "mysql")) (not (get .Values .Values.provider).hosts) -}}
+{{- fail (printf "The operator can connect only to listed hosts. Set %s.hosts to the host:port of each server." .Values.provider) -}}
 {{- end -}}
 {{- if and (eq .Values.provider "aws-rds") (not .Values.awsRds.region) -}}
 {{- fail "The aws-rds provider needs a region. Set awsRds.region." -}}

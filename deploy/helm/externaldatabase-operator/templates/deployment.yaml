@@ -2,8 +2,8 @@
 {{- $fullname := include "edb.fullname" . }}
 {{- $read := concat (list "/app/dist" "/home/nonroot" "/var/run/secrets/kubernetes.io/serviceaccount" "/var/run/secrets/eks.amazonaws.com/serviceaccount" "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount" "/etc/externaldatabase") .Values.allowRead }}
 {{- /* The provider's credentials: the file name in /etc/externaldatabase, and the Secret to mount there. */}}
-{{- $file := dict "http" "token" "postgres" "servers" "aws-rds" "credentials" | dig .Values.provider "" }}
-{{- $secret := dict "http" .Values.http.tokenSecret "postgres" .Values.postgres.serversSecret "aws-rds" .Values.awsRds.credentialsSecret | dig .Values.provider (dict "name" "") }}
+{{- $file := dict "http" "token" "postgres" "servers" "mysql" "servers" "aws-rds" "credentials" | dig .Values.provider "" }}
+{{- $secret := dict "http" .Values.http.tokenSecret "postgres" .Values.postgres.serversSecret "mysql" .Values.mysql.serversSecret "aws-rds" .Values.awsRds.credentialsSecret | dig .Values.provider (dict "name" "") }}
 {{- $tls := .Values.tls.secretName }}
 {{- $parameters := and (eq .Values.provider "aws-rds") .Values.awsRds.parameters }}
 apiVersion: apps/v1
@@ -121,8 +121,8 @@ spec:
             - name: EDB_CLOUD_TOKEN_FILE
               value: /etc/externaldatabase/token
             {{- end }}
-            {{- else if eq .Values.provider "postgres" }}
-            - name: EDB_POSTGRES_URL_FILE
+            {{- else if has .Values.provider (list "postgres" "mysql") }}
+            - name: EDB_{{ upper .Values.provider }}_URL_FILE
               value: /etc/externaldatabase/servers
             {{- else if eq .Values.provider "aws-rds" }}
             - name: EDB_AWS_REGION

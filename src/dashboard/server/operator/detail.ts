@@ -25,7 +25,7 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     fields: fieldsOf(runner),
     conditions: (["Ready", "Synced"] as const).flatMap((type) => conditionOf(runner, type)),
     generation: object.metadata.generation,
-    observedGeneration: object.status?.observedGeneration,
+    observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,

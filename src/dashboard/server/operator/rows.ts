@@ -11,7 +11,7 @@ import type { ActorRunner } from "../../../actor/runner.ts";
 import type { Database } from "../../../providers/provider.ts";
 import type { FleetRow, OrphanRow } from "../fleet.ts";
 import { needsUserAction } from "../../../statechart/conditions/attention.ts";
-import { failureReason } from "../../../statechart/conditions/failure.ts";
+import { failureReason, TRANSIENT_ERRORS } from "../../../statechart/conditions/failure.ts";
 import type { Reason } from "../../../statechart/vocabulary.ts";
 import type { ConditionValue } from "../../../statechart/conditions/condition.ts";
 
@@ -111,9 +111,7 @@ export function storedCondition(
     : undefined;
 }
 
-/** Error classes that usually resolve without manual intervention. */
-const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
-/** Condition reasons that need the user's attention only if the underlying error is not transient. */
+/** Reasons that cover both transient and permanent failures. */
 const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
 
 function needsAttention(

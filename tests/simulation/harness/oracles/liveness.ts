@@ -244,8 +244,9 @@ function observedProblem(world: World, safety: SafetyOracle, object: ExternalDat
   if (status.providerId !== spec.providerId) return expectReason(object, "Conflict", "DriftReported");
   const drifted = isBehind(spec, record) || hasProtectionDrift(world, object, record) ||
     record.engine.toLowerCase() !== spec.engine.toLowerCase() ||
-    compare(spec.version, record.version) === "beyond";
+    compare(spec.version, record) === "beyond";
   if (drifted) return expectReason(object, "DriftReported");
+  if (record.word === "storage-full") return expectReason(object, "StorageFull");
   const healthy = condition(object, "Ready") === "True/Available" &&
     condition(object, "Synced") === "True/Available";
   return healthy ? undefined : `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
@@ -276,14 +277,15 @@ function databaseProblem(
   if (record.state === "Failed") return expectReason(object, "DatabaseFailed", "ProvisioningFailed");
   if (record.state !== "Available") return `its database is ${record.state}`;
   const taken = requestsSecret(world, object) && isSecretTaken(world, object);
-  if (taken && !condition(object, "Ready").endsWith("/SecretConflict")) {
+  const full = record.word === "storage-full";
+  if (taken && !full && !condition(object, "Ready").endsWith("/SecretConflict")) {
     return `its Secret has another owner, but Ready is ${condition(object, "Ready")}`;
   }
   const secretIssue = taken ? undefined : bindingProblem(world, safety, object);
   if (secretIssue !== undefined) {
     return `${secretIssue}: Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
   }
-  const version = compare(spec.version, record.version);
+  const version = compare(spec.version, record);
   const sameEngine = record.engine.toLowerCase() === spec.engine.toLowerCase();
   const irreparable = !sameEngine || version === "beyond";
   const drifted = sameEngine && isBehind(spec, record) ||
@@ -295,8 +297,9 @@ function databaseProblem(
     }`;
   }
   if (irreparable) return expectReason(object, "ImmutableFieldChanged", "DriftNotRepairable");
+  const expected = full ? "False/StorageFull" : "True/Available";
   const bad = !taken &&
-    (condition(object, "Ready") !== "True/Available" || condition(object, "Synced") !== "True/Available");
+    (condition(object, "Ready") !== expected || condition(object, "Synced") !== expected);
   if (bad) return `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
   if (status?.endpoint !== record.endpoint) return `endpoint ${status?.endpoint}, not ${record.endpoint}`;
   const { observed } = status ?? {};
@@ -430,14 +433,15 @@ function condition(object: ExternalDatabase, type: "Ready" | "Synced"): string {
 
 /** Returns whether a database is smaller or older than the spec requests. */
 export function isBehind(spec: ExternalDatabaseSpec, record: CloudRecord): boolean {
-  return compare(spec.version, record.version) === "behind" || record.sizeGb < spec.sizeGb;
+  return compare(spec.version, record) === "behind" || record.sizeGb < spec.sizeGb;
 }
 
 /** Compares a database's version with the requested one. "beyond" means a higher major version. */
-function compare(wanted: string, version: string): "in sync" | "behind" | "beyond" {
+function compare(wanted: string, { engine, version }: CloudRecord): "in sync" | "behind" | "beyond" {
   if (version === wanted || version.startsWith(`${wanted}.`)) return "in sync";
   const [major = 0, minor = 0] = wanted.split(".").map(Number);
   const [seenMajor = 0, seenMinor = 0] = version.split(".").map(Number);
   if (seenMajor !== major) return seenMajor > major ? "beyond" : "behind";
+  if (engine.toLowerCase() === "mysql" && seenMinor > minor) return "beyond";
   return seenMinor >= minor ? "in sync" : "behind";
 }

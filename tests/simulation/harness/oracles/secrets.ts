@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { ownerUid, passwordOf, uriOf } from "../../../../src/actor/connection_secret/secret.ts";
+import { ownerUid, passwordOf } from "../../../../src/actor/connection_secret/secret.ts";
+import { uriOf } from "../../../../src/actor/connection_secret/uri.ts";
 import { TAG } from "../../../../src/api/constants.ts";
 import type { Condition, ExternalDatabase } from "../../../../src/api/schema.ts";
 import type { StoredSecret } from "../../../../src/kube/secrets_port.ts";

@@ -28,8 +28,8 @@ import {
   passwordOf,
   secretPatch,
   summarizeSecret,
-  uriOf,
 } from "../../../../src/actor/connection_secret/secret.ts";
+import { jdbcUriOf, uriOf } from "../../../../src/actor/connection_secret/uri.ts";
 import { newPassword, newRevision, systemEntropy } from "../../../../src/util/passwords.ts";
 import type { OwnerReference, StoredSecret } from "../../../../src/kube/secrets_port.ts";
 import { buildResource } from "../../../support/builders.ts";
@@ -112,7 +112,7 @@ Deno.test("a password is rejected if it is missing, edited, malformed or has no 
 Deno.test("a Secret has host, port and uri only while the endpoint is known", () => {
   const early = stored(connectionDetails("simulated", "postgres"));
   assertEquals(Object.keys(early.data ?? {}).sort(), ["password", "provider", "type"]);
-  assertEquals(Object.keys(patched(early).data ?? {}).length, 8);
+  assertEquals(Object.keys(patched(early).data ?? {}).length, 9);
   assertEquals(Object.keys(patched(stored(), connectionDetails("simulated", "postgres")).data ?? {}).sort(), [
     ...["password", "provider", "type"],
   ]);
@@ -134,6 +134,18 @@ Deno.test("a connection URI round-trips any username, password and database name
     "postgresql://dbadmin:p@[2001:db8::1]:5432/orders",
   );
   assertEquals(uriOf({ ...FACTS, host: undefined }, "p"), undefined);
+});
+
+Deno.test("MySQL URIs carry the TLS mode in the form of each client, and names cannot add parameters", () => {
+  const facts = { ...FACTS, type: "mysql", sslmode: "verify-ca", username: "a&b=c", database: "d?e" };
+  assertEquals(Object.fromEntries(new URL(uriOf(facts, "p")!).searchParams), {
+    "ssl-mode": "VERIFY_CA",
+    "ssl": '{"rejectUnauthorized":true,"verifyIdentity":false}',
+  });
+  assertEquals(
+    jdbcUriOf(facts, "p"),
+    "jdbc:mysql://db-1.example:5432/d%3Fe?user=a%26b%3Dc&password=p&sslMode=VERIFY_CA",
+  );
 });
 
 Deno.test("splitEndpoint parses host names and IPv6 addresses, and rejects malformed input", () => {

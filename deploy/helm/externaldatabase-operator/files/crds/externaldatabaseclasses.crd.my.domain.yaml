@@ -61,13 +61,14 @@ spec:
                     - simulated
                     - http
                     - postgres
+                    - mysql
                     - aws-rds
                     - local
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: provider is immutable; create a new class to use a different provider
                       reason: FieldValueForbidden
-                  description: "Provider that hosts the databases: simulated, http, postgres, aws-rds or local. Immutable."
+                  description: "Provider that hosts the databases: simulated, http, postgres, mysql, aws-rds or local. Immutable."
                 parameters:
                   description: Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.
                   type: object
@@ -76,7 +77,7 @@ spec:
                     maxLength: 4096
                   maxProperties: 64
                 credentialsSecretRef:
-                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
+                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres and mysql; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
                   type: object
                   properties:
                     namespace:

@@ -30,6 +30,11 @@ export function databaseName({ namespace, name, clientToken }: NameParts): strin
   return `${plain.slice(0, MAX_NAME_BYTES - 1 - DIGEST_CHARS)}_${digest(clientToken)}`;
 }
 
+/** Returns the name of the login role of an adopted database. */
+export function loginName(database: string): string {
+  return databaseName({ namespace: undefined, name: database, clientToken: `login/${database}` });
+}
+
 /** 100 bits of SHA-256 in 20 characters of base 32. */
 function digest(text: string): string {
   const bytes = createHash("sha256").update(text).digest();

@@ -6,6 +6,11 @@
 import { ACTIONS, type CallVerb } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 
+/** Returns the time limit of one statement for a given call timeout. */
+export function statementMs(timeoutMs: number): number {
+  return Math.ceil(timeoutMs / 2);
+}
+
 /** The state of one provider call, which may send several statements. */
 export class Call {
   #sent = false;
@@ -16,6 +21,8 @@ export class Call {
     readonly signal: AbortSignal,
     private readonly beforeSend?: (() => void) | undefined,
     private readonly isLate: () => boolean = () => false,
+    /** See `CallOptions.tokenUnused`. */
+    readonly tokenUnused = false,
   ) {}
 
   /** Whether a mutating statement was sent. If so, a lost connection leaves the outcome unknown. */

@@ -1,0 +1,16 @@
+apiVersion: crd.my.domain/v1
+kind: ExternalDatabase
+metadata:
+  name: orders
+spec:
+  engine: postgres
+  version: "16"
+  sizeGb: 20
+  connectionSecretRef:
+    labels:
+      app.kubernetes.io/part-of: shop
+    annotations:
+      reloader.stakater.com/match: "true"
+    extraKeys:
+      DATABASE_URL: $(uri)
+      DATABASE_ADDRESS: $(host):$(port)

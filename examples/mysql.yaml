@@ -1,0 +1,22 @@
+# A class for existing MySQL or MariaDB servers, and a database. Prepare the servers as in docs/providers.md, then run:
+#   kubectl -n externaldatabase-system create secret generic mysql-servers --from-file=servers --from-file=ca.crt
+apiVersion: crd.my.domain/v1
+kind: ExternalDatabaseClass
+metadata:
+  name: mysql
+spec:
+  provider: mysql
+  credentialsSecretRef:
+    name: mysql-servers
+  defaults:
+    deletionPolicy: Retain
+---
+apiVersion: crd.my.domain/v1
+kind: ExternalDatabase
+metadata:
+  name: shop
+spec:
+  className: mysql
+  engine: mysql
+  version: "9"
+  sizeGb: 20

@@ -1,0 +1,61 @@
+/**
+ * Tracks the extras of a connection Secret: the TLS keys, `jdbc-uri` and the entries that the spec adds.
+ *
+ * Users and other controllers can add entries too, such as their own `ca.crt`. An annotation therefore lists the
+ * extras that the operator wrote, and the operator removes only those.
+ *
+ * @module
+ */
+import { z } from "zod";
+import { SECRET_ANNOTATION } from "../../api/constants.ts";
+import type { StoredSecret } from "../../kube/secrets_port.ts";
+import { checksum } from "../../util/checksum.ts";
+
+/** Entries of a Secret. Data is base64-encoded. */
+export type Sections = Record<"data" | "labels" | "annotations", Readonly<Record<string, string>>>;
+
+const names = z.array(z.string());
+const recordSchema = z.object({
+  data: names,
+  labels: names,
+  annotations: names,
+  /** Identifies the spec and TLS settings from which the extras were built. */
+  version: z.string().max(64),
+  checksum: z.string(),
+});
+
+type ExtrasRecord = z.infer<typeof recordSchema>;
+type Names = Pick<ExtrasRecord, keyof Sections>;
+
+/** Returns the value of the annotation that records these extras. */
+export function recordExtras(extras: Sections, version: string): string {
+  const keys = (section: keyof Sections) => Object.keys(extras[section]).sort();
+  const written = { data: keys("data"), labels: keys("labels"), annotations: keys("annotations") };
+  return JSON.stringify({ ...written, version, checksum: checksumOf(written, extras) });
+}
+
+/** Parses the annotation. Returns `undefined` if it is missing or damaged. */
+export function recordedExtras({ metadata }: StoredSecret): ExtrasRecord | undefined {
+  try {
+    return recordSchema.safeParse(JSON.parse(metadata.annotations?.[SECRET_ANNOTATION.extras] ?? "null"))
+      .data;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the version of the Secret's extras, or `undefined` if they are missing or were edited. */
+export function storedExtrasVersion(secret: StoredSecret): string | undefined {
+  const { data = {}, metadata: { labels = {}, annotations = {} } } = secret;
+  const record = recordedExtras(secret);
+  return record && record.checksum === checksumOf(record, { data, labels, annotations })
+    ? record.version
+    : undefined;
+}
+
+function checksumOf(written: Names, sections: Sections): string {
+  // The annotation is untrusted. Without the Set, a repeated name would multiply a large value.
+  const entries = (section: keyof Sections) =>
+    [...new Set(written[section])].map((key) => [key, sections[section][key]]);
+  return checksum(JSON.stringify([entries("data"), entries("labels"), entries("annotations")]));
+}

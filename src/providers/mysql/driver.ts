@@ -1,0 +1,36 @@
+/**
+ * Loads mysql2 and makes its pools honor the TLS option `checkServerIdentity`.
+ *
+ * mysql2 has no hook between the TLS handshake and the login. Its own check compares the certificate of an IP
+ * address with "localhost", and lacks the protection against forged certificates in `sql/tls.ts`.
+ *
+ * @module
+ */
+import type { ConnectionOptions, TLSSocket } from "node:tls";
+import mysql from "mysql2";
+
+export { createPool } from "mysql2/promise";
+
+/** The private parts of a mysql2 connection. The tests of `sslmode` fail if they change. */
+interface Internals {
+  config: { host: string; ssl: ConnectionOptions };
+  stream: TLSSocket;
+  startTLS(onSecure: (error?: unknown) => void): void;
+}
+
+const { prototype } = (mysql as unknown as { PoolConnection: { prototype: Internals } }).PoolConnection;
+const { startTLS } = prototype;
+
+prototype.startTLS = function (onSecure) {
+  // A resumed session has no certificate to check. mysql2 caches sessions by this object, so a copy prevents resuming.
+  const ssl = this.config.ssl = { ...this.config.ssl };
+  startTLS.call(this, (error) => {
+    try {
+      error ??= ssl.checkServerIdentity?.(this.config.host, this.stream.getPeerCertificate(true));
+    } catch (thrown) {
+      error = thrown;
+    }
+    onSecure(error);
+    if (error !== undefined) this.stream.destroy();
+  });
+};

@@ -1,0 +1,75 @@
+/**
+ * Maps MySQL, MariaDB and connection errors to provider error classes.
+ *
+ * @module
+ */
+import { messageOf } from "../../util/text.ts";
+import { DeadlineError } from "../../util/wait.ts";
+import { ACTIONS, lostResponseClass, printable } from "../classify.ts";
+import { ProviderError, type ProviderErrorClass } from "../provider.ts";
+import type { Call } from "../sql/call.ts";
+
+/** The server error numbers that the provider handles, by meaning. */
+export const ERRORS = {
+  /** A database, table or row already exists. */
+  duplicate: [1007, 1050, 1062],
+  /** A database or table does not exist. */
+  missing: [1008, 1049, 1146],
+  /** The user already exists for CREATE USER, or does not exist for ALTER USER and DROP USER. */
+  user: [1396],
+  /** The session has ended, or belongs to an administrator. */
+  cannotKill: [1094, 1095, 1227],
+  forbidden: [1044, 1142, 1227, 1410],
+  /** Wrong password or host, expired password, locked account, or TLS required. */
+  unauthorized: [1045, 1130, 1698, 1820, 1862, 3118, 3159, 4151],
+  lockTimeout: [1205],
+  /** Out of disk space or connections, deadlock, or read-only. */
+  transient: [1021, 1040, 1114, 1203, 1213, 1226, 1290, 1836],
+  /** Shutdown, killed or timed out. The statement may have taken effect. */
+  interrupted: [1053, 1317, 1927, 1969, 3024, 3169, 4031],
+} satisfies Record<string, number[]>;
+
+/** Returns the number of a server error, or `undefined` for any other error. */
+export function errorNumber(error: unknown): number | undefined {
+  return error instanceof Error && "sqlState" in error && "errno" in error ? Number(error.errno) : undefined;
+}
+
+/** Returns true for a server error with this meaning. */
+export function isError(error: unknown, meaning: keyof typeof ERRORS): boolean {
+  return ERRORS[meaning].includes(errorNumber(error) ?? 0);
+}
+
+/** Returns true if the server rejected the statement and kept the session open. */
+export function isStatementError(error: unknown): boolean {
+  return errorNumber(error) !== undefined && !isError(error, "interrupted");
+}
+
+/** Returns an error whose message starts with the call's action. */
+export function failure(
+  call: Call,
+  errorClass: ProviderErrorClass,
+  code: string,
+  text: string,
+): ProviderError {
+  return new ProviderError(errorClass, `${ACTIONS[call.verb]}: ${printable(text, 400)}`, { code });
+}
+
+/** Converts an error, unless `beforeSend` threw it. The cause is omitted, because its SQL may hold a password hash. */
+export function asProviderError(call: Call, error: unknown): unknown {
+  if (error instanceof ProviderError || call.isFence(error)) return error;
+  const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
+  if (error instanceof DeadlineError) return new ProviderError(lost, error.message, { code: "Timeout" });
+  if (call.signal.aborted) return failure(call, lost, "Aborted", "canceled");
+  const text = messageOf(error);
+  const code = errorNumber(error)?.toString();
+  if (code === undefined) {
+    return call.sent
+      ? failure(call, lost, "ConnectionLost", `connection lost (${text})`)
+      : failure(call, lost, "Unreachable", `cannot connect (${text})`);
+  }
+  if (isError(error, "interrupted") || isError(error, "transient")) return failure(call, lost, code, text);
+  if (isError(error, "unauthorized")) return failure(call, "unauthorized", code, text);
+  if (isError(error, "lockTimeout")) return failure(call, "busy", code, text);
+  const hint = isError(error, "forbidden") ? " (see the grants in docs/providers.md)" : "";
+  return failure(call, "rejected", code, text + hint);
+}

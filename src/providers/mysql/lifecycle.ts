@@ -1,0 +1,269 @@
+/**
+ * Creates, updates and deletes one database while holding its lock.
+ *
+ * DDL is not transactional, so the record is written first and removed last, and a repeated call resumes from it.
+ * Until creation finishes, the record is only an intent: it never permits granting or dropping a database that
+ * has content.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { messageOf } from "../../util/text.ts";
+import type { CreateRequest, Database, ModifyRequest, ProviderErrorClass } from "../provider.ts";
+import type { DatabaseId } from "../sql/names.ts";
+import { failure, isStatementError } from "./errors.ts";
+import { hashPassword, PLUGINS } from "./passwords.ts";
+import { type DatabaseRecord, grantPattern, lockName, newUser, SCHEMA } from "./record.ts";
+import { CREATE_INTERRUPTED, type Entry, type Server } from "./server.ts";
+import { identifier, literal, type Session } from "./session.ts";
+
+const account = ({ user }: DatabaseRecord) => `${literal(user)}@'%'`;
+
+/** The operations on one database within one provider call. */
+export class Lifecycle {
+  /** The database's name as a SQL string. */
+  readonly #name: string;
+
+  constructor(
+    private readonly server: Server,
+    private readonly session: Session,
+    private readonly id: DatabaseId,
+  ) {
+    this.#name = literal(id.name);
+  }
+
+  /** Reads the database. It completes an interrupted create, which the operator does not repeat once it has an id. */
+  async get(): Promise<Database> {
+    const { database } = await this.#read();
+    if (database.providerState !== CREATE_INTERRUPTED || this.server.options.readOnly === true) {
+      return database;
+    }
+    return await this.#lock() ? await this.#resume(await this.#read()) : database;
+  }
+
+  /** Creates the database, or returns the database already created with the same token. */
+  async create(request: CreateRequest): Promise<Database> {
+    const { server, session } = this;
+    const locked = await this.#lock();
+    const found = await server.read(session, this.id);
+    if (found !== undefined) {
+      if (found.record === undefined) throw this.#taken();
+      if (found.record.request !== requestDigest(request)) {
+        throw this.#error(
+          "exists",
+          "IdempotencyMismatch",
+          "was created with the same token and different parameters",
+        );
+      }
+      return locked ? await this.#resume(found, request.password) : found.database;
+    }
+    if (!locked) throw this.#busy();
+    if (!server.satisfies(request.version)) {
+      throw this.#error("retryable", "ServerChanged", `cannot be created on ${server.info!.versionName}`);
+    }
+    const record: DatabaseRecord = {
+      name: request.name,
+      sizeGb: request.sizeGb,
+      tags: request.tags,
+      createdAt: new Date(server.options.clock.now()).toISOString(),
+      user: newUser(),
+      passwordHash: this.#hash(request.password),
+      request: requestDigest(request),
+      server: this.id.server,
+      ownsData: false,
+    };
+    await this.#save(record);
+    try {
+      await this.#provision(record, false);
+    } catch (error) {
+      if (!isStatementError(error)) throw error;
+      await this.#read().then((entry) => this.#drop(entry)).catch(() => {
+        throw this.#error("unknown", "RollbackFailed", `is partly created: ${messageOf(error)}`);
+      });
+      session.call.markRolledBack();
+      throw error;
+    }
+    return await this.#result();
+  }
+
+  /** Changes the tags, quota or password. Tagging an unmanaged database adopts it. */
+  async modify({ version, sizeGb, tags = {}, password }: ModifyRequest): Promise<Database> {
+    const locked = await this.#lock();
+    const { database, record: stored } = await this.#read();
+    if (!locked) throw this.#busy();
+    if ((version ?? sizeGb ?? password) !== undefined && database.state !== "Available") {
+      throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
+    }
+    if (version !== undefined && !this.server.satisfies(version)) {
+      const text = `has its server's version, ${database.version}. Upgrade the server to use "${version}"`;
+      throw this.#error("rejected", "VersionOfServer", text);
+    }
+    if (sizeGb !== undefined && sizeGb < database.sizeGb) {
+      throw this.#error(
+        "rejected",
+        "InvalidParameter",
+        `cannot shrink from sizeGb ${database.sizeGb} to ${sizeGb}`,
+      );
+    }
+    if (password !== undefined && stored === undefined) throw this.#unmanaged();
+    const before = stored ??
+      {
+        name: database.name,
+        sizeGb: database.sizeGb,
+        tags: {},
+        createdAt: database.createdAt,
+        user: newUser(),
+        ownsData: true,
+      };
+    const merged = Object.entries({ ...before.tags, ...tags }).filter((tag): tag is [string, string] =>
+      tag[1] !== null
+    );
+    const record = { ...before, sizeGb: sizeGb ?? before.sizeGb, tags: Object.fromEntries(merged) };
+    if (JSON.stringify(record) !== JSON.stringify(before)) await this.#save(record);
+    if (password !== undefined) await this.#setLogin(record, this.#hash(password));
+    return await this.#result();
+  }
+
+  /** Deletes a managed database and its user. */
+  async delete(): Promise<void> {
+    const locked = await this.#lock();
+    const entry = await this.#read();
+    if (locked) await this.#drop(entry);
+    else if (entry.database.state !== "Deleting") throw this.#busy();
+  }
+
+  async #resume(entry: Entry, password?: string): Promise<Database> {
+    const { database, record, exists } = entry;
+    if (record === undefined || database.state !== "Provisioning") return database;
+    if (await this.#hasForeignData(entry)) {
+      return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
+    }
+    try {
+      await this.#provision(
+        password === undefined ? record : { ...record, passwordHash: this.#hash(password) },
+        exists,
+      );
+    } catch (error) {
+      if (!isStatementError(error)) throw error;
+      return { ...database, state: "Failed", providerState: "CreateRefused" };
+    }
+    return await this.#result();
+  }
+
+  async #provision(record: DatabaseRecord, exists: boolean): Promise<void> {
+    const create = `CREATE DATABASE ${identifier(this.id.name)} CHARACTER SET utf8mb4`;
+    if (!exists && !await this.session.mutate(create, "duplicate")) {
+      // Someone else created it after the check.
+      await this.#forget().catch(() => {
+        throw this.#error("unknown", "RollbackFailed", "was created by someone else, but still has a record");
+      });
+      throw this.#taken();
+    }
+    await this.#setLogin(record, record.passwordHash ?? this.#hash(undefined));
+    await this.#save({ ...record, passwordHash: undefined, ownsData: true });
+  }
+
+  /** Creates the user if it is missing. An existing password changes last, so that a refusal leaves it valid. */
+  async #setLogin(record: DatabaseRecord, hash: string): Promise<void> {
+    const { session, id: { name } } = this;
+    const { engine, literalGrants } = this.server.info!;
+    const login = `${account(record)} IDENTIFIED WITH ${PLUGINS[engine]} AS ${literal(hash)}`;
+    const created = await session.mutate(`CREATE USER ${login}`, "user");
+    await session.mutate(
+      `GRANT ALL ON ${identifier(literalGrants ? name : grantPattern(name))}.* TO ${account(record)}`,
+    );
+    if (!created) await session.mutate(`ALTER USER ${login}`);
+  }
+
+  async #drop(entry: Entry): Promise<void> {
+    const { session } = this;
+    const { record, exists } = entry;
+    if (record === undefined) throw this.#unmanaged();
+    if (await this.#hasForeignData(entry)) {
+      const text =
+        "has content that may belong to someone else. Drop it manually, or set deletionPolicy to Retain";
+      throw this.#error("rejected", "DatabaseNotEmpty", text);
+    }
+    if (record.deleting !== true) await this.#save({ ...record, deleting: true });
+    // An open transaction would block the drop.
+    await session.mutate(`ALTER USER ${account(record)} ACCOUNT LOCK`, "user");
+    const sessions = await session.query<{ id: number }>(
+      `SELECT id AS id FROM information_schema.processlist
+      WHERE user = ${literal(record.user)} OR (CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
+    );
+    for (const { id } of sessions) await session.mutate(`KILL ${Number(id)}`, "cannotKill");
+    // A revoked privilege hides a database, so only the DROP can confirm that it is gone.
+    if (exists || record.ownsData) {
+      await session.mutate(`DROP DATABASE ${identifier(this.id.name)}`, "missing");
+      // If a later step fails, a retry must not drop a database that was restored under this name.
+      await this.#save({ ...record, deleting: true, ownsData: false });
+    }
+    await session.mutate(`DROP USER ${account(record)}`, "user");
+    await this.#forget();
+  }
+
+  async #hasForeignData({ record, exists }: Entry): Promise<boolean> {
+    if (!exists || record?.ownsData === true) return false;
+    const objects = ["table", "routine", "event"].map((kind) =>
+      `SELECT 1 FROM information_schema.${kind}s WHERE ${kind}_schema = ${this.#name}`
+    );
+    return (await this.session.query(`${objects.join(" UNION ALL ")} LIMIT 1`)).length > 0;
+  }
+
+  async #read(): Promise<Entry> {
+    const entry = await this.server.read(this.session, this.id);
+    if (entry === undefined) throw this.#error("absent", "NotFound", "does not exist");
+    return entry;
+  }
+
+  /** Reads the database after a change. A failure here must not suggest that the change was refused. */
+  async #result(): Promise<Database> {
+    try {
+      return (await this.#read()).database;
+    } catch (error) {
+      const errorClass = this.session.call.verb === "get" ? "retryable" : "unknown";
+      throw this.#error(errorClass, "ReadBackFailed", `cannot be read after the change: ${messageOf(error)}`);
+    }
+  }
+
+  #lock(): Promise<boolean> {
+    return this.session.lock(lockName(this.#name));
+  }
+
+  async #save(record: DatabaseRecord): Promise<void> {
+    const json = JSON.stringify({ ...record, address: this.server.label });
+    await this.session.mutate(
+      `REPLACE INTO ${SCHEMA}.records (name, record) VALUES (${this.#name}, ${literal(json)})`,
+    );
+  }
+
+  async #forget(): Promise<void> {
+    await this.session.mutate(`DELETE FROM ${SCHEMA}.records WHERE name = ${this.#name}`);
+  }
+
+  #hash(password: string | undefined): string {
+    return hashPassword(this.server.info!.engine, password);
+  }
+
+  #busy(): Error {
+    return this.#error("busy", "InvalidState", "is locked by another session");
+  }
+
+  #taken(): Error {
+    return this.#error("exists", "AlreadyExists", "already exists and is not managed by this operator");
+  }
+
+  #unmanaged(): Error {
+    return this.#error("rejected", "NotManaged", "is not managed by this operator");
+  }
+
+  #error(errorClass: ProviderErrorClass, code: string, text: string): Error {
+    return failure(this.session.call, errorClass, code, `database "${this.id.name}" ${text}`);
+  }
+}
+
+/** Hashes the request's parameters, ignoring tag order. */
+function requestDigest({ name, engine, version, sizeGb, tags }: CreateRequest): string {
+  const parts = [name, engine.toLowerCase(), version, sizeGb, Object.entries(tags).toSorted()];
+  return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);
+}

@@ -1,0 +1,126 @@
+/**
+ * The provider for existing MySQL and MariaDB servers. Each resource gets a database and a user.
+ *
+ * Statements are sent in the first half of a call's timeout and wait for locks for at most the other half. A
+ * stalled process can send one later, but only until the server closes its idle session. These limits add up to
+ * `effectBoundSeconds`.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { DatabaseProvider, ModifyRequest } from "../provider.ts";
+import type { Call } from "../sql/call.ts";
+import { listPage } from "../sql/list.ts";
+import { parseId } from "../sql/names.ts";
+import { ServerSet } from "../sql/servers.ts";
+import type { ServersFileOptions } from "../sql/servers_file.ts";
+import { asProviderError, failure } from "./errors.ts";
+import { Lifecycle } from "./lifecycle.ts";
+import { PLUGINS } from "./passwords.ts";
+import { derivedName, isManageable } from "./record.ts";
+import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
+import { IDLE_SECONDS } from "./session.ts";
+
+/** Options for {@linkcode createMysqlProvider}. */
+export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
+  /** Timeout of each call. @default 30_000 */
+  readonly timeoutMs?: number | undefined;
+  /** How long the server list is cached. @default 60_000 */
+  readonly cacheMs?: number | undefined;
+}
+
+/** Creates the provider. It performs no I/O until the first call, and holds connections until it is closed. */
+export function createMysqlProvider(
+  options: MysqlProviderOptions,
+): DatabaseProvider & { close(): Promise<void> } {
+  const { timeoutMs = 30_000 } = options;
+  const servers = new ServerSet({
+    ...options,
+    timeoutMs,
+    format: MYSQL_URL,
+    classify: asProviderError,
+    open: (address, peers) => new Server(address, peers, { ...options, timeoutMs }),
+  });
+
+  async function withDatabase<T>(
+    call: Call,
+    text: string,
+    work: (database: Lifecycle) => Promise<T>,
+  ): Promise<T> {
+    const id = parseId(text);
+    if (id === undefined || !isManageable(id.name)) {
+      throw failure(
+        call,
+        "absent",
+        "NotFound",
+        `id "${text}" does not name a user database as server/database`,
+      );
+    }
+    const server = await servers.byIdentity(call, id.server);
+    return await server.pool.run(call, (session) => work(new Lifecycle(server, session, id)));
+  }
+
+  return {
+    name: "mysql",
+    info: (options) =>
+      servers.perform("info", options, async (call) => ({
+        ...await servers.account(call, "mysql"),
+        clientTokens: true,
+        readLagSeconds: 0,
+        effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
+        passwords: "always",
+      })),
+    get: (id, options) =>
+      servers.perform("get", options, (call) => withDatabase(call, id, (database) => database.get())),
+    list: (options) =>
+      servers.perform(
+        "list",
+        options,
+        (call) =>
+          listPage(servers, call, options.pageToken, (server, after) => server.page(call, after, options)),
+      ),
+    create: (request, options) =>
+      servers.perform("create", options, async (call) => {
+        const engine = request.engine.toLowerCase();
+        if (!Object.hasOwn(PLUGINS, engine)) {
+          throw invalid(
+            call,
+            `engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`,
+          );
+        }
+        validate(call, request);
+        const server = await servers.choose(call, request.version, request.clientToken, engine);
+        const name = derivedName({ ...request, namespace: request.tags[TAG.namespace] });
+        const id = { server: server.info!.identity, name };
+        return await server.pool.run(call, (session) => new Lifecycle(server, session, id).create(request));
+      }),
+    modify: (id, request, options) =>
+      servers.perform("modify", options, async (call) => {
+        validate(call, request);
+        return await withDatabase(call, id, (database) => database.modify(request));
+      }),
+    delete: (id, options) =>
+      servers.perform("delete", options, async (call) => {
+        if (options.finalSnapshot !== undefined) {
+          const text =
+            "the mysql provider does not support snapshots. Back up with mysqldump, then change deletionPolicy";
+          throw failure(call, "rejected", "SnapshotUnsupported", text);
+        }
+        await withDatabase(call, id, (database) => database.delete());
+      }),
+    close: () => servers.close(),
+  };
+}
+
+function validate(call: Call, { sizeGb, password }: ModifyRequest): void {
+  if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
+    throw invalid(call, `sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
+  }
+  if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
+    throw invalid(call, "the password must have 1 to 256 printable ASCII characters");
+  }
+}
+
+function invalid(call: Call, text: string): Error {
+  return failure(call, "rejected", "InvalidParameter", text);
+}

@@ -1,0 +1,288 @@
+/**
+ * Reads the databases of one MySQL or MariaDB server.
+ *
+ * @module
+ */
+import { LRUCache } from "lru-cache";
+import { clientTokenOf, TAG } from "../../api/constants.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { printable } from "../classify.ts";
+import type { Database, ListOptions, UnreadableDatabase } from "../provider.ts";
+import type { Call } from "../sql/call.ts";
+import type { ServerPage } from "../sql/list.ts";
+import { type DatabaseId, formatId } from "../sql/names.ts";
+import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
+import type { ServerAddress, UrlFormat } from "../sql/servers_file.ts";
+import { errorNumber, failure, isError } from "./errors.ts";
+import type { Engine } from "./passwords.ts";
+import {
+  type DatabaseRecord,
+  derivedName,
+  hasTag,
+  lockName,
+  newIdentity,
+  parseRecord,
+  SCHEMA,
+  schemaStatements,
+} from "./record.ts";
+import { literal, type PoolOptions, ServerPool, type Session } from "./session.ts";
+
+/** The format of server URLs. */
+export const MYSQL_URL: UrlFormat = {
+  schemes: ["mysql", "mariadb"],
+  defaultPort: 3306,
+  defaultDatabase: SCHEMA,
+};
+
+const PAGE = 250;
+const MEASURE_SECONDS = 2;
+/** How long to stop measuring sizes after a failure. */
+const UNMEASURED_MS = 600_000;
+
+/** The provider state of a partly created database. The next read by id completes the creation. */
+export const CREATE_INTERRUPTED = "CreateInterrupted";
+
+/** What a server reported about itself. */
+export interface ServerInfo extends SqlServerInfo {
+  readonly engine: Engine;
+  readonly version: string;
+  /** With MySQL's `partial_revokes`, database names in grants have no wildcards and no escapes. */
+  readonly literalGrants: boolean;
+  /** False if the operator's schema is missing, which only a read-only provider can observe. */
+  readonly initialized: boolean;
+}
+
+/** A database, a record, or both. */
+export interface Entry {
+  readonly record: DatabaseRecord | undefined;
+  readonly exists: boolean;
+  readonly database: Database;
+}
+
+/** Options for {@linkcode Server}. */
+export interface ServerOptions extends PoolOptions {
+  readonly clock: Clock;
+  /** Stops reads from creating the operator's schema or completing a create. */
+  readonly readOnly?: boolean | undefined;
+}
+
+interface RecordRow {
+  readonly name: string;
+  readonly record: string;
+  /** 1 if another session holds the lock. */
+  readonly locked: number | null;
+}
+
+/** A server and its connection pool. */
+export class Server extends SqlServer<ServerInfo> {
+  readonly pool: ServerPool;
+  readonly #sizes = new LRUCache<string, number>({ max: 20_000 });
+  #measureAfter = Number.NEGATIVE_INFINITY;
+  readonly #placeholder = newIdentity();
+
+  constructor(address: ServerAddress, peers: () => readonly SqlServer[], readonly options: ServerOptions) {
+    super(address, peers);
+    this.pool = new ServerPool(address, options);
+  }
+
+  override probe(call: Call): Promise<ServerInfo> {
+    return this.pool.run(call, (session) => this.#describe(session));
+  }
+
+  /** The first two numbers name a release series, such as 8.0 or 8.4, so only the third may be higher. */
+  override satisfies(version: string, engine: string | undefined = this.info?.engine): boolean {
+    if (this.info === undefined || engine !== this.info.engine) return false;
+    const actual = this.info.version.split(".").map(Number);
+    return /^\d+(\.\d+){0,2}$/.test(version) &&
+      version.split(".").map(Number).every((part, i) => i < 2 ? part === actual[i] : part <= actual[i]!);
+  }
+
+  override close(): Promise<void> {
+    return this.pool.close();
+  }
+
+  /** Reads a database. Fails if the server at this address no longer has the id's identity. */
+  async read(session: Session, { server, name }: DatabaseId): Promise<Entry | undefined> {
+    const info = await this.#describe(session);
+    if (info.identity !== server) {
+      const text = `the identity of server ${this.label} changed to "${info.identity}"`;
+      throw failure(session.call, "retryable", "ServerChanged", text);
+    }
+    const [row] = await records(session, info, `name = ${literal(name)}`);
+    const exists = (await this.#existing(session, [name])).has(name);
+    try {
+      return row === undefined && !exists ? undefined : this.#entry(info, name, row, exists);
+    } catch (error) {
+      throw failure(session.call, "retryable", "InvalidResponse", `${name}: ${messageOf(error)}`);
+    }
+  }
+
+  /** Returns the managed databases after a name. The number of queries does not depend on the page size. */
+  page(call: Call, after: string, options: ListOptions): Promise<ServerPage> {
+    const limit = options.limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(options.limit)));
+    const tags = Object.entries(options.tags);
+    const filter = [`name > ${literal(after)}`, ...tags.map(hasTag)].join(" AND ");
+    return this.pool.run(call, async (session) => {
+      const info = await this.#describe(session);
+      const rows = await records(session, info, `${filter} ORDER BY name LIMIT ${limit}`);
+      const existing = await this.#existing(session, rows.map(({ name }) => name));
+      const items: Database[] = [];
+      const unreadable: UnreadableDatabase[] = [];
+      for (const row of rows) {
+        try {
+          const { database } = this.#entry(info, row.name, row, existing.has(row.name));
+          if (tags.every(([key, value]) => database.tags[key] === value)) items.push(database);
+        } catch (error) {
+          const id = formatId({ server: info.identity, name: row.name });
+          unreadable.push({ id, message: `cannot read "${id}": ${messageOf(error)}` });
+        }
+      }
+      return { items, ...(unreadable.length === 0 ? {} : { unreadable }), last: rows[limit - 1]?.name };
+    });
+  }
+
+  async #describe(session: Session): Promise<ServerInfo> {
+    const [row] = await session.query<{ version: string; readOnly: number | string; literalGrants?: number }>(
+      "SELECT VERSION() AS version, @@read_only AS readOnly /*!80016 , @@partial_revokes AS literalGrants */",
+    );
+    if (row === undefined) throw new Error("the server returned no rows");
+    // A replica can lag, and MySQL lets a connection administrator write despite read_only.
+    if (row.readOnly !== 0 && row.readOnly !== "OFF") {
+      throw failure(
+        session.call,
+        "retryable",
+        "Standby",
+        `${this.label} is read-only. List the primary instead`,
+      );
+    }
+    let identity = await storedIdentity(session);
+    if (identity !== (this.address.identity ?? identity)) {
+      const text =
+        `${this.label} does not have the identity in its URL. Correct the URL or restore the ${SCHEMA} schema`;
+      throw failure(session.call, "retryable", "ServerChanged", text);
+    }
+    if (identity === undefined && this.options.readOnly !== true) {
+      // No fencing is needed: if several operators do this at once, the first identity is kept.
+      for (const statement of schemaStatements()) {
+        await session.query(statement).catch((error) => isError(error, "duplicate") || Promise.reject(error));
+      }
+      identity = await storedIdentity(session);
+    }
+    const engine = /mariadb/i.test(row.version) ? "mariadb" : "mysql";
+    const version = /^\d+\.\d+\.\d+/.exec(row.version)?.[0] ?? "0.0.0";
+    return this.identified(session.call, {
+      identity: identity ?? this.#placeholder,
+      initialized: identity !== undefined,
+      engine,
+      version,
+      versionName: `${engine} ${version}`,
+      literalGrants: row.literalGrants === 1,
+    });
+  }
+
+  /** Returns the names that exist with exactly this spelling, and measures those databases. */
+  async #existing(session: Session, names: readonly string[]): Promise<Set<string>> {
+    if (names.length === 0) return new Set();
+    // Without CONCAT, MariaDB looks up the directory and can return the requested spelling instead of the stored one.
+    const rows = await session.query<{ name: string }>(
+      `SELECT schema_name AS name FROM information_schema.schemata
+      WHERE CONCAT(schema_name) IN (${names.map(literal)})`,
+    );
+    await this.#measure(session, names);
+    return new Set(rows.map(({ name }) => name));
+  }
+
+  /** A tenant can make measuring slow, so a failure keeps the previous sizes and does not fail the call. */
+  async #measure(session: Session, names: readonly string[]): Promise<void> {
+    const { clock } = this.options;
+    if (clock.monotonic() < this.#measureAfter) return;
+    try {
+      const rows = await session.query<{ name: string; bytes: string | null }>(
+        `/*M! SET STATEMENT max_statement_time = ${MEASURE_SECONDS} FOR */
+        SELECT /*+ MAX_EXECUTION_TIME(${MEASURE_SECONDS * 1_000}) */
+          table_schema AS name, SUM(data_length + index_length) AS bytes
+        FROM information_schema.tables WHERE table_schema IN (${names.map(literal)}) GROUP BY table_schema`,
+      );
+      for (const name of names) this.#sizes.set(name, 0);
+      for (const { name, bytes } of rows) this.#sizes.set(name, Math.ceil(Number(bytes) / 2 ** 30));
+    } catch (error) {
+      if (errorNumber(error) === undefined) throw error;
+      this.#measureAfter = clock.monotonic() + UNMEASURED_MS;
+    }
+  }
+
+  #entry(info: ServerInfo, name: string, row: RecordRow | undefined, exists: boolean): Entry {
+    const record = row && parseRecord(row.record);
+    this.refuseCopy(record?.address);
+    const usedGb = this.#sizes.get(name);
+    const tags = record?.tags ?? {};
+    const state = stateOf(record, exists, row?.locked === 1);
+    const database: Database = {
+      id: formatId({ server: info.identity, name }),
+      original: record?.server === info.identity &&
+        name ===
+          derivedName({
+            namespace: tags[TAG.namespace],
+            name: record.name,
+            clientToken: clientTokenOf(tags),
+          }),
+      name: record?.name ?? printable(name),
+      engine: info.engine,
+      version: info.version,
+      sizeGb: record?.sizeGb ?? usedGb ?? 0,
+      ...(record === undefined || usedGb === undefined ? {} : { usedGb }),
+      ...state,
+      // Keep the endpoint even after a failure. The operator may replace a failed database that has none.
+      ...(record?.passwordHash === undefined ? { endpoint: this.endpoint } : {}),
+      // Withholding the user name until creation finishes stops the tenant from writing earlier.
+      ...(record?.ownsData === true
+        ? {
+          access: {
+            type: "mysql",
+            database: name,
+            username: record.user,
+            ...this.clientTls(this.pool.encrypted === true),
+          },
+        }
+        : {}),
+      tags,
+      // The server stores no creation time. The epoch sorts adopted databases before created ones.
+      createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
+    };
+    return { record, exists, database };
+  }
+}
+
+async function storedIdentity(session: Session): Promise<string | undefined> {
+  const rows = await session.query<{ identity: string }>(`SELECT identity FROM ${SCHEMA}.server WHERE id = 1`)
+    .catch((error) => isError(error, "missing") ? [] : Promise.reject(error));
+  return rows[0]?.identity;
+}
+
+async function records(session: Session, info: ServerInfo, condition: string): Promise<RecordRow[]> {
+  if (!info.initialized) return [];
+  return await session.query(
+    `SELECT name, record, IS_USED_LOCK(${lockName("name")}) <> CONNECTION_ID() AS locked
+    FROM ${SCHEMA}.records WHERE ${condition}`,
+  );
+}
+
+/** An interrupted delete is `Failed`, so that the operator sends the delete again. */
+function stateOf(
+  record: DatabaseRecord | undefined,
+  exists: boolean,
+  locked: boolean,
+): Pick<Database, "state" | "providerState"> {
+  if (record?.deleting === true) {
+    return locked
+      ? { state: "Deleting", providerState: "Deleting" }
+      : { state: "Failed", providerState: "DeleteInterrupted" };
+  }
+  if (record?.ownsData === false) {
+    return { state: "Provisioning", providerState: locked ? "Provisioning" : CREATE_INTERRUPTED };
+  }
+  return exists
+    ? { state: "Available", providerState: "Available" }
+    : { state: "Failed", providerState: "DatabaseDropped" };
+}

@@ -1,0 +1,203 @@
+/**
+ * Connection pooling for one server. The `mysql2` driver is loaded on first use.
+ *
+ * The server closes idle sessions. A process that stalls and loses leadership therefore cannot apply a change
+ * late.
+ *
+ * @module
+ */
+import { connect, type Socket } from "node:net";
+import { abortable } from "@std/async";
+import type { createPool, Pool, PoolConnection, SslOptions } from "mysql2/promise";
+import { ProviderError } from "../provider.ts";
+import { type Call, statementMs } from "../sql/call.ts";
+import type { ServerAddress } from "../sql/servers_file.ts";
+import { tlsOptions } from "../sql/tls.ts";
+import { type ERRORS, isError, isStatementError } from "./errors.ts";
+
+/** The server closes a session that is idle for this long. */
+export const IDLE_SECONDS = 10;
+/** The pool closes idle connections well before the server would. */
+const POOL_IDLE_MS = 4_000;
+const MAX_CONNECTIONS = 8;
+
+/** Quotes a string. Doubling the quote prevents injection in every SQL mode. */
+export function literal(text: string): string {
+  return `'${text.replace(/['\\]/g, "$&$&")}'`;
+}
+
+/** Quotes an identifier. */
+export function identifier(name: string): string {
+  return `\`${name.replaceAll("`", "``")}\``;
+}
+
+/** Options for {@linkcode ServerPool}. */
+export interface PoolOptions {
+  /** Timeout of each call. */
+  readonly timeoutMs: number;
+  /** A test hook, called in the tick that sends each statement. */
+  readonly onStatement?: ((text: string) => void) | undefined;
+}
+
+/** A connection reserved for one provider call. */
+export class Session {
+  #lock: string | undefined;
+
+  constructor(
+    private readonly connection: PoolConnection,
+    readonly call: Call,
+    private readonly options: PoolOptions,
+  ) {}
+
+  /** Runs a statement without a fencing check, and returns its rows. */
+  async query<Row>(text: string): Promise<Row[]> {
+    this.call.signal.throwIfAborted();
+    this.options.onStatement?.(text);
+    const [rows] = await abortable(this.connection.query(text), this.call.signal);
+    return rows as Row[];
+  }
+
+  /** Runs a statement immediately after the call's fencing check. Returns false if it fails as `expected`. */
+  async mutate(text: string, expected?: keyof typeof ERRORS): Promise<boolean> {
+    this.call.send();
+    try {
+      await this.query(text);
+      return true;
+    } catch (error) {
+      if (expected !== undefined && isError(error, expected)) return false;
+      throw error;
+    }
+  }
+
+  /** Tries to take the lock that a SQL expression names. If the client dies, the lock outlasts its last statement. */
+  async lock(expression: string): Promise<boolean> {
+    const [row] = await this.query<{ locked: number | null }>(`SELECT GET_LOCK(${expression}, 0) AS locked`);
+    if (row?.locked !== 1) return false;
+    this.#lock = expression;
+    return true;
+  }
+
+  /** Releases the lock, if held. */
+  async unlock(): Promise<void> {
+    if (this.#lock !== undefined) await this.query(`SELECT RELEASE_LOCK(${this.#lock})`);
+  }
+}
+
+/** The connections to one server. */
+export class ServerPool {
+  /** Whether the latest connection uses TLS. */
+  encrypted: boolean | undefined;
+  /** The pools with and without TLS. */
+  readonly #pools = new Map<boolean, Pool>();
+  readonly #configured = new WeakSet<object>();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #sockets = new Set<Socket>();
+  #closed = false;
+
+  constructor(private readonly address: ServerAddress, private readonly options: PoolOptions) {}
+
+  /** Runs `work` with its own session. After a cancellation or connection error, the connection is not reused. */
+  run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+    const result = this.#run(call, work).finally(() => this.#running.delete(result));
+    this.#running.add(result);
+    return result;
+  }
+
+  /** Closes all connections, waiting for the calls that use them. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.allSettled(this.#running);
+    await Promise.allSettled(this.#pools.values().map((pool) => pool.end()));
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+    call.signal.throwIfAborted();
+    const connecting = this.#connect();
+    const connection = await abortable(connecting, call.signal).catch((error: unknown) => {
+      connecting.then((late) => late.release(), () => {});
+      throw error;
+    });
+    const session = new Session(connection, call, this.options);
+    let clean = true;
+    try {
+      if (!this.#configured.has(connection.connection)) {
+        await session.query(sessionSettings(this.options.timeoutMs));
+        this.#configured.add(connection.connection);
+      }
+      return await work(session);
+    } catch (error) {
+      clean = isStatementError(error) || error instanceof ProviderError || call.isFence(error);
+      throw error;
+    } finally {
+      clean &&= !call.signal.aborted && await session.unlock().then(() => true, () => false);
+      if (clean) connection.release();
+      else connection.destroy();
+    }
+  }
+
+  /** Returns a connection. `allow` and `prefer` use TLS unless the server does not offer it. */
+  async #connect(): Promise<PoolConnection> {
+    const { sslmode } = this.address;
+    // A server blocks a host after many abandoned handshakes, so TLS is tried again only when the pool is empty.
+    const declined = this.encrypted === false && this.#sockets.size > 0;
+    try {
+      return await this.#acquire(sslmode !== "disable" && !declined);
+    } catch (error) {
+      const optional = sslmode === "allow" || sslmode === "prefer";
+      if (!optional || (error as { code?: string }).code !== "HANDSHAKE_NO_SSL_SUPPORT") throw error;
+      return await this.#acquire(false);
+    }
+  }
+
+  async #acquire(tls: boolean): Promise<PoolConnection> {
+    const mysql = await import("./driver.ts");
+    if (this.#closed) throw new Error("the connection pool is closed");
+    if (!this.#pools.has(tls)) this.#pools.set(tls, this.#open(mysql.createPool, tls));
+    const connection = await this.#pools.get(tls)!.getConnection();
+    this.encrypted = tls;
+    return connection;
+  }
+
+  #open(create: typeof createPool, tls: boolean): Pool {
+    const { host, port, user, password = "", connectMs } = this.address;
+    const ssl = tlsOptions(this.address) as SslOptions;
+    const pool = create({
+      host,
+      port,
+      user,
+      password,
+      // Without TLS, MySQL needs its public key for the first login. The class reports such a server as unverified.
+      ...(tls ? { ssl } : { allowPublicKeyRetrieval: true }),
+      stream: () => this.#socket(),
+      flags: ["-LOCAL_FILES"],
+      disableEval: true,
+      connectTimeout: Math.min(connectMs, this.options.timeoutMs),
+      connectionLimit: MAX_CONNECTIONS,
+      maxIdle: MAX_CONNECTIONS - 1, // mysql2 ignores idleTimeout unless this is below the limit.
+      idleTimeout: POOL_IDLE_MS,
+      gracefulEnd: true,
+    });
+    // An unhandled error event would crash the process. The pool replaces broken connections.
+    pool.on("connection", (connection) => connection.on("error", () => {}));
+    return pool;
+  }
+
+  #socket(): Socket {
+    const { host, port } = this.address;
+    const socket = connect({ host, port, noDelay: true, keepAlive: true });
+    this.#sockets.add(socket);
+    socket.once("close", () => this.#sockets.delete(socket));
+    return socket;
+  }
+}
+
+/** Overrides the server defaults that the provider depends on. Each engine runs only its own conditional comments. */
+function sessionSettings(timeoutMs: number): string {
+  const ms = statementMs(timeoutMs);
+  const seconds = Math.max(1, Math.floor(ms / 1_000));
+  return `SET NAMES utf8mb4, autocommit = 1, wait_timeout = ${IDLE_SECONDS}, sql_select_limit = 1000000,
+    lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds},
+    sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION' /*M! ',NO_AUTO_CREATE_USER', max_statement_time = ${seconds} */
+    /*!80000 , max_execution_time = ${ms}, information_schema_stats_expiry = 300 */`;
+}

@@ -1,0 +1,70 @@
+/**
+ * Pages through the databases of several servers.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { ACTIONS } from "../classify.ts";
+import { type DatabasePage, ProviderError } from "../provider.ts";
+import type { Call } from "./call.ts";
+import type { ServerSet, SqlServer } from "./servers.ts";
+
+/** A page of one server's databases. */
+export interface ServerPage extends Omit<DatabasePage, "nextPageToken"> {
+  /** The name after which the next page starts. Undefined on the server's last page. */
+  readonly last: string | undefined;
+}
+
+/**
+ * Returns a page from one server. An unreachable server is reported as unreadable, so that its databases do
+ * not look deleted and the other servers are still listed.
+ */
+export async function listPage<S extends SqlServer>(
+  set: ServerSet<S>,
+  call: Call,
+  pageToken: string | undefined,
+  read: (server: S, after: string) => Promise<ServerPage>,
+): Promise<DatabasePage> {
+  const servers = await set.current(call);
+  const at = readToken(pageToken, servers);
+  const server = servers[at.index]!;
+  const next = (index: number, after: string) =>
+    index < servers.length ? { nextPageToken: writeToken({ index, after }, servers) } : {};
+  try {
+    const { last, ...page } = await read(server, at.after);
+    return { ...page, ...(last === undefined ? next(at.index + 1, "") : next(at.index, last)) };
+  } catch (cause) {
+    if (servers.length === 1 || call.signal.aborted) throw cause;
+    const error = set.options.classify(call, cause);
+    const why = error instanceof Error ? error.message : "no response";
+    const message = `the server ${server.label} cannot be read: ${why}`;
+    const unreachable = server.info === undefined ? "always" : "now";
+    return { items: [], unreadable: [{ message, unreachable }], ...next(at.index + 1, "") };
+  }
+}
+
+interface Cursor {
+  readonly index: number;
+  /** The last name on the previous page. */
+  readonly after: string;
+}
+
+function generation(servers: readonly SqlServer[]): string {
+  return createHash("sha256").update(servers.map(({ label }) => label).join("\n")).digest("hex").slice(0, 8);
+}
+
+function writeToken({ index, after }: Cursor, servers: readonly SqlServer[]): string {
+  return `${generation(servers)}.${index}.${encodeURIComponent(after)}`;
+}
+
+/** Parses a page token. Fails if the server list has changed, because continuing could skip databases. */
+function readToken(token: string | undefined, servers: readonly SqlServer[]): Cursor {
+  if (token === undefined) return { index: 0, after: "" };
+  const match = /^([0-9a-f]{8})\.(\d{1,4})\.(.*)$/.exec(token);
+  if (match?.[1] === generation(servers) && servers[Number(match[2])] !== undefined) {
+    return { index: Number(match[2]), after: decodeURIComponent(match[3]!) };
+  }
+  throw new ProviderError("retryable", `${ACTIONS.list}: the server list changed between pages`, {
+    code: "InvalidPageToken",
+  });
+}

@@ -1,0 +1,300 @@
+/**
+ * Tracks the SQL servers of an account and places new databases on them.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { messageOf } from "../../util/text.ts";
+import { withDeadline } from "../../util/wait.ts";
+import { ACTIONS, type CallVerb, printable } from "../classify.ts";
+import { type CallOptions, ProviderError, type ProviderInfo, type SslMode } from "../provider.ts";
+import { Call, statementMs } from "./call.ts";
+import {
+  readServersFile,
+  type ServerAddress,
+  type ServersFileOptions,
+  type UrlFormat,
+} from "./servers_file.ts";
+import { isVerified } from "./tls.ts";
+
+/** How long the server list is cached by default. */
+const CACHE_MS = 60_000;
+
+/** The identity and version that a server reported. */
+export interface SqlServerInfo {
+  /** The server part of database ids. */
+  readonly identity: string;
+  /** The version, for messages. */
+  readonly versionName: string;
+}
+
+/** The part of a server that does not depend on its engine. */
+export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
+  #info: Info | undefined;
+  #firstProbe: Promise<unknown> | undefined;
+
+  constructor(
+    readonly address: ServerAddress,
+    /** Returns the other servers of the account. */
+    private readonly peers: () => readonly SqlServer[] = () => [],
+  ) {}
+
+  /** Queries the server's identity and version, and passes them to {@linkcode identified}. */
+  abstract probe(call: Call): Promise<Info>;
+  /** Returns true if the server can host a database of this version and engine. */
+  abstract satisfies(version: string, engine?: string): boolean;
+  /** Closes all connections. */
+  abstract close(): Promise<void>;
+
+  /** The details from the latest query, or `undefined` before the first. */
+  get info(): Info | undefined {
+    return this.#info;
+  }
+
+  /** `host:port`, for messages. */
+  get label(): string {
+    return `${this.address.host}:${this.address.port}`;
+  }
+
+  /** The `host:port` that applications connect to. */
+  get endpoint(): string {
+    const { host, port, clientEndpoint } = this.address;
+    return clientEndpoint ?? `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  }
+
+  /**
+   * Returns the TLS settings for applications. Many drivers cannot negotiate, so `allow` and `prefer` become
+   * `require` if the operator's own connection to the same endpoint is encrypted.
+   */
+  clientTls(encrypted: boolean): { readonly sslmode?: SslMode; readonly caCert?: string } {
+    const { sslmode: own, clientSslmode, clientEndpoint, caCert } = this.address;
+    const negotiated = encrypted && clientEndpoint === undefined ? "require" : undefined;
+    const sslmode = clientSslmode ?? (own === "allow" || own === "prefer" ? negotiated : own);
+    return { ...(sslmode === undefined ? {} : { sslmode }), ...(caCert === undefined ? {} : { caCert }) };
+  }
+
+  /** Tries once to identify the server. If it is down, a later list identifies it. */
+  async identify(call: Call): Promise<void> {
+    if (this.#info === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
+  }
+
+  /** Throws if a record that was written at the address `writtenAt` may be a copy from an unreachable server. */
+  protected refuseCopy(writtenAt: string | undefined): void {
+    const unidentified = this.peers().find(({ info }) => info === undefined);
+    if (unidentified !== undefined && (writtenAt ?? this.label) !== this.label) {
+      throw new Error(
+        `${this.label} may be a copy of ${unidentified.label}, which is unavailable. Restore that server or remove it from the list`,
+      );
+    }
+  }
+
+  /** Stores what the server reported. Throws if another server has the same identity. */
+  protected identified(call: Call, info: Info): Info {
+    const { identity } = this.#info = info;
+    const duplicate = this.peers().find(({ info }) => info?.identity === identity);
+    if (duplicate !== undefined) {
+      throw new ProviderError(
+        "retryable",
+        `${
+          ACTIONS[call.verb]
+        }: ${this.label} and ${duplicate.label} are two primaries with the identity ${identity}. ` +
+          "Remove the copy from the list of servers",
+        { code: "DuplicateServer" },
+      );
+    }
+    return info;
+  }
+}
+
+/** Options for {@linkcode ServerSet}. */
+export interface ServerSetOptions<S> extends ServersFileOptions {
+  readonly format: UrlFormat;
+  /** Timeout of each call. */
+  readonly timeoutMs: number;
+  /** Creates a server without connecting to it. Called again when its URL or CA changes. */
+  readonly open: (address: ServerAddress, peers: () => readonly SqlServer[]) => S;
+  /** Converts a driver's error to a {@linkcode ProviderError}. */
+  readonly classify: (call: Call, error: unknown) => unknown;
+  /** How long the file's content is cached. @default 60_000 */
+  readonly cacheMs?: number | undefined;
+}
+
+/** The configured servers, kept in sync with the server list. */
+export class ServerSet<S extends SqlServer> {
+  #servers: readonly S[] = [];
+  #readAt = Number.NEGATIVE_INFINITY;
+  #reading: Promise<readonly S[]> | undefined;
+  #closing: Promise<unknown>[] = [];
+
+  constructor(readonly options: ServerSetOptions<S>) {}
+
+  /** Runs a call with a timeout and classifies its errors. */
+  async perform<T>(
+    verb: CallVerb,
+    { signal, beforeSend, tokenUnused }: CallOptions,
+    work: (call: Call) => Promise<T>,
+  ): Promise<T> {
+    const { clock, timeoutMs, classify } = this.options;
+    const latest = clock.monotonic() + timeoutMs - statementMs(timeoutMs);
+    const isLate = () => clock.monotonic() > latest;
+    let call = new Call(verb, signal, beforeSend, isLate);
+    try {
+      return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, (inner) => {
+        call = new Call(verb, inner, beforeSend, isLate, tokenUnused);
+        return work(call);
+      });
+    } catch (cause) {
+      const error = classify(call, cause);
+      if (isUnauthorized(error)) this.#readAt = Number.NEGATIVE_INFINITY; // The list may have a new password.
+      throw error;
+    }
+  }
+
+  /** Describes the account. The first server identifies it, so appending servers does not change it. */
+  async account(call: Call, provider: string): Promise<Pick<ProviderInfo, "account" | "insecureServers">> {
+    const servers = await this.current(call);
+    const [first, ...others] = servers;
+    const { identity } = await this.#probe(call, first!).catch(async (error: unknown) => {
+      // Every read checks the identity of its own server, so an outage of the first need not stop the others.
+      const identity = first!.info?.identity ?? first!.address.identity;
+      if (identity === undefined || isUnauthorized(this.options.classify(call, error))) throw error;
+      await Promise.any(others.map((server) => this.#probe(call, server))).catch(() => Promise.reject(error));
+      return { identity };
+    });
+    const insecureServers = servers.filter(({ address }) => !isVerified(address)).map(({ label }) => label);
+    return { account: `${provider}/${identity}`, insecureServers };
+  }
+
+  /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */
+  async current(call: Call): Promise<readonly S[]> {
+    const servers = await this.#listed(call);
+    // A new server may be a physical copy of another, so identify all of them before using any.
+    if (servers.length > 1) await Promise.all(servers.map((server) => server.identify(call)));
+    return servers;
+  }
+
+  async #listed(call: Call): Promise<readonly S[]> {
+    const { clock, cacheMs = CACHE_MS } = this.options;
+    if (clock.monotonic() - this.#readAt < cacheMs) return this.#servers;
+    // Concurrent callers share one read. Otherwise each would create its own pools.
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = undefined;
+    });
+    try {
+      return await this.#reading;
+    } catch (cause) {
+      const why = printable(messageOf(cause), 400);
+      throw new ProviderError("unauthorized", `${ACTIONS[call.verb]}: ${why}`, { cause });
+    }
+  }
+
+  async #read(): Promise<readonly S[]> {
+    const { clock, format, open } = this.options;
+    const at = clock.monotonic();
+    const addresses = await readServersFile(this.options, format);
+    const limitMs = addresses.length > 1 ? this.#patienceMs : Infinity;
+    const previous = new Map(this.#servers.map((server) => [JSON.stringify(server.address), server]));
+    this.#servers = addresses.map((listed) => {
+      const address = { ...listed, connectMs: Math.min(listed.connectMs, limitMs) };
+      const key = JSON.stringify(address);
+      const known = previous.get(key);
+      previous.delete(key);
+      const peers = () => this.#servers.filter(({ label }) => label !== `${address.host}:${address.port}`);
+      return known ?? open(address, peers);
+    });
+    this.#readAt = at;
+    for (const gone of previous.values()) this.#closing.push(gone.close().catch(() => {}));
+    return this.#servers;
+  }
+
+  /**
+   * Returns the server with this identity. An unlisted or unreachable server is a retryable error, because
+   * its databases may still exist.
+   */
+  async byIdentity(call: Call, identity: string): Promise<S> {
+    const servers = await this.current(call);
+    const known = () => servers.find((server) => server.info?.identity === identity);
+    const found = known();
+    if (found !== undefined) return found;
+    const failure = await this.#probeAll(call, servers);
+    const now = known();
+    if (now !== undefined) return now;
+    if (failure !== undefined) throw failure.error;
+    throw new ProviderError(
+      "retryable",
+      `${ACTIONS[call.verb]}: the server "${printable(identity)}" is not in the server list. ` +
+        "Add its URL. After pg_upgrade, set the URL's identity parameter to this value",
+      { code: "UnknownServer" },
+    );
+  }
+
+  /**
+   * Chooses a server of the requested version by hashing the token, so that a repeated create goes to the
+   * same server. Unreachable servers are skipped only if the token is unused, because one could hold the database.
+   */
+  async choose(call: Call, version: string, token: string, engine?: string): Promise<S> {
+    const servers = await this.current(call);
+    const maySkip = call.tokenUnused && servers.length > 1;
+    const unidentified = servers.filter((server) => server.info === undefined);
+    let failure = await this.#probeAll(call, unidentified);
+    if (failure !== undefined && !maySkip) throw failure.error;
+    const rank = ({ info }: S) => createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
+    const fit = servers.filter((server) => server.satisfies(version, engine));
+    const ranked = fit.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1);
+    const probes = maySkip ? ranked.map((server) => this.#probeAll(call, [server])) : [];
+    for (const [index, server] of ranked.entries()) {
+      failure = await probes[index];
+      if (failure === undefined) return server;
+    }
+    if (failure !== undefined) throw failure.error;
+    const have = [
+      ...new Set(servers.flatMap(({ info }) => info === undefined ? [] : [info.versionName])),
+    ];
+    throw new ProviderError(
+      "rejected",
+      `${ACTIONS[call.verb]}: no server has version "${printable(version, 63)}". Available versions: ${
+        have.toSorted().join(", ")
+      }`,
+      { code: "InvalidParameter" },
+    );
+  }
+
+  /** Closes all pools. */
+  async close(): Promise<void> {
+    const servers = this.#servers;
+    this.#servers = [];
+    this.#readAt = Number.NEGATIVE_INFINITY;
+    await Promise.all([...this.#closing.splice(0), ...servers.map((server) => server.close())]);
+  }
+
+  /** How long to wait for one of several servers. A call can wait twice and still have time to use another. */
+  get #patienceMs(): number {
+    return Math.ceil(this.options.timeoutMs / 5);
+  }
+
+  #probe(call: Call, server: S): Promise<SqlServerInfo> {
+    if (this.#servers.length === 1) return server.probe(call);
+    return withDeadline(
+      {
+        clock: this.options.clock,
+        ms: this.#patienceMs,
+        action: `Querying ${server.label}`,
+        signal: call.signal,
+      },
+      (signal) => server.probe(new Call(call.verb, signal)),
+    );
+  }
+
+  /** Probes servers and returns a failure, if any. A failed login takes priority, because it reloads the list. */
+  async #probeAll(call: Call, servers: readonly S[]): Promise<{ readonly error: unknown } | undefined> {
+    const results = await Promise.allSettled(servers.map((server) => this.#probe(call, server)));
+    const errors = results.filter((result) => result.status === "rejected").map(({ reason }) =>
+      this.options.classify(call, reason)
+    );
+    return errors.length === 0 ? undefined : { error: errors.find(isUnauthorized) ?? errors[0] };
+  }
+}
+
+function isUnauthorized(error: unknown): boolean {
+  return error instanceof ProviderError && error.errorClass === "unauthorized";
+}

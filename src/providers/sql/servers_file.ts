@@ -1,0 +1,177 @@
+/**
+ * Parses the server list, which has one connection URL per line. Using a file keeps passwords off the command
+ * line.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { readConfigFile } from "../files.ts";
+import { SSL_MODES, type SslMode } from "../provider.ts";
+
+/** The parts of a connection URL that depend on the engine. */
+export interface UrlFormat {
+  /** The accepted schemes. Messages name the first. */
+  readonly schemes: readonly string[];
+  readonly defaultPort: number;
+  readonly defaultDatabase: string;
+}
+
+/** A parsed connection URL. */
+export interface ServerAddress {
+  /** The line number, starting at 1. */
+  readonly line: number;
+  readonly host: string;
+  readonly port: number;
+  readonly user: string;
+  readonly password: string | undefined;
+  /** The maintenance database that the operator connects to. */
+  readonly database: string;
+  readonly sslmode: SslMode;
+  /** Path of a CA bundle that replaces the system's. */
+  readonly caFile: string | undefined;
+  /** The certificates in `caFile`, or else in the class's Secret. Set by {@linkcode readServersFile}. */
+  readonly caCert?: string | undefined;
+  /** Time limit for connecting. If it is infinite, only the call's timeout applies. */
+  readonly connectMs: number;
+  /** The `host:port` that applications use instead, such as a connection pooler. */
+  readonly clientEndpoint: string | undefined;
+  /** The TLS mode that applications use instead. */
+  readonly clientSslmode: SslMode | undefined;
+  /** Overrides the system identifier in database ids, to keep them stable after `pg_upgrade`. */
+  readonly identity: string | undefined;
+}
+
+const PARAMETERS = [
+  "sslmode",
+  "sslrootcert",
+  "connect_timeout",
+  "identity",
+  "clientEndpoint",
+  "clientSslmode",
+];
+const CONNECT_SECONDS = 10;
+
+/** Where the server list comes from. */
+export interface ServersFileOptions {
+  readonly clock: Clock;
+  /** Path of a file with one connection URL per line. */
+  readonly urlFile: string;
+  /** Reads `urlFile`. @default Deno.readTextFile */
+  readonly readFile?: ((path: string) => Promise<string>) | undefined;
+  /** Returns the CA bundle for URLs without `sslrootcert`. */
+  readonly readCa?: (() => Promise<string | undefined>) | undefined;
+}
+
+/** Reads the server list and its CA bundles. Errors name the file but never include its content. */
+export async function readServersFile(
+  options: ServersFileOptions,
+  format: UrlFormat,
+): Promise<ServerAddress[]> {
+  const action = `Reading the server list "${options.urlFile}"`;
+  const text = await readConfigFile(options.urlFile, action, options);
+  try {
+    return await Promise.all(parseServers(text, format).map((address) => withCa(address, options)));
+  } catch (cause) {
+    throw new Error(`${action}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+async function withCa(address: ServerAddress, { clock, readCa }: ServersFileOptions): Promise<ServerAddress> {
+  const { caFile, line, sslmode, clientSslmode = sslmode } = address;
+  if (caFile === "system" || (sslmode === "disable" && clientSslmode === "disable")) return address;
+  const pem = caFile === undefined
+    ? await readCa?.()
+    : await readConfigFile(caFile, `line ${line}: sslrootcert`, { clock });
+  if (pem !== undefined) return { ...address, caCert: certificatesOf(pem) };
+  // Anyone can get a certificate from a public CA, so its signature alone proves nothing.
+  if (sslmode === "verify-ca") throw new Error(`line ${line}: verify-ca requires ca.crt or sslrootcert`);
+  return address;
+}
+
+/** Parses a server list. Errors give the line number but not the line, which contains a password. */
+export function parseServers(text: string, format: UrlFormat): ServerAddress[] {
+  const servers: ServerAddress[] = [];
+  for (const [index, raw] of text.split("\n").entries()) {
+    const line = raw.trim();
+    if (line === "" || line.startsWith("#")) continue;
+    servers.push(parseLine(line, index + 1, format));
+  }
+  if (servers.length === 0) {
+    throw new Error(`no servers are listed. Add one ${format.schemes[0]}:// URL per line`);
+  }
+  const seen = new Map<string, number>();
+  for (const { host, port, line } of servers) {
+    const first = seen.get(`${host}:${port}`);
+    if (first !== undefined) throw new Error(`lines ${first} and ${line} name the same server`);
+    seen.set(`${host}:${port}`, line);
+  }
+  return servers;
+}
+
+function parseLine(text: string, line: number, format: UrlFormat): ServerAddress {
+  const wrong = (what: string) => new Error(`line ${line}: ${what}`);
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !format.schemes.includes(url.protocol.slice(0, -1))) {
+    // An example URL would be redacted in logs, so the format is described in parts.
+    throw wrong(`expected "${format.schemes[0]}://", user:password, "@", then host:port/database`);
+  }
+  if (url.hostname === "") throw wrong("the host is missing");
+  if (url.username === "") throw wrong("the user is missing");
+  if (url.hash !== "") throw wrong('unexpected "#". In a password, write it as %23');
+  for (const key of url.searchParams.keys()) {
+    if (!PARAMETERS.includes(key)) throw wrong(`unknown URL parameter. Use only ${PARAMETERS.join(", ")}`);
+  }
+  // As in libpq, the last occurrence of a parameter applies.
+  const parameters: Partial<Record<string, string>> = Object.fromEntries(url.searchParams);
+  const { identity, clientEndpoint, sslrootcert: caFile, connect_timeout: seconds = `${CONNECT_SECONDS}` } =
+    parameters;
+  const modeOf = (key: string) => {
+    const mode = SSL_MODES.find((mode) => mode === parameters[key]);
+    if (mode !== parameters[key]) throw wrong(`${key} must be one of ${SSL_MODES.join(", ")}`);
+    return mode;
+  };
+  const sslmode = modeOf("sslmode") ?? (caFile === "system" ? "verify-full" : "prefer");
+  if (caFile === "system" && sslmode !== "verify-full") {
+    throw wrong("sslrootcert=system requires verify-full");
+  }
+  if (!/^-?\d{1,9}$/.test(seconds)) throw wrong("connect_timeout must be a whole number of seconds");
+  if (clientEndpoint !== undefined && !isEndpoint(clientEndpoint)) {
+    throw wrong("clientEndpoint must be host:port");
+  }
+  if (identity !== undefined && !/^\d{15,20}$/.test(identity)) {
+    throw wrong("identity must be a system identifier of 15 to 20 digits");
+  }
+  const decode = (part: string, what: string) => {
+    try {
+      return decodeURIComponent(part);
+    } catch {
+      throw wrong(`the ${what} has an unescaped "%". Write it as %25`);
+    }
+  };
+  return {
+    line,
+    host: url.hostname.replace(/^\[(.*)\]$/, "$1"),
+    port: url.port === "" ? format.defaultPort : Number(url.port),
+    user: decode(url.username, "user"),
+    password: url.password === "" ? undefined : decode(url.password, "password"),
+    database: decode(url.pathname.slice(1), "database") || format.defaultDatabase,
+    sslmode,
+    caFile,
+    connectMs: Number(seconds) > 0 ? Number(seconds) * 1_000 : Infinity,
+    clientEndpoint,
+    clientSslmode: modeOf("clientSslmode"),
+    identity,
+  };
+}
+
+function isEndpoint(text: string): boolean {
+  return /^([\w.-]+|\[[\da-f:.]+\]):[1-9]\d*$/i.test(text) && URL.canParse(`tcp://${text}`);
+}
+
+/** Returns only the certificates of a PEM bundle, because tenants receive it and it may include a private key. */
+function certificatesOf(pem: string): string {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[\sA-Za-z0-9+/=]+-----END CERTIFICATE-----/g);
+  if (blocks === null) throw new Error("the CA bundle has no PEM certificate");
+  return `${blocks.join("\n")}\n`;
+}

@@ -1,0 +1,122 @@
+/** Tenants reach only their own database, whatever names they choose. */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { escapeId } from "mysql2/promise";
+import { TAG } from "../../../src/api/constants.ts";
+import { CALL, classOf, failure, listAll } from "../../support/provider_calls.ts";
+import { connect, OPERATOR_PASSWORD } from "../support/mysql.ts";
+import { objectsOn, onEachEngine, PASSWORD, providerOn } from "./support.ts";
+
+const HOSTILE = ["'; DROP DATABASE mysql; --", "`.* TO x; #", "\\' OR 1 /*!", "%", "a?b.c_", "É$&"];
+
+async function assertDenied(statement: Promise<unknown>, text: string): Promise<void> {
+  const { code } = await assertRejects(() => statement, text) as { code: string };
+  assertMatch(code, /DENIED/, text);
+}
+
+onEachEngine("hostile names, tags and passwords inject nothing under unusual server defaults", async (f) => {
+  await f.server.sql("SET GLOBAL sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', GLOBAL autocommit = 0");
+  await f.provider.close();
+  try {
+    for (const name of [...HOSTILE, "a-".repeat(120), "\0\n😀\\"]) {
+      const tags = { [TAG.namespace]: name, [name]: name };
+      const password = HOSTILE.slice(0, 5).join();
+      const database = await f.create({ name, tags, password });
+      assertMatch(database.access!.database!, /^db_\w+$/);
+      assertEquals([database.name, database.tags], [name, tags]);
+      await f.provider.close();
+      assertEquals((await listAll(f.provider, tags)).items, [database]);
+      assert(await f.logsIn(database, password));
+      await f.provider.delete(database.id, CALL);
+    }
+  } finally {
+    await f.server.sql("SET GLOBAL sql_mode = DEFAULT, GLOBAL autocommit = 1");
+  }
+  assertEquals(await objectsOn(f.server), []);
+});
+
+onEachEngine("an adopted database gets a login for exactly its own name", async (f) => {
+  await f.create();
+  const before = await objectsOn(f.server);
+  for (const name of HOSTILE.map((text) => `db_${text}`)) {
+    const id = f.idOf(name);
+    await f.server.sql(
+      `CREATE DATABASE ${escapeId(name, true)}; CREATE TABLE ${escapeId(name, true)}.t SELECT 'kept' AS n`,
+    );
+    assertEquals((await failure(f.provider.delete(id, CALL))).code, "NotManaged");
+    assertEquals((await failure(f.provider.modify(id, { password: PASSWORD }, CALL))).code, "NotManaged");
+    await f.provider.modify(id, { tags: { owner: "a" } }, CALL);
+    const database = await f.provider.modify(id, { password: PASSWORD }, CALL);
+    assertEquals([database.original, database.usedGb], [false, 1]);
+    using tenant = await f.login(database);
+    assertEquals(await tenant.sql("SELECT n FROM t"), [{ n: "kept" }]);
+    assertEquals((await tenant.sql("SHOW DATABASES LIKE 'db%'")).flatMap(Object.values), [name]);
+    await f.provider.delete(id, CALL);
+  }
+  assertEquals(await objectsOn(f.server), before);
+});
+
+onEachEngine("system schemas and other spellings of a managed name cannot be adopted", async (f) => {
+  const name = (await f.create()).access!.database!;
+  const aliases = [name.replace("orders", "ORDERS"), `${name} `, name.replace("o", "ö"), `#mysql50#${name}`];
+  for (const other of [...aliases, "externaldatabase", "information_schema", "mysql", "db_%", "😀"]) {
+    assertEquals(
+      await classOf(f.provider.modify(f.idOf(other), { tags: { a: "1" } }, CALL)),
+      "absent",
+      other,
+    );
+  }
+});
+
+onEachEngine("a tenant cannot reach other databases, users or the operator's schema", async (f) => {
+  const [own, other] = [await f.create(), await f.create({ password: undefined })];
+  const { database, username } = other.access!;
+  await f.server.sql(`CREATE TABLE ${database}.t (n INT)`);
+  using tenant = await f.login(own);
+  for (
+    const text of [
+      `SELECT * FROM ${database}.t`,
+      `DROP DATABASE ${database}`,
+      `CREATE DATABASE ${own.access!.database!.replace("_", "x")}`,
+      `GRANT SELECT ON ${own.access!.database}.* TO ${username}`,
+      `ALTER USER ${username} IDENTIFIED BY 'x'`,
+      "SELECT * FROM externaldatabase.server",
+      "DELETE FROM externaldatabase.records",
+    ]
+  ) await assertDenied(tenant.sql(text), text);
+  assertEquals(await f.logsIn(other, ""), false);
+  assertEquals(await classOf(f.provider.modify(other.id, { password: "" }, CALL)), "rejected");
+});
+
+onEachEngine("the documented grants give the operator no access to other databases", async ({ server }) => {
+  const ssl = { rejectUnauthorized: false };
+  using operator = await connect({
+    host: "127.0.0.1",
+    port: server.port,
+    user: "edb_operator",
+    password: OPERATOR_PASSWORD,
+    ssl,
+  });
+  for (const text of ["SELECT * FROM mysql.user", "CREATE DATABASE dbx", "DROP DATABASE externaldatabase"]) {
+    await assertDenied(operator.sql(text), text);
+  }
+  await server.sql("CREATE DATABASE old_shop; GRANT ALL ON `old\\_shop`.* TO edb_operator WITH GRANT OPTION");
+  await using provider = providerOn(server.url());
+  const id = `${(await provider.info(CALL)).account!.split("/")[1]}/old_shop`;
+  await provider.modify(id, { tags: { a: "1" } }, CALL);
+  await provider.modify(id, { password: PASSWORD }, CALL);
+  await provider.delete(id, CALL);
+});
+
+onEachEngine("a tenant's locks block neither lists nor deletion", async (f) => {
+  const database = await f.create();
+  using tenant = await f.login(database);
+  using waiter = await f.login(database);
+  for (const text of ["CREATE TABLE t (n INT)", "DO GET_LOCK(DATABASE(), 0)", "LOCK TABLES t WRITE"]) {
+    await tenant.sql(text);
+  }
+  const waiting = waiter.sql("DROP TABLE t").catch(() => {});
+  assertEquals((await listAll(f.provider)).items.map(({ state }) => state), ["Available"]);
+  await f.provider.delete(database.id, CALL);
+  await waiting;
+  assertEquals(await objectsOn(f.server), []);
+});

@@ -1,0 +1,6 @@
+/** Loads all tests of the mysql provider as one test file, so that each server starts only once. */
+import "./contract.ts";
+import "./faults.ts";
+import "./isolation.ts";
+import "./servers.ts";
+import "./operator.ts";

@@ -1,0 +1,75 @@
+/** Runs examples/mysql.yaml on a real API server, with the chart's RBAC and Deno permissions. */
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { Child, mapFlags } from "../../unit/cli/support.ts";
+import { installCrd } from "../support/crd.ts";
+import { startDeployed } from "../support/deployed.ts";
+import { applyAll, parseManifests, renderChart, ROOT } from "../support/helm.ts";
+import { startKube } from "../support/kube.ts";
+import { connect, OPERATOR_PASSWORD } from "../support/mysql.ts";
+import { Namespace } from "../support/namespace.ts";
+import { runOrThrow } from "../support/process.ts";
+import { emptyServer, objectsOn } from "./support.ts";
+
+const SYSTEM = "externaldatabase-system";
+
+/** Runs an application that has only the Secret's `uri` and `ca.crt`. */
+async function write(dir: string, secret: Record<string, string>): Promise<void> {
+  const env = { URI: secret.uri!, NODE_EXTRA_CA_CERTS: `${dir}/mysql-ca.crt` };
+  await Deno.writeTextFile(env.NODE_EXTRA_CA_CERTS, secret["ca.crt"]!);
+  const script = `import mysql from "mysql2/promise";
+    const connection = await mysql.createConnection(process.env.URI);
+    await connection.query("CREATE TABLE IF NOT EXISTS t (n INT)");
+    await connection.end();`;
+  await runOrThrow(Deno.execPath(), ["eval", ...mapFlags(), script], { env, cwd: ROOT });
+}
+
+Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret", async () => {
+  await using stack = new AsyncDisposableStack();
+  const server = await emptyServer("mysql");
+  await server.sql("SET GLOBAL require_secure_transport = 1");
+  stack.defer(async () => void await server.sql("SET GLOBAL require_secure_transport = 0"));
+  const address = `localhost:${server.port}`;
+  const kube = stack.use(await startKube());
+  await installCrd(kube);
+  await applyAll(
+    kube,
+    await renderChart(`--set=renderNamespace=true,crds.install=false,allowNet={${address}}`),
+  );
+  const stringData = {
+    servers: server.url("sslmode=verify-full", address),
+    "ca.crt": await Deno.readTextFile(server.caFile),
+  };
+  await applyAll(kube, [
+    { apiVersion: "v1", kind: "Secret", metadata: { name: "mysql-servers", namespace: SYSTEM }, stringData },
+    ...parseManifests(await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)),
+  ]);
+
+  await using plan = new Child(["plan", "--all", `--kubeconfig=${kube.kubeconfig}`], ["-ENR"]);
+  await plan.code();
+  assertMatch(plan.out + plan.err, /\+ create +default\/shop/);
+  assertEquals(await server.sql("SHOW DATABASES LIKE 'externaldatabase'"), []);
+
+  const operator = stack.use(await startDeployed(kube, SYSTEM, "externaldatabase-operator"));
+  const ns = new Namespace(kube, "default");
+  await ns.ready("shop");
+  const first = (await ns.secret("shop-connection"))!;
+  assertEquals([first.type, first.sslmode], ["mysql", "verify-full"]);
+  await write(kube.dir, first);
+  await assertRejects(() => connect({ uri: first.uri!.split("?")[0]! }));
+
+  await ns.patch("shop", { spec: { deletionPolicy: "Delete" } });
+  await ns.annotate("shop", ANNOTATION.rotatePassword, "1");
+  await ns.waitFor("shop", ({ status }) => status?.binding?.rotation === "1");
+  const second = (await ns.secret("shop-connection"))!;
+  await write(kube.dir, second);
+  await assertRejects(() => write(kube.dir, first));
+
+  const output = await ns.kubectl("get events,edb,edbclass -o json") + operator.out + operator.err;
+  assertEquals(
+    [OPERATOR_PASSWORD, first.password!, second.password!].filter((text) => output.includes(text)),
+    [],
+  );
+  await ns.deleteAll();
+  assertEquals(await objectsOn(server), []);
+});

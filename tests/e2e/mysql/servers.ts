@@ -1,0 +1,172 @@
+/** Placement, TLS, server settings and scale. */
+import { assert, assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import { LONG } from "../../support/long.ts";
+import { CALL, classOf, createRequest, failure, listAll } from "../../support/provider_calls.ts";
+import { selfSigned } from "../../support/self_signed.ts";
+import { startMysql } from "../support/mysql.ts";
+import { runOrThrow } from "../support/process.ts";
+import { emptyServer, fixture, onEachEngine, providerOn } from "./support.ts";
+
+Deno.test("the engine and the release series select a server", async () => {
+  const servers = [await emptyServer("mysql"), await emptyServer("mariadb")];
+  await using provider = providerOn(servers.map((server) => server.url()).join("\n"));
+  const create = (engine: string, version: string) =>
+    provider.create(createRequest({ engine, version }), CALL);
+  for (const { engine, version, port } of servers) {
+    const [major, minor] = version.split(".");
+    assertEquals((await create(engine, `${major}.${minor}`)).endpoint, `127.0.0.1:${port}`);
+    assertEquals(await classOf(create(engine, `${major}.${Number(minor) - 1}`)), "rejected");
+    assertEquals(await classOf(create(engine === "mysql" ? "mariadb" : "postgres", version)), "rejected");
+  }
+  assertEquals((await listAll(provider)).items.length, 2);
+});
+
+onEachEngine(
+  "a wrong password, a wrong or duplicate identity and a read-only server are refused",
+  async (f) => {
+    const { id } = await f.create();
+    await using wrong = providerOn(f.server.url().replace("@", "x@"));
+    assertEquals(await classOf(wrong.info(CALL)), "unauthorized");
+    await using pinned = providerOn(f.server.url(`identity=${"1".repeat(20)}`));
+    assertEquals((await failure(pinned.info(CALL))).code, "ServerChanged");
+    await using twice = providerOn(`${f.server.url()}\n${f.server.url("", `127.0.0.2:${f.server.port}`)}`);
+    assertEquals((await failure(twice.delete(id, CALL))).code, "DuplicateServer");
+    await f.server.sql("SET GLOBAL read_only = 1");
+    const error = await failure(f.provider.delete(id, CALL)).finally(() =>
+      f.server.sql("SET GLOBAL read_only = 0")
+    );
+    assertEquals(error.code, "Standby");
+  },
+);
+
+onEachEngine("sslmode decides whether the CA and the address are verified", async ({ server }) => {
+  const right = await Deno.readTextFile(server.caFile);
+  const { cert: wrong } = await selfSigned("other", Date.now());
+  for (
+    const [mode, host, ca, expected] of [
+      ["require", "127.0.0.2", undefined, "ok"],
+      ["require", "127.0.0.1", wrong, "retryable"],
+      ["verify-ca", "127.0.0.2", right, "ok"],
+      ["verify-ca", "127.0.0.1", wrong, "retryable"],
+      ["verify-full", "127.0.0.1", right, "ok"],
+      ["verify-full", "localhost", right, "ok"],
+      ["verify-full", "127.0.0.2", right, "retryable"],
+      ["verify-full", "127.0.0.1", undefined, "retryable"],
+    ]
+  ) {
+    await using provider = providerOn(server.url(`sslmode=${mode}`, `${host}:${server.port}`), {
+      readCa: () => Promise.resolve(ca),
+    });
+    assertEquals(await classOf(provider.info(CALL)), expected, `${mode} ${host}`);
+  }
+});
+
+Deno.test("a case-insensitive server without TLS has one id per database, and fails sslmode=require", async () => {
+  await using server = await startMysql("mariadb", ["--skip-ssl", "--lower-case-table-names=1"]);
+  await using provider = providerOn(server.url());
+  const { id, access } = await provider.create(
+    createRequest({ engine: "mariadb", version: server.version }),
+    CALL,
+  );
+  assert(access!.sslmode !== "require");
+  assertEquals(await classOf(provider.get(id.replace("orders", "Orders"), CALL)), "absent");
+  await using strict = providerOn(server.url("sslmode=require"));
+  assertEquals(await classOf(strict.info(CALL)), "retryable");
+});
+
+Deno.test("mysql: partial_revokes works with global privileges", async () => {
+  await using f = await fixture("mysql");
+  await f.server.sql(
+    "SET GLOBAL partial_revokes = 1; CREATE USER admin; GRANT ALL ON *.* TO admin WITH GRANT OPTION",
+  );
+  try {
+    assertEquals(await classOf(f.create()), "rejected");
+    await using provider = providerOn(`mysql://admin@127.0.0.1:${f.server.port}`);
+    assert(await f.logsIn(await provider.create(f.request(), CALL)));
+  } finally {
+    await f.server.sql("DROP USER admin; SET GLOBAL partial_revokes = 0");
+  }
+});
+
+onEachEngine(
+  "a list page takes five queries, and the pool has at most 8 connections",
+  async ({ proxy, provider, create }) => {
+    const count = LONG ? 200 : 40;
+    let peak = 0;
+    proxy.cut = () => {
+      peak = Math.max(peak, proxy.open);
+      return "pass";
+    };
+    for (let n = 0; n < count; n += 20) await Promise.all(Array.from({ length: 20 }, () => create()));
+    assert(peak > 1 && peak <= 8, `${peak} connections`);
+    for (const limit of [undefined, 15]) {
+      proxy.requests.length = 0;
+      assertEquals((await listAll(provider, {}, limit)).items.length, count);
+      assertEquals(proxy.requests.length, 5 * Math.ceil(count / (limit ?? count)));
+    }
+  },
+);
+
+onEachEngine("a healthy server works while another is down", async ({ server, request }) => {
+  await using provider = providerOn(`${server.url()}\n${server.url("", "127.0.0.1:1")}`);
+  const { id } = await provider.create(request(), { ...CALL, tokenUnused: true });
+  const { items, unreadable } = await listAll(provider);
+  assertEquals([items.length, unreadable.length], [1, 1]);
+  await provider.delete(id, CALL);
+});
+
+onEachEngine("a statement that arrives after the idle timeout has no effect", async (f) => {
+  const database = await f.create();
+  const beforeSend = () => void delay(12_000).then(f.proxy.hold());
+  assertEquals(await classOf(f.provider.delete(database.id, { ...CALL, beforeSend })), "unknown");
+  assertEquals(await f.provider.get(database.id, CALL), database);
+});
+
+Deno.test("mysql: the certificate that the server generates works, except with verify-full", async () => {
+  const server = await emptyServer("mysql");
+  const { dir } = server;
+  const serve = (cert: string, key: string, ca: string) =>
+    server.sql(
+      `SET GLOBAL ssl_cert = '${dir}/${cert}', GLOBAL ssl_key = '${dir}/${key}', GLOBAL ssl_ca = '${dir}/${ca}';
+      ALTER INSTANCE RELOAD TLS`,
+    );
+  await serve("data/server-cert.pem", "data/server-key.pem", "data/ca.pem");
+  try {
+    const ca = `&sslrootcert=${dir}/data/ca.pem`;
+    for (const mode of ["prefer", "require", `verify-ca${ca}`, `verify-full${ca}`]) {
+      await using provider = providerOn(server.url(`sslmode=${mode}`));
+      assertEquals(
+        await classOf(provider.info(CALL)),
+        mode.startsWith("verify-full") ? "retryable" : "ok",
+        mode,
+      );
+    }
+  } finally {
+    await serve("server.crt", "server.key", "ca.crt");
+  }
+});
+
+Deno.test("a forged version 1 certificate is refused before the login, also on a retry", async () => {
+  const server = await emptyServer("mariadb");
+  const serve = async (script: string) => {
+    await runOrThrow("sh", ["-ec", script], { cwd: server.dir });
+    await server.sql("FLUSH SSL");
+  };
+  await serve(`mv server.crt real.crt
+    openssl req -x509 -key admin.key -subj /CN=test-ca -out forged-ca.crt
+    openssl req -new -key server.key -subj /CN=localhost |
+      openssl x509 -req -CA forged-ca.crt -CAkey admin.key -CAcreateserial -out server.crt`);
+  try {
+    for (const mode of ["require", "verify-ca", "verify-full"]) {
+      // A login with this wrong password would fail as unauthorized.
+      const url = server.url(`sslmode=${mode}&sslrootcert=${server.caFile}`, `localhost:${server.port}`);
+      await using provider = providerOn(url.replace("@", "x@"));
+      for (let n = 0; n < 10; n++) {
+        assertEquals((await failure(provider.info(CALL))).code, "Unreachable", mode);
+      }
+    }
+  } finally {
+    await serve("mv real.crt server.crt");
+  }
+});

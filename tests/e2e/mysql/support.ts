@@ -1,0 +1,93 @@
+/** Fixtures for the tests of the mysql provider. */
+import { createMysqlProvider, type MysqlProviderOptions } from "../../../src/providers/mysql/provider.ts";
+import type { CreateRequest, Database } from "../../../src/providers/provider.ts";
+import { systemClock } from "../../../src/util/clock.ts";
+import { FaultProxy, mysqlProtocol } from "../../support/fault_proxy.ts";
+import { CALL, createRequest } from "../../support/provider_calls.ts";
+import { connect, type Engine, ENGINES, type MysqlServer, startMysql } from "../support/mysql.ts";
+
+export const PASSWORD = "first-0123456789abcdefghijklmnopqrstuvwxyz";
+export const MUTATES = /^(CREATE|REPLACE|INSERT|DELETE|ALTER|GRANT|DROP|KILL)/;
+
+const servers: Partial<Record<Engine, Promise<MysqlServer>>> = {};
+
+/** Returns a server without databases. It runs until the test process exits. */
+export async function emptyServer(engine: Engine): Promise<MysqlServer> {
+  const server = await (servers[engine] ??= startMysql(engine));
+  await server.sql("DROP DATABASE IF EXISTS externaldatabase");
+  const drops = (await objectsOn(server)).map((object) => `DROP ${object};`);
+  if (drops.length > 0) await server.sql(drops.join(""));
+  return server;
+}
+
+/** Lists the tenant databases and users. */
+export async function objectsOn(server: MysqlServer): Promise<string[]> {
+  const databases = await server.sql(
+    "SELECT schema_name AS n FROM information_schema.schemata WHERE schema_name LIKE 'db%'",
+  );
+  const users = await server.sql("SELECT user AS n FROM mysql.user WHERE LENGTH(user) = 32");
+  return [
+    ...databases.map(({ n }) => `DATABASE \`${n!.replaceAll("`", "``")}\``),
+    ...users.map(({ n }) => `USER ${n}`),
+  ];
+}
+
+export function providerOn(urls: string, options: Partial<MysqlProviderOptions> = {}) {
+  const provider = createMysqlProvider({
+    clock: systemClock,
+    urlFile: "servers",
+    readFile: () => Promise.resolve(urls),
+    ...options,
+  });
+  return { ...provider, [Symbol.asyncDispose]: provider.close };
+}
+
+/** Returns a provider that reaches an empty server through a proxy. */
+export async function fixture(engine: Engine, options: Partial<MysqlProviderOptions> = {}) {
+  const server = await emptyServer(engine);
+  const proxy = new FaultProxy(server.port, mysqlProtocol);
+  const provider = providerOn(server.url("sslmode=disable", `127.0.0.1:${proxy.port}`), options);
+  const identity = (await provider.info(CALL)).account!.split("/")[1];
+  const request = (change: Partial<CreateRequest> = {}) =>
+    createRequest({ engine, version: server.version, password: PASSWORD, ...change });
+  const login = ({ access }: Database, password = PASSWORD) =>
+    connect({
+      host: "127.0.0.1",
+      port: server.port,
+      user: access!.username,
+      database: access!.database!,
+      password,
+      ssl: { rejectUnauthorized: false },
+    });
+  return {
+    server,
+    proxy,
+    provider,
+    request,
+    login,
+    idOf: (name: string) => `${identity}/${encodeURIComponent(name)}`,
+    create: (change?: Partial<CreateRequest>) => provider.create(request(change), CALL),
+    async logsIn(database: Database, password = PASSWORD) {
+      using session = await login(database, password).catch((error) =>
+        error.errno === 1045 ? null : Promise.reject(error)
+      );
+      return session !== null;
+    },
+    async [Symbol.asyncDispose]() {
+      await provider.close();
+      await proxy.close();
+    },
+  };
+}
+
+export type Fixture = Awaited<ReturnType<typeof fixture>>;
+
+/** Registers a test for each engine. */
+export function onEachEngine(name: string, test: (fixture: Fixture) => Promise<void>): void {
+  for (const engine of ENGINES) {
+    Deno.test(`${engine}: ${name}`, async () => {
+      await using setup = await fixture(engine);
+      await test(setup);
+    });
+  }
+}

@@ -1,0 +1,89 @@
+/** Helm's `--wait` and the Argo CD health check, on a real API server. */
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { installCrd } from "../support/crd.ts";
+import { helm, parseManifests, ROOT, succeeds } from "../support/helm.ts";
+import { sharedKube } from "../support/kube.ts";
+import { Namespace } from "../support/namespace.ts";
+import { fastCloud, manifest, messageOf } from "../support/operator.ts";
+import { run } from "../support/process.ts";
+import { inOrder } from "../support/steps.ts";
+import { runOperator } from "./support.ts";
+
+const kube = await sharedKube();
+await installCrd(kube);
+
+function toLua(value: unknown): string {
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `{${value.map(toLua)}}`;
+  return `{${Object.entries(value).map(([key, field]) => `[${toLua(key)}]=${toLua(field)}`)}}`;
+}
+
+/** Runs the health check in the Lua version that Argo CD implements. */
+async function argoHealth(resource: unknown): Promise<string> {
+  const [patch] = parseManifests(await Deno.readTextFile(`${ROOT}examples/argocd-health.yaml`));
+  const [script] = Object.values(patch!.data);
+  return await succeeds(
+    run("lua5.1", ["-e", `obj = ${toLua(resource)}; io.write((function() ${script} end)().status)`]),
+  );
+}
+
+Deno.test("deployment tools wait for the database", async (t) => {
+  const step = inOrder(t);
+  const ns = await Namespace.create(kube);
+  const chart = `${kube.dir}/chart-${ns.name}`;
+  await Deno.mkdir(`${chart}/templates`, { recursive: true });
+  await Deno.writeTextFile(`${chart}/Chart.yaml`, "{apiVersion: v2, name: app, version: 1.0.0}");
+
+  async function release(verb: string, name: string, spec: Record<string, unknown>, timeout = "60s") {
+    await Deno.writeTextFile(
+      `${chart}/templates/database.yaml`,
+      JSON.stringify(manifest(ns.name, name, spec)),
+    );
+    return await helm([verb, name, chart, "-n", ns.name, "--wait", "--timeout", timeout], kube);
+  }
+
+  await step("an install fails while no operator is running", async () => {
+    const { code, stderr } = await release("install", "early", {}, "2s");
+    assertEquals(code, 1, stderr);
+    assertEquals(await argoHealth(await ns.get("early")), "Progressing");
+  });
+
+  // A resource that did not count as new would wait out this consistency window.
+  const cloud = fastCloud({
+    engines: { postgres: ["14"] },
+    clientTokens: false,
+    effectBoundMs: 600_000,
+    modifyMs: 2_000,
+  });
+  await using _operator = await runOperator(ns, cloud);
+
+  await step("an install returns when the database is ready", async () => {
+    await succeeds(release("install", "orders", {}));
+    assertEquals(await argoHealth(await ns.get("orders")), "Healthy");
+  });
+
+  await step("an upgrade returns when the resize has finished", async () => {
+    const [resizing] = await Promise.all([
+      ns.reaches("orders", "Reconciling", "True/Updating"),
+      succeeds(release("upgrade", "orders", { sizeGb: 50 })),
+    ]);
+    assertEquals(cloud.get(resizing.status!.providerId!)?.sizeGb, 50);
+    assertEquals(await argoHealth(resizing), "Progressing");
+  });
+
+  for (const [verb, name] of [["install", "invalid"], ["upgrade", "orders"]] as const) {
+    await step(`an ${verb} fails if the provider rejects the version`, async () => {
+      const { code, stderr } = await release(verb, name, { version: "99" });
+      const stalled = await ns.reaches(name, "Stalled", "True");
+      assertEquals(code, 1);
+      assertStringIncludes(messageOf(stalled, "Stalled"), "99");
+      assertStringIncludes(stderr, "InvalidParameter");
+      assertEquals(await argoHealth(stalled), "Degraded");
+    });
+  }
+
+  await step("a rollback clears the failure", async () => {
+    await succeeds(helm(["rollback", "orders", "-n", ns.name, "--wait", "--timeout=60s"], kube));
+    assertEquals(await argoHealth(await ns.get("orders")), "Healthy");
+  });
+});

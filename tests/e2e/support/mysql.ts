@@ -1,0 +1,89 @@
+/** Starts MySQL and MariaDB servers on loopback, and prepares them with the SQL in docs/providers.md. */
+import mysql, { type ConnectionOptions } from "mysql2/promise";
+import { waitFor } from "../../support/provider_calls.ts";
+import { makeCertificates } from "./certificates.ts";
+import {
+  cleanUpOnExit,
+  freePorts,
+  isRunning,
+  runOrThrow,
+  startBackground,
+  stopBackground,
+} from "./process.ts";
+
+export const ENGINES = ["mysql", "mariadb"] as const;
+export type Engine = typeof ENGINES[number];
+export type MysqlServer = Awaited<ReturnType<typeof startMysql>>;
+
+export const OPERATOR_PASSWORD = "operator-0123456789abcdef";
+
+/** Opens a connection that the server may close at any time. */
+export async function connect(options: ConnectionOptions) {
+  const connection = await mysql.createConnection(options);
+  connection.on("error", () => {});
+  return {
+    sql: async (text: string) => (await connection.query(text))[0] as Record<string, string>[],
+    [Symbol.dispose]: () => connection.destroy(),
+  };
+}
+
+async function setupSql(engine: Engine): Promise<string> {
+  const page = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
+  const [, block] = /^## mysql$.*?```sql(.*?)```/ms.exec(page)!;
+  const other = engine === "mysql" ? "-- MariaDB only" : "-- MySQL only";
+  return block!.split("\n").filter((line) => !line.endsWith(other)).join("\n").replace(
+    "…",
+    OPERATOR_PASSWORD,
+  );
+}
+
+/** Starts a server whose certificate names 127.0.0.1 and localhost, unless `extra` turns TLS off. */
+export async function startMysql(engine: Engine, extra: readonly string[] = []) {
+  const dir = await Deno.makeTempDir({ prefix: `edb-${engine}-` });
+  await cleanUpOnExit(dir);
+  await makeCertificates(dir);
+  const port = freePorts(1)[0]!;
+  const socketPath = `${dir}/socket`;
+  const command = engine === "mysql" ? Deno.env.get("MYSQLD") ?? "mysqld" : "/usr/sbin/mariadbd";
+  const common = [
+    "--no-defaults",
+    `--datadir=${dir}/data`,
+    "--innodb-flush-log-at-trx-commit=2",
+    ...(Deno.uid() === 0 ? ["--user=root"] : []),
+  ];
+  const [installer, ...flags] = engine === "mysql"
+    ? [command, "--initialize-insecure"]
+    : ["mariadb-install-db", "--auth-root-authentication-method=normal", "--skip-test-db", "--force"];
+  await runOrThrow(installer!, [...common, ...flags], { timeoutMs: 240_000 });
+  const args = [
+    ...common,
+    ...[`--port=${port}`, `--socket=${socketPath}`, "--skip-log-bin", "--performance-schema=OFF"],
+    ...[`--ssl-cert=${dir}/server.crt`, `--ssl-key=${dir}/server.key`, "--bind-address=127.0.0.1,127.0.0.2"],
+    ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : []), ...extra],
+  ];
+  const pid = await startBackground({ name: engine, dir, command, args });
+  /** Runs statements as the administrator. */
+  const sql = async (text: string) => {
+    using root = await connect({ socketPath, user: "root", multipleStatements: true });
+    return await root.sql(text);
+  };
+  const [row] = await waitFor(`${engine} to start`, async () => {
+    if (!await isRunning(pid)) throw new Error(await Deno.readTextFile(`${dir}/${engine}.log`));
+    return await sql("SELECT VERSION() AS version").catch(() => undefined);
+  });
+  await sql(await setupSql(engine));
+  return {
+    engine,
+    port,
+    sql,
+    version: /^[\d.]+/.exec(row!.version!)![0],
+    dir,
+    caFile: `${dir}/ca.crt`,
+    url: (query = "", address = `127.0.0.1:${port}`) =>
+      `mysql://edb_operator:${OPERATOR_PASSWORD}@${address}?${query}`,
+    async [Symbol.asyncDispose]() {
+      await stopBackground(dir, engine);
+      await Deno.remove(dir, { recursive: true });
+    },
+  };
+}
