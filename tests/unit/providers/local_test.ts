@@ -9,7 +9,7 @@ import {
   requestDigest,
 } from "../../../src/providers/local/record.ts";
 import { applyChange, applyDelete, idOf, validateCreate } from "../../../src/providers/local/requests.ts";
-import { Semaphore } from "../../../src/providers/local/semaphore.ts";
+import { Semaphore } from "../../../src/util/semaphore.ts";
 import { type CreateRequest, type Database, ProviderError } from "../../../src/providers/provider.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
