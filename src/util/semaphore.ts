@@ -4,26 +4,47 @@
  * @module
  */
 
-/** A first-in, first-out semaphore. */
+/** A first-in, first-out semaphore with cancelable waits. */
 export class Semaphore {
   #free: number;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting = new Set<() => void>();
 
-  constructor(count: number) {
-    this.#free = count;
+  constructor(slots: number) {
+    this.#free = slots;
   }
 
-  /** Runs a job once a slot is free. Rejects instead if `signal` has aborted by then. */
-  async run<T>(job: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    if (this.#free > 0) this.#free--;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  /** Runs `work` when a slot is free. Rejects with the signal's reason if it aborts first. */
+  async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    await this.#acquire(signal);
     try {
-      signal?.throwIfAborted();
-      return await job();
+      return await work();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free++;
-      else next();
+      const next = this.#waiting.values().next();
+      if (next.done) this.#free++;
+      else {
+        this.#waiting.delete(next.value);
+        next.value();
+      }
     }
+  }
+
+  #acquire(signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted) return reject(signal?.reason);
+      if (this.#free > 0) {
+        this.#free--;
+        return resolve();
+      }
+      const onAbort = () => {
+        this.#waiting.delete(take);
+        reject(signal?.reason);
+      };
+      const take = () => {
+        signal?.removeEventListener("abort", onAbort);
+        resolve();
+      };
+      this.#waiting.add(take);
+      signal?.addEventListener("abort", onAbort, { once: true });
+    });
   }
 }

@@ -17,7 +17,7 @@ import { type ClusterConfig, ConfigError } from "../config/load.ts";
 import { type ClientHandle, Connection, type CreateHttpClient, type HttpClient } from "./connection.ts";
 import { fromResponse, fromThrown, isTlsFault } from "./errors.ts";
 import { KubeError } from "../port.ts";
-import { Semaphore } from "./semaphore.ts";
+import { Semaphore } from "../../util/semaphore.ts";
 
 /** The signature of `fetch`, which tests can replace. */
 export type Fetch = (url: string, init: RequestInit & { client?: Deno.HttpClient }) => Promise<Response>;
@@ -100,7 +100,7 @@ export class Transport {
       ...(typeof body === "string" ? { body } : {}),
     };
     return await this.#measured(call, () =>
-      this.#slots.run(call.signal, () =>
+      this.#slots.run(() =>
         withDeadline(
           { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
           (signal) =>
@@ -122,7 +122,7 @@ export class Transport {
                 status: response.status,
               };
             }),
-        )));
+        ), call.signal));
   }
 
   /** Opens a watch at an absolute path. The timeout applies only to the response headers. */

@@ -49,11 +49,11 @@ export interface ServerInfo extends SqlServerInfo {
   readonly version: string;
   /** With MySQL's `partial_revokes`, database names in grants have no wildcards and no escapes. */
   readonly literalGrants: boolean;
-  /** False if the operator's schema is missing, which only a read-only provider can observe. */
+  /** Whether the operator's schema exists. The provider creates it on first use, unless `readOnly` is set. */
   readonly initialized: boolean;
 }
 
-/** A database, a record, or both. */
+/** The state of one database name. The database or its metadata row (`record`) may be missing. */
 export interface Entry {
   readonly record: DatabaseRecord | undefined;
   readonly exists: boolean;
@@ -70,7 +70,7 @@ export interface ServerOptions extends PoolOptions {
 interface RecordRow {
   readonly name: string;
   readonly record: string;
-  /** 1 if another session holds the lock. */
+  /** 1 if another session holds the operator's lock for this database. */
   readonly locked: number | null;
 }
 
@@ -90,7 +90,7 @@ export class Server extends SqlServer<ServerInfo> {
     return this.pool.run(call, (session) => this.#describe(session));
   }
 
-  /** The first two numbers name a release series, such as 8.0 or 8.4, so only the third may be higher. */
+  /** Returns true if the server has this engine and version. Only its patch version may be higher. */
   override satisfies(version: string, engine: string | undefined = this.info?.engine): boolean {
     if (this.info === undefined || engine !== this.info.engine) return false;
     const actual = this.info.version.split(".").map(Number);
@@ -102,15 +102,18 @@ export class Server extends SqlServer<ServerInfo> {
     return this.pool.close();
   }
 
-  /** Reads a database. Fails if the server at this address no longer has the id's identity. */
+  /** Reads a database. Fails if this address now leads to a different server than the one in the id. */
   async read(session: Session, { server, name }: DatabaseId): Promise<Entry | undefined> {
     const info = await this.#describe(session);
     if (info.identity !== server) {
       const text = `the identity of server ${this.label} changed to "${info.identity}"`;
       throw failure(session.call, "retryable", "ServerChanged", text);
     }
-    const [row] = await records(session, info, `name = ${literal(name)}`);
+    const readRow = async () => (await records(session, info, `name = ${literal(name)}`))[0];
+    let row = await readRow();
     const exists = (await this.#existing(session, [name])).has(name);
+    // Another session may have created the database between the two queries. It must not look unmanaged.
+    if (exists) row ??= await readRow();
     try {
       return row === undefined && !exists ? undefined : this.#entry(info, name, row, exists);
     } catch (error) {
@@ -118,7 +121,7 @@ export class Server extends SqlServer<ServerInfo> {
     }
   }
 
-  /** Returns the managed databases after a name. The number of queries does not depend on the page size. */
+  /** Returns a page of managed databases whose names sort after `after`, using a fixed number of queries. */
   page(call: Call, after: string, options: ListOptions): Promise<ServerPage> {
     const limit = options.limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(options.limit)));
     const tags = Object.entries(options.tags);
@@ -147,7 +150,7 @@ export class Server extends SqlServer<ServerInfo> {
       "SELECT VERSION() AS version, @@read_only AS readOnly /*!80016 , @@partial_revokes AS literalGrants */",
     );
     if (row === undefined) throw new Error("the server returned no rows");
-    // A replica can lag, and MySQL lets a connection administrator write despite read_only.
+    // Refuse replicas. Their data can be stale, and read_only does not stop a user with CONNECTION_ADMIN.
     if (row.readOnly !== 0 && row.readOnly !== "OFF") {
       throw failure(
         session.call,
@@ -163,7 +166,7 @@ export class Server extends SqlServer<ServerInfo> {
       throw failure(session.call, "retryable", "ServerChanged", text);
     }
     if (identity === undefined && this.options.readOnly !== true) {
-      // No fencing is needed: if several operators do this at once, the first identity is kept.
+      // Create the schema without a leadership check. If several operators race, the first INSERT wins.
       for (const statement of schemaStatements()) {
         await session.query(statement).catch((error) => isError(error, "duplicate") || Promise.reject(error));
       }
@@ -181,10 +184,12 @@ export class Server extends SqlServer<ServerInfo> {
     });
   }
 
-  /** Returns the names that exist with exactly this spelling, and measures those databases. */
+  /**
+   * Returns the names for which a database with exactly that spelling exists. Also refreshes cached sizes.
+   */
   async #existing(session: Session, names: readonly string[]): Promise<Set<string>> {
     if (names.length === 0) return new Set();
-    // Without CONCAT, MariaDB looks up the directory and can return the requested spelling instead of the stored one.
+    // CONCAT makes MariaDB return each name as stored. Otherwise it can echo the letter case of the query.
     const rows = await session.query<{ name: string }>(
       `SELECT schema_name AS name FROM information_schema.schemata
       WHERE CONCAT(schema_name) IN (${names.map(literal)})`,
@@ -193,7 +198,7 @@ export class Server extends SqlServer<ServerInfo> {
     return new Set(rows.map(({ name }) => name));
   }
 
-  /** A tenant can make measuring slow, so a failure keeps the previous sizes and does not fail the call. */
+  /** Caches database sizes. A tenant can make the query time out, so a failure keeps the previous sizes. */
   async #measure(session: Session, names: readonly string[]): Promise<void> {
     const { clock } = this.options;
     if (clock.monotonic() < this.#measureAfter) return;
@@ -233,9 +238,10 @@ export class Server extends SqlServer<ServerInfo> {
       sizeGb: record?.sizeGb ?? usedGb ?? 0,
       ...(record === undefined || usedGb === undefined ? {} : { usedGb }),
       ...state,
-      // Keep the endpoint even after a failure. The operator may replace a failed database that has none.
+      // Report the endpoint once creation has finished, which clears passwordHash. The operator assumes that
+      // a failed database without an endpoint never held data, and may replace it.
       ...(record?.passwordHash === undefined ? { endpoint: this.endpoint } : {}),
-      // Withholding the user name until creation finishes stops the tenant from writing earlier.
+      // Withhold the user name until creation finishes, so that the tenant cannot write data before then.
       ...(record?.ownsData === true
         ? {
           access: {
@@ -247,7 +253,7 @@ export class Server extends SqlServer<ServerInfo> {
         }
         : {}),
       tags,
-      // The server stores no creation time. The epoch sorts adopted databases before created ones.
+      // MySQL stores no creation time, so a database that the operator did not create counts as the oldest.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     };
     return { record, exists, database };
@@ -268,7 +274,7 @@ async function records(session: Session, info: ServerInfo, condition: string): P
   );
 }
 
-/** An interrupted delete is `Failed`, so that the operator sends the delete again. */
+/** Derives a database's state. An interrupted delete is `Failed`, so that the operator repeats it. */
 function stateOf(
   record: DatabaseRecord | undefined,
   exists: boolean,
