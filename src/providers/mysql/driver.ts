@@ -22,7 +22,8 @@ const { prototype } = (mysql as unknown as { PoolConnection: { prototype: Intern
 const { startTLS } = prototype;
 
 prototype.startTLS = function (onSecure) {
-  // A resumed session has no certificate to check. mysql2 caches sessions by this object, so a copy prevents resuming.
+  // A resumed TLS session has no certificate to check. mysql2 uses the `ssl` object as the key of its session
+  // cache, so copying the object forces a full handshake.
   const ssl = this.config.ssl = { ...this.config.ssl };
   startTLS.call(this, (error) => {
     try {

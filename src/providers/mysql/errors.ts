@@ -15,9 +15,12 @@ export const ERRORS = {
   duplicate: [1007, 1050, 1062],
   /** A database or table does not exist. */
   missing: [1008, 1049, 1146],
-  /** The user already exists for CREATE USER, or does not exist for ALTER USER and DROP USER. */
-  user: [1396],
-  /** The session has ended, or belongs to an administrator. */
+  /**
+   * The user already exists for CREATE USER, or does not exist for ALTER USER and DROP USER. MySQL returns 4006
+   * for CREATE USER and DROP USER if the user is the DEFINER of a view or other stored code.
+   */
+  user: [1396, 4006],
+  /** KILL failed, because the target session has already ended or belongs to an administrator. */
   cannotKill: [1094, 1095, 1227],
   forbidden: [1044, 1142, 1227, 1410],
   /** Wrong password or host, expired password, locked account, or TLS required. */
@@ -34,7 +37,7 @@ export function errorNumber(error: unknown): number | undefined {
   return error instanceof Error && "sqlState" in error && "errno" in error ? Number(error.errno) : undefined;
 }
 
-/** Returns true for a server error with this meaning. */
+/** Returns true if the error's number is listed in {@linkcode ERRORS} under `meaning`. */
 export function isError(error: unknown, meaning: keyof typeof ERRORS): boolean {
   return ERRORS[meaning].includes(errorNumber(error) ?? 0);
 }
@@ -44,7 +47,7 @@ export function isStatementError(error: unknown): boolean {
   return errorNumber(error) !== undefined && !isError(error, "interrupted");
 }
 
-/** Returns an error whose message starts with the call's action. */
+/** Returns a provider error whose message starts with the name of the operation that failed. */
 export function failure(
   call: Call,
   errorClass: ProviderErrorClass,
@@ -54,7 +57,10 @@ export function failure(
   return new ProviderError(errorClass, `${ACTIONS[call.verb]}: ${printable(text, 400)}`, { code });
 }
 
-/** Converts an error, unless `beforeSend` threw it. The cause is omitted, because its SQL may hold a password hash. */
+/**
+ * Converts any error to a {@linkcode ProviderError}. An error from the caller's `beforeSend` check is
+ * returned unchanged. The driver's error is not attached, because its SQL text may contain a password hash.
+ */
 export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";

@@ -1,9 +1,10 @@
 /**
  * Creates, updates and deletes one database while holding its lock.
  *
- * DDL is not transactional, so the record is written first and removed last, and a repeated call resumes from it.
- * Until creation finishes, the record is only an intent: it never permits granting or dropping a database that
- * has content.
+ * Each database has a record: the operator's JSON metadata, in a row of `externaldatabase.records`. DDL is
+ * not transactional, so the record is written first and removed last, and a repeated call resumes from it.
+ * Until creation finishes, any content in the database may belong to someone else. The operator then neither
+ * drops a nonempty database nor grants access to it.
  *
  * @module
  */
@@ -32,7 +33,10 @@ export class Lifecycle {
     this.#name = literal(id.name);
   }
 
-  /** Reads the database. It completes an interrupted create, which the operator does not repeat once it has an id. */
+  /**
+   * Reads the database and completes its creation if that was interrupted. This happens during a read because
+   * the operator sends no further create once it has the database's id.
+   */
   async get(): Promise<Database> {
     const { database } = await this.#read();
     if (database.providerState !== CREATE_INTERRUPTED || this.server.options.readOnly === true) {
@@ -41,13 +45,14 @@ export class Lifecycle {
     return await this.#lock() ? await this.#resume(await this.#read()) : database;
   }
 
-  /** Creates the database, or returns the database already created with the same token. */
+  /** Creates the database, or returns the database already created with the same idempotency token. */
   async create(request: CreateRequest): Promise<Database> {
     const { server, session } = this;
     const locked = await this.#lock();
     const found = await server.read(session, this.id);
     if (found !== undefined) {
-      if (found.record === undefined) throw this.#taken();
+      // The lock holder may have created the database between our queries for its metadata and its existence.
+      if (found.record === undefined) throw locked ? this.#taken() : this.#busy();
       if (found.record.request !== requestDigest(request)) {
         throw this.#error(
           "exists",
@@ -105,7 +110,11 @@ export class Lifecycle {
         `cannot shrink from sizeGb ${database.sizeGb} to ${sizeGb}`,
       );
     }
-    if (password !== undefined && stored === undefined) throw this.#unmanaged();
+    if (password !== undefined) {
+      if (stored === undefined) throw this.#unmanaged();
+      const adopted = stored.request === undefined;
+      if (adopted) await this.#refuseOtherDefiners(stored);
+    }
     const before = stored ??
       {
         name: database.name,
@@ -153,9 +162,13 @@ export class Lifecycle {
   async #provision(record: DatabaseRecord, exists: boolean): Promise<void> {
     const create = `CREATE DATABASE ${identifier(this.id.name)} CHARACTER SET utf8mb4`;
     if (!exists && !await this.session.mutate(create, "duplicate")) {
-      // Someone else created it after the check.
+      // Someone else just created a database with this name. Remove the metadata row that claims it.
       await this.#forget().catch(() => {
-        throw this.#error("unknown", "RollbackFailed", "was created by someone else, but still has a record");
+        throw this.#error(
+          "unknown",
+          "RollbackFailed",
+          "was created by someone else, and the operator's metadata row for it could not be removed",
+        );
       });
       throw this.#taken();
     }
@@ -163,16 +176,42 @@ export class Lifecycle {
     await this.#save({ ...record, passwordHash: undefined, ownsData: true });
   }
 
-  /** Creates the user if it is missing. An existing password changes last, so that a refusal leaves it valid. */
+  /**
+   * Creates the tenant's user if it is missing, and grants it the database. An existing user's password
+   * changes last, so that the old password still works if the grant fails.
+   */
   async #setLogin(record: DatabaseRecord, hash: string): Promise<void> {
     const { session, id: { name } } = this;
-    const { engine, literalGrants } = this.server.info!;
-    const login = `${account(record)} IDENTIFIED WITH ${PLUGINS[engine]} AS ${literal(hash)}`;
+    const { literalGrants } = this.server.info!;
+    const login = this.#login(record, hash);
     const created = await session.mutate(`CREATE USER ${login}`, "user");
     await session.mutate(
       `GRANT ALL ON ${identifier(literalGrants ? name : grantPattern(name))}.* TO ${account(record)}`,
     );
     if (!created) await session.mutate(`ALTER USER ${login}`);
+  }
+
+  /**
+   * Throws if stored code in the database runs as another user (its DEFINER). The tenant could gain that user's
+   * privileges by replacing a table or function that the code uses.
+   */
+  async #refuseOtherDefiners(record: DatabaseRecord): Promise<void> {
+    const { user } = record;
+    const queries = [
+      "views WHERE security_type = 'DEFINER' AND table_schema",
+      "routines WHERE security_type = 'DEFINER' AND routine_schema",
+      "triggers WHERE trigger_schema",
+      "events WHERE event_schema",
+    ].map((source) =>
+      `SELECT 1 FROM information_schema.${source} = ${this.#name} AND definer <> ${literal(`${user}@%`)}`
+    );
+    if ((await this.session.query(`${queries.join(" UNION ALL ")} LIMIT 1`)).length === 0) return;
+    // Create the user now, without privileges. MySQL refuses to create it once it is named as a DEFINER.
+    await this.session.mutate(`CREATE USER ${this.#login(record, this.#hash(undefined))}`, "user");
+    const text =
+      "has views, routines, triggers or events that run as another user, whose privileges a login could gain. " +
+      `Recreate them with DEFINER = ${user}, or remove spec.connectionSecretRef`;
+    throw this.#error("rejected", "UnsafeLogin", text);
   }
 
   async #drop(entry: Entry): Promise<void> {
@@ -185,14 +224,14 @@ export class Lifecycle {
       throw this.#error("rejected", "DatabaseNotEmpty", text);
     }
     if (record.deleting !== true) await this.#save({ ...record, deleting: true });
-    // An open transaction would block the drop.
+    // Lock the user out and end the database's sessions, because an open transaction would block the drop.
     await session.mutate(`ALTER USER ${account(record)} ACCOUNT LOCK`, "user");
     const sessions = await session.query<{ id: number }>(
       `SELECT id AS id FROM information_schema.processlist
       WHERE user = ${literal(record.user)} OR (CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
     );
     for (const { id } of sessions) await session.mutate(`KILL ${Number(id)}`, "cannotKill");
-    // A revoked privilege hides a database, so only the DROP can confirm that it is gone.
+    // `exists` is also false if the operator lost its privileges on the database, so try the DROP anyway.
     if (exists || record.ownsData) {
       await session.mutate(`DROP DATABASE ${identifier(this.id.name)}`, "missing");
       // If a later step fails, a retry must not drop a database that was restored under this name.
@@ -216,7 +255,7 @@ export class Lifecycle {
     return entry;
   }
 
-  /** Reads the database after a change. A failure here must not suggest that the change was refused. */
+  /** Reads the database after a change. A failed read is never `rejected`, because the change was applied. */
   async #result(): Promise<Database> {
     try {
       return (await this.#read()).database;
@@ -239,6 +278,10 @@ export class Lifecycle {
 
   async #forget(): Promise<void> {
     await this.session.mutate(`DELETE FROM ${SCHEMA}.records WHERE name = ${this.#name}`);
+  }
+
+  #login(record: DatabaseRecord, hash: string): string {
+    return `${account(record)} IDENTIFIED WITH ${PLUGINS[this.server.info!.engine]} AS ${literal(hash)}`;
   }
 
   #hash(password: string | undefined): string {

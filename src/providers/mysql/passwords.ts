@@ -14,14 +14,16 @@ export type Engine = keyof typeof PLUGINS;
 
 const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-/** Returns the hash of a password. The default is random, because an empty hash lets anyone log in. */
+/** Hashes a password. If none is given, hashes a random one, because an empty hash lets anyone log in. */
 export function hashPassword(engine: Engine, password: string = randomBytes(16).toString("hex")): string {
   if (engine === "mariadb") return `*${hash("sha1", hash("sha1", password, "buffer")).toUpperCase()}`;
   const salt = randomBytes(10).toString("hex");
   return `$A$005$${salt}${sha256Crypt(Buffer.from(password), Buffer.from(salt))}`;
 }
 
-/** Implements https://www.akkadia.org/drepper/SHA-crypt.txt, but without truncating the salt, as MySQL does. */
+/**
+ * Implements MySQL's variant of https://www.akkadia.org/drepper/SHA-crypt.txt, which keeps the whole salt.
+ */
 function sha256Crypt(password: Buffer, salt: Buffer): string {
   const sha = (...parts: Buffer[]) => hash("sha256", Buffer.concat(parts), "buffer");
   const repeated = (part: Buffer, times: number) =>

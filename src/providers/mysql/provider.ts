@@ -1,9 +1,9 @@
 /**
  * The provider for existing MySQL and MariaDB servers. Each resource gets a database and a user.
  *
- * Statements are sent in the first half of a call's timeout and wait for locks for at most the other half. A
- * stalled process can send one later, but only until the server closes its idle session. These limits add up to
- * `effectBoundSeconds`.
+ * `effectBoundSeconds`, the longest time until a call takes effect, is the call timeout plus the idle
+ * timeout. Statements are sent in the first half of the call timeout and wait for locks for at most the other
+ * half. A stalled process can send a statement later, but only until the server closes its idle session.
  *
  * @module
  */

@@ -1,6 +1,7 @@
 /**
- * The operator's own schema, which holds the server's identity and one record per managed database. Tenants can
- * overwrite schema comments and user attributes, so neither can hold tags.
+ * The operator's own schema on a MySQL server. It holds a random ID for the server (its identity) and one row
+ * of JSON metadata (a record) per managed database. Schema comments and user attributes cannot hold this
+ * metadata, because tenants can overwrite them.
  *
  * @module
  */
@@ -9,27 +10,35 @@ import { z } from "zod";
 import { databaseName, type NameParts } from "../sql/names.ts";
 import { literal } from "./session.ts";
 
-/** The schema's name. It is fixed, so that all operators on a server see the same owners and locks. */
+/**
+ * The name of the operator's schema. It is fixed, so that all operators on a server share metadata and locks.
+ */
 export const SCHEMA = "externaldatabase";
 
 const shape = z.looseObject({
   /** The name in the create request. */
   name: z.string(),
-  /** The soft quota, in GiB. */
+  /** The requested size in GiB. Usage is compared with it, but not limited. */
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
   createdAt: z.iso.datetime(),
   /** The tenant's user. The name is random, so an existing user with this name was created by the operator. */
   user: z.string().regex(/^edb_[0-9a-f]{28}$/),
-  /** The hash of the initial password, until creation finishes. */
+  /**
+   * The hash of the initial password. It is stored only until creation finishes, so that a retry can use it.
+   */
   passwordHash: z.string().min(1).optional(),
-  /** Digest of the create's parameters; absent for an adopted database. */
+  /** Hash of the create request, to detect a retry with different parameters. Absent if adopted. */
   request: z.string().optional(),
   /** Identity of the server that the database was created on. */
   server: z.string().optional(),
-  /** `host:port` at which this record was written. A copy of the server inherits it. */
+  /**
+   * The server's `host:port` when this metadata was written. A mismatch suggests that the server is a copy.
+   */
   address: z.string().optional(),
-  /** Whether the data under this name belongs to this record. False until creation finishes, and after the drop. */
+  /**
+   * Whether the operator may drop the database's content. False until creation finishes, and after the drop.
+   */
   ownsData: z.boolean(),
   /** A delete has begun. */
   deleting: z.boolean().optional(),
@@ -38,7 +47,7 @@ const shape = z.looseObject({
 /** The metadata stored for a database. */
 export type DatabaseRecord = z.output<typeof shape>;
 
-/** Parses a stored record. Throws, without quoting it, if it is invalid. */
+/** Parses a database's JSON metadata. The error omits the text, which may contain a password hash. */
 export function parseRecord(text: string): DatabaseRecord {
   try {
     return shape.parse(JSON.parse(text));
@@ -52,12 +61,14 @@ export function newUser(): string {
   return `edb_${randomBytes(14).toString("hex")}`;
 }
 
-/** Returns a random server identity. */
+/** Returns a random 20-digit ID for a server. */
 export function newIdentity(): string {
   return randomBytes(8).readBigUInt64BE().toString().padStart(20, "0");
 }
 
-/** Returns the statements that create the schema. The identity is last, so that it marks the schema as complete. */
+/**
+ * Returns the SQL that creates the operator's schema. The server's ID is inserted last, to mark completion.
+ */
 export function schemaStatements(): string[] {
   const options = "ENGINE = InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
   return [
@@ -68,12 +79,15 @@ export function schemaStatements(): string[] {
   ];
 }
 
-/** Returns SQL for the name of a database's lock. Any user can take any lock, so the name depends on a secret key. */
+/**
+ * Returns a SQL expression for the name of a database's lock. MySQL lets any user take any named lock, so the
+ * name is derived from a secret key to stop tenants from blocking the operator.
+ */
 export function lockName(nameSql: string): string {
   return `(SELECT SHA2(CONCAT(lock_key, ${nameSql}), 224) FROM ${SCHEMA}.server WHERE id = 1)`;
 }
 
-/** Returns a SQL condition that every record with this tag meets. */
+/** Returns a SQL condition that matches the rows whose JSON metadata contains this tag. */
 export function hasTag([key, value]: readonly [string, string]): string {
   return `LOCATE(${literal(`${JSON.stringify(key)}:${JSON.stringify(value)}`)}, record) > 0`;
 }
@@ -83,7 +97,7 @@ export function grantPattern(name: string): string {
   return name.replace(/[\\%_]/g, "\\$&");
 }
 
-/** Returns the name of a new database. Its readable part is shortened until the escaped name fits in a grant. */
+/** Returns the name of a new database, shortened so that it fits GRANT's 64 characters after escaping. */
 export function derivedName(parts: NameParts): string {
   let name = databaseName(parts);
   while (grantPattern(name).length > 64) name = name.replace(/.(_[^_]+)$/, "$1");

@@ -35,7 +35,7 @@ export function identifier(name: string): string {
 export interface PoolOptions {
   /** Timeout of each call. */
   readonly timeoutMs: number;
-  /** A test hook, called in the tick that sends each statement. */
+  /** A test hook, called synchronously before each statement is sent. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
@@ -49,7 +49,7 @@ export class Session {
     private readonly options: PoolOptions,
   ) {}
 
-  /** Runs a statement without a fencing check, and returns its rows. */
+  /** Runs a statement and returns its rows. Unlike `mutate`, it does not check leadership. */
   async query<Row>(text: string): Promise<Row[]> {
     this.call.signal.throwIfAborted();
     this.options.onStatement?.(text);
@@ -57,7 +57,10 @@ export class Session {
     return rows as Row[];
   }
 
-  /** Runs a statement immediately after the call's fencing check. Returns false if it fails as `expected`. */
+  /**
+   * Runs a mutating statement after the deadline and leadership checks of `Call.send`. Returns false instead
+   * of throwing if the server's error is of the `expected` kind.
+   */
   async mutate(text: string, expected?: keyof typeof ERRORS): Promise<boolean> {
     this.call.send();
     try {
@@ -69,7 +72,10 @@ export class Session {
     }
   }
 
-  /** Tries to take the lock that a SQL expression names. If the client dies, the lock outlasts its last statement. */
+  /**
+   * Tries to take the lock that a SQL expression names. If the client dies, the server holds the lock until
+   * the running statement ends.
+   */
   async lock(expression: string): Promise<boolean> {
     const [row] = await this.query<{ locked: number | null }>(`SELECT GET_LOCK(${expression}, 0) AS locked`);
     if (row?.locked !== 1) return false;
@@ -136,15 +142,19 @@ export class ServerPool {
     }
   }
 
-  /** Returns a connection. `allow` and `prefer` use TLS unless the server does not offer it. */
+  /**
+   * Returns a connection. `allow` and `prefer` fall back to plaintext only if the server offers no TLS and
+   * the previous connection did not use it. A sudden loss of TLS could be a downgrade attack.
+   */
   async #connect(): Promise<PoolConnection> {
     const { sslmode } = this.address;
-    // A server blocks a host after many abandoned handshakes, so TLS is tried again only when the pool is empty.
+    // If the server offered no TLS, try TLS again only after all connections have closed. Each attempt aborts
+    // a handshake, and MySQL blocks a host that aborts too many.
     const declined = this.encrypted === false && this.#sockets.size > 0;
     try {
       return await this.#acquire(sslmode !== "disable" && !declined);
     } catch (error) {
-      const optional = sslmode === "allow" || sslmode === "prefer";
+      const optional = (sslmode === "allow" || sslmode === "prefer") && this.encrypted !== true;
       if (!optional || (error as { code?: string }).code !== "HANDSHAKE_NO_SSL_SUPPORT") throw error;
       return await this.#acquire(false);
     }
@@ -167,14 +177,14 @@ export class ServerPool {
       port,
       user,
       password,
-      // Without TLS, MySQL needs its public key for the first login. The class reports such a server as unverified.
+      // Without TLS, the driver must fetch the server's RSA key to encrypt the password.
       ...(tls ? { ssl } : { allowPublicKeyRetrieval: true }),
       stream: () => this.#socket(),
       flags: ["-LOCAL_FILES"],
       disableEval: true,
       connectTimeout: Math.min(connectMs, this.options.timeoutMs),
       connectionLimit: MAX_CONNECTIONS,
-      maxIdle: MAX_CONNECTIONS - 1, // mysql2 ignores idleTimeout unless this is below the limit.
+      maxIdle: MAX_CONNECTIONS - 1, // mysql2 ignores idleTimeout unless maxIdle < connectionLimit.
       idleTimeout: POOL_IDLE_MS,
       gracefulEnd: true,
     });
@@ -192,7 +202,10 @@ export class ServerPool {
   }
 }
 
-/** Overrides the server defaults that the provider depends on. Each engine runs only its own conditional comments. */
+/**
+ * Returns the SQL that sets a session's timeouts and modes, regardless of the server's defaults. Only MariaDB
+ * runs the part marked `M!`, and only MySQL runs the part marked `!80000`.
+ */
 function sessionSettings(timeoutMs: number): string {
   const ms = statementMs(timeoutMs);
   const seconds = Math.max(1, Math.floor(ms / 1_000));

@@ -1,9 +1,9 @@
 /**
- * Creates a database in three steps: create the owner role with its record, create the database, allow
- * connections.
+ * Creates a database in three steps: create the owner role, create the database, allow connections. The
+ * role's SQL comment holds the operator's JSON metadata (the record), which tracks whether creation finished.
  *
- * The role name is derived from the client token, so a repeated create finds the earlier attempt and resumes
- * it.
+ * The role name is derived from the request's idempotency token, so a repeated create finds the earlier
+ * attempt and resumes it.
  *
  * @module
  */
@@ -33,7 +33,7 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.create;
 
-/** Creates a database, or returns the database already created with the same token. */
+/** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
   servers: ServerSet<Server>,
   request: CreateRequest,
@@ -80,11 +80,13 @@ interface CreateContext {
   /** The result of an earlier, interrupted create. */
   readonly found: CatalogEntry | undefined;
   readonly record: DatabaseRecord;
-  /** The SCRAM verifier, if the request has a password. */
+  /** The password's SCRAM hash, if the request has a password. */
   readonly verifier: string | undefined;
 }
 
-/** Runs the steps that have not completed yet. */
+/**
+ * Creates the role, creates the database and allows connections, skipping the steps that are already done.
+ */
 async function runSteps(call: Call, session: Session, context: CreateContext): Promise<void> {
   const { server, name, found, record, verifier } = context;
   if (found === undefined) {
@@ -126,7 +128,7 @@ export async function finish(
 ): Promise<Database> {
   const { name, database } = found;
   const identity = server.info!.identity;
-  if (!await session.lock(name)) return database; // Another session is completing it.
+  if (!await session.lock(name)) return database; // Another session is completing the create.
   const again = await server.read(call, session, name, identity);
   if (again === undefined) throw absent({ server: identity, name }, ACTIONS[call.verb]);
   const { record } = again;
@@ -146,7 +148,7 @@ export async function finish(
  */
 async function rollBack(call: Call, session: Session, name: string, failure: unknown): Promise<void> {
   try {
-    // After duplicate_database, the database with this name belongs to someone else.
+    // 42P04 (duplicate_database) means that someone else's database has this name, so do not drop it.
     if (sqlState(failure) !== "42P04") await session.mutateAs(name, dropDatabase(name));
     await session.mutate(dropRole(name));
     call.markRolledBack();

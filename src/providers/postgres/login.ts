@@ -12,7 +12,7 @@ import type { Session } from "./session.ts";
 import { actAsOwner, createRole, setPassword } from "./statements.ts";
 import { versionOf } from "./versions.ts";
 
-/** Marks the login roles that the operator created. Tenants cannot comment on roles. */
+/** The SQL comment that marks a login role as created by the operator. Tenants cannot comment on roles. */
 const COMMENT = "externaldatabase/login";
 
 /** Selects owner $2 if it has no privileges beyond database $1. OIDs below 16384 belong to built-in roles. */
@@ -33,7 +33,10 @@ export async function loginMemberships(session: Session, database: string): Prom
   return row?.roles;
 }
 
-/** Returns the SQL that creates the login role or changes its password. It fails if another role has the name. */
+/**
+ * Returns the SQL that creates an adopted database's login role or changes its password. The SQL fails if
+ * someone else created a role with that name.
+ */
 export async function loginSql(
   session: Session,
   { name, row }: CatalogEntry,

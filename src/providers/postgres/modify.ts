@@ -63,7 +63,9 @@ export async function modify(
   });
 }
 
-/** Validates a change and returns the new record, or `undefined` if the record is unchanged. */
+/**
+ * Validates a change and returns the database's new metadata, or `undefined` if the metadata is unchanged.
+ */
 function applyChange(
   found: CatalogEntry,
   request: ModifyRequest,
@@ -111,7 +113,7 @@ function applyChange(
   return JSON.stringify(after) === JSON.stringify(record) ? undefined : after;
 }
 
-/** Returns the initial record for a database that is being adopted. */
+/** Returns the initial metadata for a database that is being adopted. */
 function unmanaged({ name, row, database }: CatalogEntry, maintenance: string): DatabaseRecord {
   if (name === maintenance) {
     throw new ProviderError(

@@ -1,12 +1,12 @@
 /**
  * The provider for existing PostgreSQL servers, version 14 and later. Each resource gets a database and an
- * owner role.
+ * owner role. Reads are never stale, because only primaries are used.
  *
- * Lists have no lag, because only primaries are used. Statements are sent in the first half of a call's
- * timeout and may run for at most the other half. A stalled process can send one later, but only until the
- * server closes its idle session. These limits add up to `effectBoundSeconds`.
+ * `effectBoundSeconds`, the longest time until a call takes effect, is the call timeout plus the idle
+ * timeout. Statements are sent in the first half of the call timeout and may run for at most the other half.
+ * A stalled process can send a statement later, but only until the server closes its idle session.
  *
- * Operators that share a server must connect to the same maintenance database, because advisory locks are per
+ * Operators that share a server must name the same database in their URLs, because advisory locks are per
  * database.
  *
  * @module
@@ -28,16 +28,19 @@ import { CREATE_INTERRUPTED } from "./rows.ts";
 import { POSTGRES_URL, Server } from "./servers.ts";
 import { IDLE_SECONDS, ServerPool } from "./session.ts";
 
-/** The default page size. One query must have time to measure this many databases. */
+/** The default page size. One query must have time to measure the disk usage of this many databases. */
 const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
 export interface PostgresProviderOptions extends ServersFileOptions {
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** How long the file's content is cached. @default 60_000 */
+  /**
+   * How long the server list is cached.
+   * @default 60_000
+   */
   readonly cacheMs?: number | undefined;
-  /** A test hook, called in the tick that sends each statement. */
+  /** A test hook, called synchronously before each statement is sent. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
@@ -138,7 +141,7 @@ function idOf(verb: CallVerb, id: string): DatabaseId {
   );
 }
 
-/** Returns the page of a server that starts after the name `after`. */
+/** Returns a page of one server's databases whose names sort after `after`. */
 async function readPage(
   server: Server,
   after: string,

@@ -1,30 +1,32 @@
 /**
- * The metadata record of a database, stored as a SQL comment.
+ * A database's record: the operator's JSON metadata, such as tags, stored in a SQL comment (`COMMENT ON`).
  *
- * For a created database, the comment is on the owner role. It is committed together with the role, and
- * tenants cannot change it. For an adopted database, the comment is on the database, where its owner can
- * change it.
+ * If the operator created the database, the comment is on the owner role. It is committed together with the
+ * role, and tenants cannot change it. For an adopted database, the comment is on the database, where its
+ * owner can change it.
  *
  * @module
  */
 import { z } from "zod";
 
-/** The prefix that marks a comment as a record. JSON follows it. */
+/** The prefix of a SQL comment that holds the operator's JSON metadata. */
 export const MARKER = "externaldatabase/1 ";
 
 const shape = z.object({
   /** The name in the create request. */
   name: z.string(),
-  /** The soft quota, in GiB. */
+  /** The requested size in GiB. Usage is compared with it, but not limited. */
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
   /** RFC 3339, by the server's clock. */
   createdAt: z.string().refine((text) => !Number.isNaN(Date.parse(text)), "is not a time"),
-  /** Digest of the first create's parameters; absent for an adopted database. */
+  /** Hash of the create request, to detect a retry with different parameters. Absent if adopted. */
   request: z.string().optional(),
-  /** Identity of the server that the database was created on. A restored dump inherits it on another server. */
+  /** ID of the server that the database was created on. A mismatch reveals a dump restored elsewhere. */
   server: z.string().optional(),
-  /** `host:port` at which this record was written. A physical copy inherits it at another address. */
+  /**
+   * The server's `host:port` when this metadata was written. A mismatch suggests that the server is a copy.
+   */
   address: z.string().optional(),
   /** Whether creation finished, so the database may hold data. */
   ready: z.boolean(),
@@ -37,12 +39,14 @@ const shape = z.object({
 /** The metadata stored for a database. */
 export type DatabaseRecord = Readonly<z.output<typeof shape>>;
 
-/** Serializes a record as a comment. */
+/** Serializes a database's metadata as the text of a SQL comment. */
 export function formatRecord(record: DatabaseRecord): string {
   return MARKER + JSON.stringify(record);
 }
 
-/** Parses a comment. Returns `undefined` if it lacks the marker, and throws if the record is invalid. */
+/**
+ * Parses the metadata in a SQL comment. Returns `undefined` for other comments, and throws if it is invalid.
+ */
 export function parseRecord(comment: string | null): DatabaseRecord | undefined {
   if (comment === null || !comment.startsWith(MARKER)) return undefined;
   let json: unknown;
@@ -57,7 +61,7 @@ export function parseRecord(comment: string | null): DatabaseRecord | undefined 
   throw new Error(`${issue?.path.join(".") || "its comment"}: ${issue?.message ?? "is not valid"}`);
 }
 
-/** Returns a substring that appears in every record with this tag, for filtering in SQL. */
+/** Returns a tag as it appears in the JSON metadata, so that SQL can filter by substring. */
 export function tagFragment(key: string, value: string): string {
   return `${JSON.stringify(key)}:${JSON.stringify(value)}`;
 }

@@ -51,19 +51,20 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
     if (record.deleting !== true) {
       const next = { ...record, deleting: true };
       const comment = owned ? commentOnRole(name, next) : commentOnDatabase(name, owner, next);
-      // A limit of -2 marks an interrupted DROP DATABASE, after which ALTER fails.
+      // A connection limit of -2 marks an interrupted DROP DATABASE, after which ALTER DATABASE fails.
       const close = row.database === true && row.limit !== -2;
       await session.mutate(close ? `${comment}; ${closeDatabase(name, owner)}` : comment);
     }
     let role = owned ? name : undefined;
-    // The record of an adopted database disappears with it, so a repeated delete could not find its login role.
+    // Remove an adopted database's login role first. Dropping the database also drops the operator's
+    // metadata, so a retry after that point would leave the role behind.
     if (!owned && await loginMemberships(session, name) !== undefined) {
       const login = loginName(name);
       await session.mutate(`${disableLogin(login)}; ${endSessions(name)}`);
       if (!await tryDropRole(session, login)) role = login;
     }
     if (row.database === true) await drop(session, name, owner);
-    // A clone of the database may still need the role, and must not block the deletion.
+    // If another database, such as a clone, depends on the role, keep the role and stop managing it.
     if (role !== undefined && !await tryDropRole(session, role)) await session.mutate(releaseRole(role));
   });
 }

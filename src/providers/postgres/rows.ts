@@ -22,12 +22,15 @@ export interface ServerInfoRow {
   readonly now: Date;
 }
 
-/** A managed owner role, a database, or both. The columns are null if neither exists. */
+/**
+ * The catalog data for one name: a database, the owner role that the operator created for it, or both. The
+ * columns are null if neither exists.
+ */
 export interface CatalogRow extends ServerInfoRow {
   readonly name: string | null;
-  /** Whether a managed owner role exists. */
+  /** Whether a role with this name exists and has the operator's metadata in its SQL comment. */
   readonly role: boolean | null;
-  /** Whether the database exists and, if there is a managed role, belongs to it. */
+  /** Whether the database exists. If `role` is true, that role must also own the database. */
   readonly database: boolean | null;
   /** The role that owns the database. */
   readonly owner: string | null;
@@ -37,7 +40,7 @@ export interface CatalogRow extends ServerInfoRow {
   readonly limit: number | null;
   readonly role_comment: string | null;
   readonly database_comment: string | null;
-  /** Whether another session holds the advisory lock. */
+  /** Whether another session holds the operator's advisory lock for this database. */
   readonly locked: boolean | null;
   /** Size on disk in GiB, rounded up. Null if it was not measured. */
   readonly size: number | null;
@@ -45,7 +48,10 @@ export interface CatalogRow extends ServerInfoRow {
 
 const SYSTEM_IDENTIFIER = "(SELECT system_identifier::text FROM pg_control_system())";
 
-/** Returns the query for server details. Given an identity, it avoids `pg_control_system()`, which may be revoked. */
+/**
+ * Returns the query for a server's ID, version and standby status. If the URL sets `identity`, the query
+ * avoids `pg_control_system()`, which the operator may lack permission to call.
+ */
 export const serverInfoSql = (identity: string | undefined) =>
   `SELECT ${
     identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
@@ -67,14 +73,14 @@ const LOCKED = (name: string) =>
  */
 export const MEASURE_SECONDS = 2;
 
-/** Yields NULL instead of an error for an inaccessible or partly dropped database. */
+/** SQL for a database's size in GiB. It yields NULL if time is up or the database is inaccessible. */
 const SIZE = `CASE WHEN clock_timestamp() < statement_timestamp() + interval '${MEASURE_SECONDS} s'
     AND d.datallowconn AND d.datconnlimit <> -2 AND has_database_privilege(d.oid, 'CONNECT')
     THEN ceil(pg_database_size(d.oid) / 1073741824.0)::int END AS size`;
 
 const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
-/** Returns the query for one name ($1). It always yields one row and ignores unmanaged roles. */
+/** Returns the query for the database named $1 and its managed owner role. It always yields one row. */
 export const oneSql = (measured: boolean, identity: string | undefined) =>
   `WITH f AS (${serverInfoSql(identity)})
 SELECT f.*, coalesce(r.rolname, d.datname)::text AS name, r.oid IS NOT NULL AS role, ${DETAILS},
@@ -85,7 +91,8 @@ LEFT JOIN pg_roles r ON r.rolname = $1 AND shobj_description(r.oid, 'pg_authid')
 LEFT JOIN pg_database d ON d.datname = $1 AND (r.oid IS NULL OR d.datdba = r.oid)`;
 
 /**
- * Returns the query for up to $2 managed databases, after name $1, whose record contains every string in $3.
+ * Returns the query for a page of managed databases. $1 is the previous page's last name, $2 is the page
+ * size, and $3 lists strings that the JSON metadata must contain.
  */
 export const pageSql = (measured: boolean, identity: string | undefined) =>
   `WITH f AS (${serverInfoSql(identity)}), managed AS (
@@ -109,7 +116,7 @@ SELECT f.*, p.name, p.role, ${DETAILS}, p.role_comment, p.database_comment, ${LO
 FROM f LEFT JOIN page p ON true LEFT JOIN pg_database d ON d.oid = p.db
 ORDER BY p.name`;
 
-/** A database with its catalog row. `record` is undefined if the database is unmanaged. */
+/** A database with its catalog row. `record` is the operator's metadata, which unmanaged databases lack. */
 export interface CatalogEntry {
   readonly name: string;
   readonly record: DatabaseRecord | undefined;
@@ -117,21 +124,22 @@ export interface CatalogEntry {
   readonly database: Database;
 }
 
-/** Where a row was read. */
+/** The server that a catalog row came from. */
 export interface RowOrigin {
-  /** The server part of database ids. */
+  /** The server's unique ID. Database ids have the form `<identity>/<database>`. */
   readonly identity: string;
   readonly endpoint: string;
   readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
 }
 
-/** Converts a row, or returns `undefined` if there is no such database. Throws if the record is invalid. */
+/** Converts a catalog row to a database, or `undefined` if none exists. Throws if its metadata is invalid. */
 export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | undefined {
   const { name } = row;
   if (name === null || (row.role !== true && row.database !== true)) return undefined;
   if (row.role !== true && row.template === true) return undefined; // Templates cannot be managed.
   const stored = parseRecord(row.role === true ? row.role_comment : row.database_comment);
-  // A database's owner can write its comment, which must not make the operator resume a create.
+  // An adopted database always counts as fully created. Its owner can edit the metadata in its comment, and
+  // could otherwise set `ready: false` to make the operator run the create steps.
   const record = stored && { ...stored, ready: stored.ready || row.role !== true };
   const username = row.role === true ? name : loginName(name);
   const provisioned = record === undefined || record.ready;
@@ -146,28 +154,33 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
       sizeGb: record?.sizeGb ?? row.size ?? 0,
-      // Without a record there is no quota.
+      // Report usage only for managed databases. The others have no requested size to compare it with.
       ...(record === undefined || row.size === null ? {} : { usedGb: row.size }),
       ...stateOf(row, record),
-      // Keep the endpoint even after a failure. The operator may replace a failed database that has none.
+      // Report the endpoint even if the database fails later. The operator assumes that a failed database
+      // without an endpoint never held data, and may replace it.
       ...(provisioned ? { endpoint: origin.endpoint } : {}),
       ...(record === undefined
         ? {}
         : { access: { type: "postgresql", database: name, username, ...origin.tls } }),
       tags: record?.tags ?? {},
-      // PostgreSQL stores no creation time. The epoch sorts adopted databases before created ones.
+      // PostgreSQL stores no creation time, so a database that the operator did not create counts as the
+      // oldest.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     },
   };
 }
 
-/** Returns whether our create made this database on this server, or `undefined` if the record names no server. */
+/**
+ * Returns true if the operator created this database on this server, and false if it is a copy or was
+ * adopted. Returns `undefined` if the metadata does not name the server where it was created.
+ */
 function isOriginal(
   row: CatalogRow,
   record: DatabaseRecord | undefined,
   origin: RowOrigin,
 ): boolean | undefined {
-  // A comment on the database proves nothing, because the database's owner can write it.
+  // Trust only metadata in a role's comment. A database's owner can forge the comment on the database.
   if (record === undefined || row.role !== true) return false;
   const { name, tags, server } = record;
   const derived = databaseName({ namespace: tags[TAG.namespace], name, clientToken: clientTokenOf(tags) });

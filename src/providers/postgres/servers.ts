@@ -71,7 +71,10 @@ export class Server extends SqlServer<ServerInfo> {
     });
   }
 
-  /** Converts a row. Throws if its record is invalid, or if it may be a physical copy from an unreachable server. */
+  /**
+   * Converts a catalog row to a database. Throws if the operator's metadata is invalid, or if this server may
+   * be a clone of an unreachable server.
+   */
   parse(row: CatalogRow, identity: string): CatalogEntry | undefined {
     const found = toEntry(row, {
       identity,

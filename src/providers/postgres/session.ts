@@ -33,8 +33,8 @@ export const MAX_CONNECTIONS = 8;
 export const LOCK_CLASS = 0x45444201;
 
 /**
- * Whether the server process received this connection's startup parameters. Behind a pooler it does not, so the
- * timeouts would not apply and advisory locks would leak.
+ * A SQL condition that is false behind a connection pooler, which does not forward startup parameters. With a
+ * pooler, the operator's timeouts would not apply and its advisory locks would leak.
  */
 export const IS_DIRECT =
   "EXISTS (SELECT 1 FROM pg_settings WHERE name = 'idle_session_timeout' AND source = 'client')";
@@ -45,7 +45,7 @@ export interface PoolOptions {
   readonly address: ServerAddress;
   /** Timeout of each call. */
   readonly timeoutMs: number;
-  /** A test hook, called in the tick that sends each statement. */
+  /** A test hook, called synchronously before each statement is sent. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
@@ -66,20 +66,23 @@ export class Session {
     return (await this.client.query<Row>(config)).rows;
   }
 
-  /** Runs mutating SQL as one transaction, immediately after the call's fencing check. */
+  /** Runs mutating SQL as one transaction, after the deadline and leadership checks of `Call.send`. */
   async mutate(text: string): Promise<void> {
     this.call.send(); // Do not await before the query: leadership could be lost meanwhile.
     this.onStatement?.(text);
     await this.client.query(text);
   }
 
-  /** Runs a statement that cannot be part of a transaction as another role. */
+  /**
+   * Runs a statement as `role`. Use it for statements that cannot run in a transaction, like DROP DATABASE.
+   */
   async mutateAs(role: string, text: string): Promise<void> {
     await this.query(`SET ROLE ${identifier(role)}`);
     try {
       await this.mutate(text);
     } finally {
-      // A plain Error makes the pool discard the connection.
+      // If the reset fails, throw a non-SQL error, so that the pool discards the connection instead of
+      // reusing it.
       await this.query("RESET ROLE").catch((cause: unknown) =>
         Promise.reject(new Error("cannot reset the role", { cause }))
       );
@@ -110,7 +113,7 @@ export class Session {
 
 /** The connections to one server. */
 export class ServerPool {
-  /** One pool for each transport that `sslmode` permits, in order of preference. */
+  /** A TLS pool, a plaintext pool or both, in the order in which `sslmode` tries them. */
   #pools: Promise<Pool[]> | undefined;
   readonly #slots = new Semaphore(MAX_CONNECTIONS);
   #encrypted = false;
@@ -118,7 +121,10 @@ export class ServerPool {
 
   constructor(private readonly options: PoolOptions) {}
 
-  /** Whether any connection has used TLS. It stays true, so that a failed handshake cannot downgrade applications. */
+  /**
+   * Whether any connection has used TLS. It stays true, so that one failed handshake cannot remove
+   * `sslmode=require` from connection Secrets.
+   */
   get encrypted(): boolean {
     return this.#encrypted;
   }
@@ -190,7 +196,8 @@ export class ServerPool {
       try {
         return await connect(preferred!, signal);
       } catch (error) {
-        // Of the server's own errors, only a refusal by pg_hba.conf (28000) depends on the transport.
+        // Switching between TLS and plaintext can fix only a connection error or a pg_hba.conf refusal
+        // (28000).
         const state = sqlState(error);
         if (fallback === undefined || (state !== undefined && state !== "28000")) throw error;
         return await connect(fallback, signal).catch((second: unknown) => {

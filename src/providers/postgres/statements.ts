@@ -26,7 +26,9 @@ function asRole(role: string, sql: string): string {
   return `SET LOCAL ROLE ${identifier(role)}; ${sql}; RESET ROLE`;
 }
 
-/** Creates a role and its comment atomically. Without a verifier, the role has no password. */
+/**
+ * Creates a role and its comment atomically. `verifier` is the password's SCRAM hash, if there is a password.
+ */
 export function createRole(
   name: string,
   comment: string,
@@ -34,7 +36,8 @@ export function createRole(
   verifier: string | undefined,
 ): string {
   const role = identifier(name);
-  // PostgreSQL 16 requires ADMIN OPTION and gives it to the creator. Older roles need it after pg_upgrade.
+  // Since PostgreSQL 16, managing a role requires ADMIN OPTION, which its creator gets automatically. Grant
+  // it explicitly on older servers, so that the operator can still manage the role after pg_upgrade.
   const options = major >= 16 ? "INHERIT FALSE, SET TRUE" : "ADMIN OPTION";
   const login = verifier === undefined ? "LOGIN" : `LOGIN PASSWORD ${literal(verifier)}`;
   return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER WITH ${options}; ` +
@@ -75,17 +78,17 @@ export function openDatabase(name: string, record: DatabaseRecord): string {
   return `${commentOnRole(name, record)}; ${asRole(name, open)}`;
 }
 
-/** Writes the record of a database that the operator created. */
+/** Stores the operator's JSON metadata in the comment on a database's owner role. */
 export function commentOnRole(name: string, record: DatabaseRecord): string {
   return `COMMENT ON ROLE ${identifier(name)} IS ${literal(formatRecord(record))}`;
 }
 
-/** Writes the record of an adopted database. */
+/** Stores the operator's JSON metadata in the comment on an adopted database. */
 export function commentOnDatabase(name: string, owner: string, record: DatabaseRecord): string {
   return asRole(owner, `COMMENT ON DATABASE ${identifier(name)} IS ${literal(formatRecord(record))}`);
 }
 
-/** Refuses new sessions. */
+/** Makes a database refuse new connections. */
 export function closeDatabase(name: string, owner: string): string {
   return asRole(owner, `ALTER DATABASE ${identifier(name)} ALLOW_CONNECTIONS false`);
 }
@@ -95,7 +98,10 @@ export function dropDatabase(name: string): string {
   return `DROP DATABASE IF EXISTS ${identifier(name)} WITH (FORCE)`;
 }
 
-/** Terminates the sessions that the operator may terminate, as itself or as one of its roles. */
+/**
+ * Terminates a database's sessions where permitted. For each session, it tries as the operator, as the
+ * session's user and as `pg_signal_backend`.
+ */
 export function endSessions(name: string): string {
   const body = `DECLARE s record; BEGIN
     FOR s IN SELECT pid, unnest(ARRAY[current_user, usename, 'pg_signal_backend']) AS actor
@@ -121,7 +127,9 @@ export function dropRole(name: string): string {
   return `${asRole(name, `DROP OWNED BY ${identifier(name)}`)}; DROP ROLE ${identifier(name)}`;
 }
 
-/** Replaces the record on an owner role, so that the operator no longer manages the role. */
+/**
+ * Overwrites the operator's metadata in a role's comment, so that the operator no longer manages the role.
+ */
 export function releaseRole(name: string): string {
   return `COMMENT ON ROLE ${
     identifier(name)

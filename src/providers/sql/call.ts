@@ -21,7 +21,7 @@ export class Call {
     readonly signal: AbortSignal,
     private readonly beforeSend?: (() => void) | undefined,
     private readonly isLate: () => boolean = () => false,
-    /** See `CallOptions.tokenUnused`. */
+    /** True if the caller has verified that no database was created with this create's idempotency token. */
     readonly tokenUnused = false,
   ) {}
 
@@ -31,11 +31,11 @@ export class Call {
   }
 
   /**
-   * Must be called in the tick that sends a mutating statement. Throws if the statement could outlast the
-   * call's timeout.
+   * Call this immediately before each mutating statement, with no `await` in between. Throws if the statement
+   * could outlast the call's timeout.
    *
-   * Only the first statement runs `beforeSend`. The others use the same session, which the server closes if
-   * this process stalls.
+   * Only the first statement runs `beforeSend`, the caller's leadership check. The others use the same
+   * session, which the server closes if this process stalls.
    */
   send(): void {
     this.signal.throwIfAborted();
@@ -60,7 +60,9 @@ export class Call {
     this.#sent = false;
   }
 
-  /** Returns true if `beforeSend` threw this error. */
+  /**
+   * Returns true if this error came from the caller's `beforeSend` check, such as after losing leadership.
+   */
   isFence(error: unknown): boolean {
     return this.#fence !== undefined && this.#fence.error === error;
   }

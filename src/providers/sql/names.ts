@@ -1,8 +1,9 @@
 /**
- * Derives database names from the client token, so that a database can be found after a lost create response.
+ * Derives database names from the create request's idempotency token (`clientToken`), so that a database can
+ * be found after a lost response.
  *
- * The database and its owner role are both named `db_<namespace>_<name>_<digest>`. The digest alone makes the
- * name unique, so the readable prefix can be truncated safely.
+ * A database is named `db_<namespace>_<name>_<digest>`. The digest of the token alone makes the name unique,
+ * so the readable prefix can be truncated safely.
  *
  * @module
  */
@@ -47,7 +48,9 @@ function digest(text: string): string {
 
 /** A parsed database id. */
 export interface DatabaseId {
-  /** The server's system identifier, unless its URL overrides it with `identity`. */
+  /**
+   * The server's unique ID: PostgreSQL's system identifier, the URL's `identity`, or a random ID on MySQL.
+   */
   readonly server: string;
   /** Name of the database. */
   readonly name: string;

@@ -1,5 +1,5 @@
 /**
- * Tracks the SQL servers of an account and places new databases on them.
+ * Tracks the configured SQL servers and chooses one for each new database.
  *
  * @module
  */
@@ -22,20 +22,20 @@ const CACHE_MS = 60_000;
 
 /** The identity and version that a server reported. */
 export interface SqlServerInfo {
-  /** The server part of database ids. */
+  /** The server's unique ID. Database ids have the form `<identity>/<database>`. */
   readonly identity: string;
   /** The version, for messages. */
   readonly versionName: string;
 }
 
-/** The part of a server that does not depend on its engine. */
+/** The base class for PostgreSQL and MySQL servers. */
 export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   #info: Info | undefined;
   #firstProbe: Promise<unknown> | undefined;
 
   constructor(
     readonly address: ServerAddress,
-    /** Returns the other servers of the account. */
+    /** Returns the other servers in the server list. */
     private readonly peers: () => readonly SqlServer[] = () => [],
   ) {}
 
@@ -46,7 +46,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   /** Closes all connections. */
   abstract close(): Promise<void>;
 
-  /** The details from the latest query, or `undefined` before the first. */
+  /** The identity and version that the server last reported, or `undefined` if it has never responded. */
   get info(): Info | undefined {
     return this.#info;
   }
@@ -63,8 +63,8 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   }
 
   /**
-   * Returns the TLS settings for applications. Many drivers cannot negotiate, so `allow` and `prefer` become
-   * `require` if the operator's own connection to the same endpoint is encrypted.
+   * Returns the TLS settings for connection Secrets. Many drivers do not support optional TLS, so `allow` and
+   * `prefer` become `require` if the operator's own connection to the same endpoint is encrypted.
    */
   clientTls(encrypted: boolean): { readonly sslmode?: SslMode; readonly caCert?: string } {
     const { sslmode: own, clientSslmode, clientEndpoint, caCert } = this.address;
@@ -73,12 +73,15 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
     return { ...(sslmode === undefined ? {} : { sslmode }), ...(caCert === undefined ? {} : { caCert }) };
   }
 
-  /** Tries once to identify the server. If it is down, a later list identifies it. */
+  /** Queries the server's identity, at most once. If the server is down, a later poll reads the identity. */
   async identify(call: Call): Promise<void> {
     if (this.#info === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
   }
 
-  /** Throws if a record that was written at the address `writtenAt` may be a copy from an unreachable server. */
+  /**
+   * Throws if this server may be a clone of a listed server that has never responded. The sign of a clone is
+   * database metadata that was written at another address (`writtenAt`).
+   */
   protected refuseCopy(writtenAt: string | undefined): void {
     const unidentified = this.peers().find(({ info }) => info === undefined);
     if (unidentified !== undefined && (writtenAt ?? this.label) !== this.label) {
@@ -111,11 +114,14 @@ export interface ServerSetOptions<S> extends ServersFileOptions {
   readonly format: UrlFormat;
   /** Timeout of each call. */
   readonly timeoutMs: number;
-  /** Creates a server without connecting to it. Called again when its URL or CA changes. */
+  /** Creates the client for a server without connecting. Called again when the server's URL or CA changes. */
   readonly open: (address: ServerAddress, peers: () => readonly SqlServer[]) => S;
   /** Converts a driver's error to a {@linkcode ProviderError}. */
   readonly classify: (call: Call, error: unknown) => unknown;
-  /** How long the file's content is cached. @default 60_000 */
+  /**
+   * How long the server list is cached.
+   * @default 60_000
+   */
   readonly cacheMs?: number | undefined;
 }
 
@@ -145,17 +151,21 @@ export class ServerSet<S extends SqlServer> {
       });
     } catch (cause) {
       const error = classify(call, cause);
-      if (isUnauthorized(error)) this.#readAt = Number.NEGATIVE_INFINITY; // The list may have a new password.
+      if (isUnauthorized(error)) this.#readAt = Number.NEGATIVE_INFINITY; // Reload the URLs: a password may have changed.
       throw error;
     }
   }
 
-  /** Describes the account. The first server identifies it, so appending servers does not change it. */
+  /**
+   * Returns the account ID and the servers without verified TLS. The account ID is the first server's
+   * identity, so appending servers does not change it.
+   */
   async account(call: Call, provider: string): Promise<Pick<ProviderInfo, "account" | "insecureServers">> {
     const servers = await this.current(call);
     const [first, ...others] = servers;
     const { identity } = await this.#probe(call, first!).catch(async (error: unknown) => {
-      // Every read checks the identity of its own server, so an outage of the first need not stop the others.
+      // The first server is down. Use its known identity, so that the other servers stay usable. This is safe
+      // because every read checks the identity of the server that it queries.
       const identity = first!.info?.identity ?? first!.address.identity;
       if (identity === undefined || isUnauthorized(this.options.classify(call, error))) throw error;
       await Promise.any(others.map((server) => this.#probe(call, server))).catch(() => Promise.reject(error));
@@ -229,8 +239,9 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Chooses a server of the requested version by hashing the token, so that a repeated create goes to the
-   * same server. Unreachable servers are skipped only if the token is unused, because one could hold the database.
+   * Chooses a server of the requested version by hashing the idempotency token, so that a repeated create
+   * goes to the same server. An unreachable server could already hold the database, so it is skipped only if
+   * the caller has ruled out an earlier create.
    */
   async choose(call: Call, version: string, token: string, engine?: string): Promise<S> {
     const servers = await this.current(call);
@@ -267,7 +278,7 @@ export class ServerSet<S extends SqlServer> {
     await Promise.all([...this.#closing.splice(0), ...servers.map((server) => server.close())]);
   }
 
-  /** How long to wait for one of several servers. A call can wait twice and still have time to use another. */
+  /** The timeout for reaching one of several servers. It is short, so that a call has time to try another. */
   get #patienceMs(): number {
     return Math.ceil(this.options.timeoutMs / 5);
   }
@@ -285,7 +296,10 @@ export class ServerSet<S extends SqlServer> {
     );
   }
 
-  /** Probes servers and returns a failure, if any. A failed login takes priority, because it reloads the list. */
+  /**
+   * Queries each server and returns one failure, if any. It prefers a failed login, because that error makes
+   * `perform` reload the passwords.
+   */
   async #probeAll(call: Call, servers: readonly S[]): Promise<{ readonly error: unknown } | undefined> {
     const results = await Promise.allSettled(servers.map((server) => this.#probe(call, server)));
     const errors = results.filter((result) => result.status === "rejected").map(({ reason }) =>

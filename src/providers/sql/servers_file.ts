@@ -11,7 +11,7 @@ import { SSL_MODES, type SslMode } from "../provider.ts";
 
 /** The parts of a connection URL that depend on the engine. */
 export interface UrlFormat {
-  /** The accepted schemes. Messages name the first. */
+  /** The accepted URL schemes. Error messages suggest the first one. */
   readonly schemes: readonly string[];
   readonly defaultPort: number;
   readonly defaultDatabase: string;
@@ -19,7 +19,7 @@ export interface UrlFormat {
 
 /** A parsed connection URL. */
 export interface ServerAddress {
-  /** The line number, starting at 1. */
+  /** The URL's line number in the server list, starting at 1. */
   readonly line: number;
   readonly host: string;
   readonly port: number;
@@ -34,11 +34,14 @@ export interface ServerAddress {
   readonly caCert?: string | undefined;
   /** Time limit for connecting. If it is infinite, only the call's timeout applies. */
   readonly connectMs: number;
-  /** The `host:port` that applications use instead, such as a connection pooler. */
+  /** The `host:port` to publish in connection Secrets instead of the server's, such as that of a pooler. */
   readonly clientEndpoint: string | undefined;
-  /** The TLS mode that applications use instead. */
+  /** The TLS mode to publish in connection Secrets instead of `sslmode`. */
   readonly clientSslmode: SslMode | undefined;
-  /** Overrides the system identifier in database ids, to keep them stable after `pg_upgrade`. */
+  /**
+   * The server's ID in database ids. PostgreSQL uses it instead of the system identifier, which `pg_upgrade`
+   * changes. On MySQL, it must match the ID stored on the server.
+   */
   readonly identity: string | undefined;
 }
 
@@ -84,7 +87,7 @@ async function withCa(address: ServerAddress, { clock, readCa }: ServersFileOpti
     ? await readCa?.()
     : await readConfigFile(caFile, `line ${line}: sslrootcert`, { clock });
   if (pem !== undefined) return { ...address, caCert: certificatesOf(pem) };
-  // Anyone can get a certificate from a public CA, so its signature alone proves nothing.
+  // verify-ca skips the host name check, so trusting the public CAs would accept anyone's certificate.
   if (sslmode === "verify-ca") throw new Error(`line ${line}: verify-ca requires ca.crt or sslrootcert`);
   return address;
 }

@@ -30,13 +30,16 @@ export function tlsOptions(address: ServerAddress): ConnectionOptions {
       if (isVerified(address) && hasVersion1(certificate as DetailedPeerCertificate)) {
         return new Error("cannot verify an X.509 version 1 certificate. Reissue it with a subjectAltName");
       }
-      // Some drivers pass "localhost" as the name of an IP address.
+      // Check the configured host, because some drivers pass "localhost" when they connect to an IP address.
       return sslmode === "verify-full" ? checkServerIdentity(host, certificate) : undefined;
     },
   };
 }
 
-/** Deno 2.9 checks only issuer names, not signatures, if a chain has a version 1 certificate. Anyone can forge those. */
+/**
+ * Returns true if the chain has a certificate older than X.509 version 3. With a version 1 certificate, Deno
+ * 2.9 checks only issuer names and not signatures, so anyone could forge the chain.
+ */
 function hasVersion1(leaf: DetailedPeerCertificate): boolean {
   const chain = new Set([leaf]);
   for (const { raw, issuerCertificate } of chain) {

@@ -1,4 +1,4 @@
-/** Runs the provider contract with only the documented privileges. */
+/** Runs the test suite that all providers share, with only the MySQL privileges in docs/providers.md. */
 import { providerContract } from "../../contract/provider/suite.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { fixture, MUTATES } from "./support.ts";
@@ -25,7 +25,8 @@ for (const engine of ENGINES) {
       versions: { first: server.version },
       mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
       stall: () => {
-        // Let the reads under a lock through, so that each mutation reaches its first write.
+        // Do not stall reads while a database's lock is held, so that a mutating call stalls at its first
+        // write.
         proxy.stall = (text, earlier) =>
           MUTATES.test(text) ||
           !text.startsWith("SET") &&

@@ -1,9 +1,12 @@
-/** Interrupted and refused operations neither leak nor destroy anything. */
+/** Tests that interrupted and refused operations lose no data and leave no databases or users behind. */
 import { assert, assertEquals } from "@std/assert";
 import { CALL, classOf, failure, listAll, retryUntil, waitFor } from "../../support/provider_calls.ts";
 import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD, providerOn } from "./support.ts";
 
-/** Repeats `round`, each time disconnecting after the next statement of the call that it passes to `interrupt`. */
+/**
+ * Runs `round` repeatedly. In the nth run, the provider call that `round` passes to `interrupt` loses its
+ * connection after its nth statement.
+ */
 async function afterEachStatement(
   { proxy }: Fixture,
   round: (interrupt: (send: () => Promise<unknown>) => Promise<void>) => Promise<void>,

@@ -120,3 +120,39 @@ onEachEngine("a tenant's locks block neither lists nor deletion", async (f) => {
   await waiting;
   assertEquals(await objectsOn(f.server), []);
 });
+
+onEachEngine("an adopted database gets no login while it has code that runs as another user", async (f) => {
+  const id = f.idOf("db_old");
+  const setPassword = () => f.provider.modify(id, { password: PASSWORD }, CALL);
+  await f.server.sql("CREATE DATABASE db_old; CREATE TABLE db_old.t (n INT)");
+  const { access } = await f.provider.modify(id, { tags: { a: "1" } }, CALL);
+  const objects = {
+    PROCEDURE: "() SELECT n FROM t",
+    VIEW: "AS SELECT n FROM t",
+    TRIGGER: "BEFORE INSERT ON t FOR EACH ROW DO 1",
+    EVENT: "ON SCHEDULE EVERY 1 DAY DO DELETE FROM t",
+  };
+  for (const [kind, body] of Object.entries(objects)) {
+    await f.server.sql(`USE db_old; CREATE ${kind} x ${body}`);
+    assertEquals((await failure(setPassword())).code, "UnsafeLogin", kind);
+    await f.server.sql(`DROP ${kind} db_old.x`);
+  }
+  await f.server.sql("CREATE SQL SECURITY INVOKER VIEW db_old.harmless AS SELECT 1");
+  await f.server.sql(`CREATE DEFINER = ${access!.username} VIEW db_old.recreated AS SELECT 1`);
+  using tenant = await f.login(await setPassword());
+  for (const [kind, body] of Object.entries(objects)) await tenant.sql(`CREATE ${kind} x ${body}`);
+  await setPassword();
+});
+
+onEachEngine("views that run as the tenant block neither a password change nor deletion", async (f) => {
+  const database = await f.create();
+  using tenant = await f.login(database);
+  await tenant.sql("CREATE VIEW v AS SELECT 1");
+  await f.provider.modify(database.id, { password: "second" }, CALL);
+  assert(await f.logsIn(database, "second"));
+  await f.server.sql(
+    `CREATE DATABASE db_clone; CREATE DEFINER = ${database.access!.username} VIEW db_clone.v AS SELECT 1`,
+  );
+  await f.provider.delete(database.id, CALL);
+  assertEquals((await listAll(f.provider)).items, []);
+});

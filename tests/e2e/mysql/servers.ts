@@ -1,4 +1,4 @@
-/** Placement, TLS, server settings and scale. */
+/** Tests server selection, TLS, unusual server settings and large numbers of databases. */
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { LONG } from "../../support/long.ts";
@@ -159,7 +159,7 @@ Deno.test("a forged version 1 certificate is refused before the login, also on a
       openssl x509 -req -CA forged-ca.crt -CAkey admin.key -CAcreateserial -out server.crt`);
   try {
     for (const mode of ["require", "verify-ca", "verify-full"]) {
-      // A login with this wrong password would fail as unauthorized.
+      // Use a wrong password: if the provider sent it, the error would be unauthorized instead of Unreachable.
       const url = server.url(`sslmode=${mode}&sslrootcert=${server.caFile}`, `localhost:${server.port}`);
       await using provider = providerOn(url.replace("@", "x@"));
       for (let n = 0; n < 10; n++) {
@@ -169,4 +169,21 @@ Deno.test("a forged version 1 certificate is refused before the login, also on a
   } finally {
     await serve("mv real.crt server.crt");
   }
+});
+
+Deno.test("mysql: the default sslmode does not fall back to plaintext after it has used TLS", async () => {
+  await using f = await fixture("mysql");
+  await using provider = providerOn(f.server.url());
+  const { id, access } = await provider.create(f.request(), CALL);
+  assertEquals(access!.sslmode, "require");
+  const useCertificate = (file: string) =>
+    f.server.sql(
+      `SET GLOBAL ssl_cert = '${f.server.dir}/${file}'; ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR`,
+    );
+  await useCertificate("missing.crt");
+  // Concurrent reads make the pool open new connections.
+  const outcomes = await Promise.all([1, 2, 3].map(() => classOf(provider.get(id, CALL))));
+  await useCertificate("server.crt");
+  assert(outcomes.includes("retryable"), outcomes.join());
+  assertEquals((await provider.get(id, CALL)).access, access);
 });

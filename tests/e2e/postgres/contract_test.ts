@@ -33,7 +33,8 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
     logsIn: ({ access }, password) => logsIn(server, access!.username, password),
     mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
     stall: () => {
-      // Let the reads under a lock through, so that each mutation reaches its first write.
+      // Do not stall reads while a database's lock is held, so that a mutating call stalls at its first
+      // write.
       proxy.stall = (text, before) =>
         !LOCKS.test(text) &&
         (MUTATES.test(text) || !/^SELECT pg_try/.test(before.findLast(locksOrMutates) ?? ""));

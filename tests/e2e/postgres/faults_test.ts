@@ -62,7 +62,7 @@ async function recordCalls(
   return { create, renew, remove };
 }
 
-/** Roles and databases whose record holds a UID. */
+/** Selects the roles and databases whose metadata (JSON in the role's comment) contains the UID $1. */
 const NAMES = `SELECT 'role ' || rolname AS name FROM pg_roles r
     WHERE strpos(shobj_description(r.oid, 'pg_authid'), $1) > 0
   UNION ALL SELECT 'database ' || datname FROM pg_database d
@@ -245,7 +245,7 @@ Deno.test("a locked database is busy, and the server cancels a blocked statement
   await retryUntil(() => sql(server, active), (rows) => rows.length === 1);
   assertEquals(await classOf(provider.modify(id, { sizeGb: 40 }, CALL)), "busy");
   assertEquals(await classOf(provider.delete(id, CALL)), "busy");
-  assertEquals(await changing, "retryable"); // statement_timeout rolled it back.
+  assertEquals(await changing, "retryable"); // statement_timeout rolled the change back.
   await retryUntil(() => sql(server, active), (rows) => rows.length === 0);
   await blocker.query("ROLLBACK");
   await blocker.end();

@@ -79,7 +79,7 @@ async function serverSideFailures(): Promise<void> {
   await cluster.create("orders");
   const before = await logIn();
 
-  // Only a superuser can change the password of a superuser.
+  // Make the rotation fail: only a superuser can change the password of a superuser.
   await sql(server, `ALTER ROLE "${before.username}" SUPERUSER`);
   await annotate(ANNOTATION.rotatePassword);
   await cluster.reports("orders", "SecretPending", "permission denied");
@@ -125,7 +125,9 @@ async function setUp(cleanup: AsyncDisposableStack) {
   return { first, second, cluster, secret: await cluster.secret("orders") };
 }
 
-/** Has the same result as pg_basebackup, which the npm packages lack: a second primary with the same identity. */
+/**
+ * Clones a server, including its system identifier. It replaces pg_basebackup, which the npm packages lack.
+ */
 async function copyServer(from: PostgresServer, to: PostgresServer): Promise<void> {
   const directories = [];
   for (const server of [from, to]) {

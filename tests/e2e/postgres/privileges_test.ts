@@ -52,7 +52,7 @@ for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
     }
     const barred = await sql(server, "SELECT 1", { ...tenant, database: neighbor }).catch((e) => e.code);
     assertEquals(barred, "42501");
-    // A tenant cannot change its own record or another tenant's.
+    // Role comments hold the operator's metadata. A tenant cannot change its own or another tenant's.
     for (const role of [name, neighbor]) {
       assertEquals(
         await sql(server, `COMMENT ON ROLE "${role}" IS ''`, tenant).catch((e) => e.code),
@@ -225,7 +225,7 @@ Deno.test("an interrupted create is Failed while the server rejects the remainin
   await using provider = providerOn(server.urlOf(OPERATOR));
   const { id } = await provider.create(requestFor(server), CALL);
   const name = id.split("/")[1]!;
-  // Recreate the state after the first step, then revoke the privilege.
+  // Simulate a create that stopped after creating the role, then revoke the operator's CREATEDB.
   const [row] = await sql<{ comment: string }>(
     server,
     `SELECT shobj_description(oid, 'pg_authid') AS comment FROM pg_roles WHERE rolname = '${name}'`,
@@ -275,7 +275,7 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     const asOperator = { ...within, ...operator };
     assertEquals(await sql(server, "SELECT x FROM t", asOperator).catch((error) => error.code), "42501");
     assertEquals(made.usedGb, 1);
-    // Without this option, the operator loses control of the role after pg_upgrade to version 16.
+    // Without ADMIN OPTION, the operator loses control of the role after pg_upgrade to version 16.
     const admin = `SELECT 1 FROM pg_auth_members WHERE roleid = '${tenant.user}'::regrole AND admin_option`;
     assertEquals((await sql(server, admin)).length, 1);
     assertEquals(await sql(server, "SELECT 1", tenant).catch((error) => error.code), "42501");

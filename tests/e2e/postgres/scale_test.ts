@@ -117,7 +117,7 @@ Deno.test("arbitrary names, tags and tokens cause no SQL injection or collisions
       for (const { id } of made) await provider.delete(id, CALL);
       assertEquals(await leftovers(server), []);
     }),
-    // Do not shrink: leftovers from a failure would fail every later case.
+    // Do not minimize a failing input: the databases that it leaves behind would fail every later case.
     { numRuns: LONG ? 50 : 6, seed: seed(), endOnFailure: true },
   );
 });
