@@ -79,7 +79,9 @@ export class Server extends SqlServer<ServerInfo> {
     const found = toEntry(row, {
       identity,
       endpoint: this.endpoint,
-      tls: this.clientTls(this.pool.encrypted),
+      // `prefer` also uses TLS where it is optional. Requiring it there would make node-postgres clients reject
+      // the self-signed certificate that many servers have by default.
+      tls: this.clientTls(this.pool.encrypted && this.address.sslmode !== "prefer"),
     });
     this.refuseCopy(found?.record?.address);
     return found;

@@ -64,7 +64,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 
   /**
    * Returns the TLS settings for connection Secrets. Many drivers do not support optional TLS, so `allow` and
-   * `prefer` become `require` if the operator's own connection to the same endpoint is encrypted.
+   * `prefer` become `require` if `encrypted` is set and clients use the same endpoint as the operator.
    */
   clientTls(encrypted: boolean): { readonly sslmode?: SslMode; readonly caCert?: string } {
     const { sslmode: own, clientSslmode, clientEndpoint, caCert } = this.address;

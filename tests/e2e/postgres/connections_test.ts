@@ -66,13 +66,32 @@ Deno.test("every sslmode connects exactly when psql does", async () => {
   assertEquals(differences, []);
 });
 
+Deno.test("the default sslmode does not make clients require a server's optional TLS", async () => {
+  await using server = await newServer(16);
+  await makeCertificates(server.dir);
+  await serveTls(server, "host");
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const request = {
+    name: "orders",
+    engine: "postgres",
+    version: "16",
+    sizeGb: 1,
+    tags: {},
+    clientToken: "a",
+  };
+  const { access } = await provider.create(request, CALL);
+  assertEquals([access?.type, access?.sslmode], ["postgresql", undefined]);
+});
+
 Deno.test("clients reach a TLS-only server with only the Secret, which follows the class's CA", async () => {
   await using server = await newServer(16);
   const read = (file: string) => Deno.readTextFile(`${server.dir}/${file}`);
   await makeCertificates(server.dir);
   await serveTls(server);
   const url = server.urlOf(OPERATOR);
-  await using cluster = await TestCluster.start({ provider: "postgres" }, { servers: url });
+  await using cluster = await TestCluster.start({ provider: "postgres" }, {
+    servers: `${url}?sslmode=require`,
+  });
   const classReports = (reason: string) =>
     cluster.until(reason, async () => {
       const found = await cluster.request<ExternalDatabaseClass>("GET", `${CLASSES}/production`);
