@@ -10,32 +10,29 @@ import type { LogFields } from "../../../../src/telemetry/log.ts";
 export class RetryTracker {
   /** UIDs of resources with a failure that was logged but is not in their status yet. */
   readonly #unreported = new Set<unknown>();
-  /** The Synced messages that were written in response to a failure. */
-  readonly #messages = new Set<string | undefined>();
+  /** The condition messages that were written in response to a failure. */
+  readonly #messages = new Set<string>();
 
   onLog({ code, uid }: LogFields = {}): void {
     if (code === "OperationFailed") this.#unreported.add(uid);
   }
 
   onWrite(before: ExternalDatabase | undefined, after: ExternalDatabase): void {
-    const message = problemMessage(after);
-    if (message === problemMessage(before)) return;
-    if (this.#unreported.delete(after.metadata.uid) && message !== undefined) this.#messages.add(message);
+    const added = problemMessages(after).filter((message) => !problemMessages(before).includes(message));
+    if (added.length === 0 || !this.#unreported.delete(after.metadata.uid)) return;
+    for (const message of added) this.#messages.add(message);
   }
 
   isRetrying(object: ExternalDatabase | undefined): boolean {
-    return this.#messages.has(problemMessage(object));
+    return problemMessages(object).some((message) => this.#messages.has(message));
   }
 }
 
-function problemMessage(object: ExternalDatabase | undefined): string | undefined {
-  // If Synced reports drift, only Ready shows the retries of a Secret write.
-  const ready = object?.status?.conditions?.find((c) => c.type === "Ready");
-  const secretRetry = ready?.reason === "SecretConflict" ? ready.message : "";
-  const synced = object?.status?.conditions?.find((c) => c.type === "Synced" && c.status !== "True");
+/** Returns the messages that can describe a retry. If Synced reports drift, only Ready shows a Secret conflict. */
+function problemMessages(object: ExternalDatabase | undefined): string[] {
   // Conflict and NotAllowed do not count as retries, because rechecking them must not rewrite the status.
-  const syncedRetry = synced?.reason === "Conflict" || synced?.reason === "NotAllowed"
-    ? ""
-    : synced?.message ?? "";
-  return secretRetry + syncedRetry || undefined;
+  return (object?.status?.conditions ?? []).filter(({ type, status, reason }) =>
+    reason === "SecretConflict" ||
+    (type === "Synced" && status !== "True" && reason !== "Conflict" && reason !== "NotAllowed")
+  ).map(({ message }) => message);
 }
