@@ -1,5 +1,6 @@
 /** The Kubernetes client on a real API server: patches, watches and Events. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createEventRecorder, createEventsPort } from "../../../src/kube/events.ts";
@@ -32,6 +33,17 @@ function writeStatus(...args: Parameters<typeof patchStatus>): Promise<ExternalD
 }
 
 Deno.test("random request sequences have the same results on the fake cluster and a real API server", async () => {
+  // A watch from a version older than the server's watch cache fails, so wait until that cache serves lists.
+  await eventually(
+    "the watch cache is ready",
+    async () => {
+      const response = await kube.fetch("/apis/crd.my.domain/v1/externaldatabases?resourceVersion=0");
+      await response.body?.cancel();
+      return response.ok;
+    },
+    30_000,
+    100,
+  );
   await assertFakeMatches(
     12,
     async () => httpSubject(transport, kube.fetch.bind(kube), await freshNamespace(kube, "contract")),
@@ -64,7 +76,7 @@ Deno.test("a status patch fails if the UID or the database ID has changed", asyn
   } as const;
   const recorded = await writeStatus(await create("guarded"), status);
   assertEquals(recorded.status, status);
-  const otherId = { observedGeneration: 1, ...recorded, status: { ...status, providerId: "db-0" } };
+  const otherId = { ...recorded, status: { ...status, providerId: "db-0" } };
   const otherUid = { ...recorded, metadata: { ...recorded.metadata, uid: "another" } };
   for (const stale of [otherId, otherUid]) {
     await assertFails(writeStatus(stale, { state: "Available" }), "invalid");
