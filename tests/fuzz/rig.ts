@@ -27,7 +27,7 @@ import { loopbackConfig } from "../unit/kube/support.ts";
 export interface FuzzRig {
   readonly operator: Operator;
   readonly cloud: SimulatedCloud;
-  /** Log lines in both JSON and text format, including line feeds. */
+  /** The raw log output. Every entry appears twice: once as JSON and once as text. */
   readonly lines: readonly string[];
   /** API path of the resource collection. */
   readonly path: string;

@@ -143,7 +143,10 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
   const read = await readById(run, id, "create");
   if (read.kind === "present" && isSuccessor(run.ctx.object, read.database)) return read;
   await lookUp(run);
-  throw new OperationError("retryable", `Database ${quote(id)} changed since it was listed`);
+  throw new OperationError(
+    "retryable",
+    `Database ${quote(id)} does not appear to be the result of the switchover yet`,
+  );
 }
 
 /**

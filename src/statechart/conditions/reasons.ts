@@ -226,7 +226,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The database or snapshot belongs to another resource or cluster, the credentials are for the wrong account, or the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
     user:
-      "Follow the message. To adopt or observe a database that your namespace did not create, ask an administrator for a grant on the class.",
+      "Follow the condition's message. To adopt or observe a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
   },
   Duplicate: {
     actionBy: "user",

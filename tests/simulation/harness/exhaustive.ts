@@ -81,7 +81,7 @@ export function groups(): readonly Schedule[] {
 }
 
 /**
- * Lists the points at which a process that makes `calls` calls can crash, and returns one in `step` of them.
+ * Returns every `step`th crash point of a run with this many calls. Each group starts at a different point.
  */
 function crashes(group: number, calls: number, step: number): CrashPoint[] {
   return Array.from({ length: calls * CRASH_MOMENTS.length }, (_, n) => n)
