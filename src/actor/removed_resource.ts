@@ -11,7 +11,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Context } from "../statechart/context.ts";
 import { forbiddenDeletion } from "../statechart/model/class.ts";
 import { idOf } from "../statechart/model/database.ts";
-import { ownedAmong, ownership } from "../statechart/model/ownership.ts";
+import { candidates, ownedAmong, ownership } from "../statechart/model/ownership.ts";
 import { isAdopted, policiesOf, wasAdopted } from "../statechart/model/policies.ts";
 import { hasFinalizer, incarnationOf, isTerminating } from "../statechart/model/resource.ts";
 import { isObserveOnly, specOf } from "../statechart/model/spec.ts";
@@ -33,6 +33,8 @@ export function placeholderFor(ctx: Context): ExternalDatabase | undefined {
   const id = observation
     ? idOf(observation)
     : log.sent("delete")?.id ?? ownedAmong(object, lookup?.found ?? [])?.id;
+  // No resource is left on which a user could choose between several candidates.
+  if (id === undefined && candidates(object, lookup?.found ?? []).length > 1) return undefined;
   const { deletion } = policiesOf(object, id);
   const { paused, deletionProtection } = specOf(object);
   if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) return undefined;

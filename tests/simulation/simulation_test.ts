@@ -238,15 +238,17 @@ for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]]
   }
 }
 
-/** Seeds that exposed operator bugs when run with client tokens. */
-const FIXED_BUGS: Readonly<Record<number, string>> = {
-  5_241: "spec.providerId still repoints after a restore erases the recorded ID",
-  6_465: "A stale Secret list does not pass a password to the next tenant of a namespace",
-};
+/** Seeds that exposed operator bugs. */
+const FIXED_BUGS: readonly [seed: number, clientTokens: boolean, name: string][] = [
+  [5_241, true, "spec.providerId still repoints after a restore erases the recorded ID"],
+  [6_465, true, "A stale Secret list does not pass a password to the next tenant of a namespace"],
+  [14_777, true, "Repointing stops if the credentials change to another account"],
+  [15_559, false, "The actor of a removed resource stops if its database is ambiguous"],
+];
 
-for (const [seed, name] of Object.entries(FIXED_BUGS)) {
+for (const [seed, clientTokens, name] of FIXED_BUGS) {
   Deno.test(`${name} (seed ${seed})`, async () => {
-    const plan = pinned(drawPlan(Number(seed)), { clientTokens: true });
+    const plan = pinned(drawPlan(seed), { clientTokens });
     assertEquals((await runAndCompare(plan)).violation, undefined);
   });
 }

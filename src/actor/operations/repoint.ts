@@ -7,6 +7,7 @@
  * @module
  */
 import { isSameEngine } from "../../api/engines.ts";
+import type { ExternalState } from "../../statechart/model/database.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { repointTarget } from "../../statechart/model/ownership.ts";
 import { quotedId } from "../../statechart/queries/observation.ts";
@@ -46,7 +47,7 @@ export function repoint(run: OperationRun): Promise<void> {
   }
   return guardedMutation(run, options, async (mutation) => {
     if (intent !== undefined) await retainTarget(mutation, intent);
-    await setRetained(mutation, await readRecorded(run), false);
+    await setRetained(mutation, await readPrevious(mutation), false);
     await new StatusWriter(run).patch(object, { repointingTo: undefined });
   });
 }
@@ -66,7 +67,7 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   }
 
   await archiveCredentials(env, object, signal);
-  await setRetained(mutation, await readRecorded(run), true);
+  await setRetained(mutation, await readPrevious(mutation), true);
   const observation = await writeOwnerTags(mutation, adoption);
   const ctx = requireUnchanged(run);
   if (!await writeId(run, ctx, observation, ctx.view.provider?.account)) return;
@@ -78,4 +79,14 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
     note: `Repointed from database ${quotedId(run.ctx)} to ${quote(target)}. ` +
       "The previous database is not deleted.",
   });
+}
+
+/** Reads the current database. "Not found" may only mean that the credentials now lead to another account. */
+async function readPrevious(mutation: Mutation): Promise<ExternalState | undefined> {
+  const { env, signal } = mutation.run;
+  const database = await readRecorded(mutation.run);
+  if (database !== undefined) return database;
+  await env.awaitAccountCheck(env.clock.monotonic(), signal);
+  await mutation.verify();
+  return undefined;
 }
