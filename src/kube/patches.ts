@@ -116,6 +116,11 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   ];
 }
 
+/** Returns tests that fail if the status no longer has the database ID that `object` shows. */
+export function testRecordedId(object: Resource): JsonPatchOperation[] {
+  return object.status?.providerId === undefined ? [] : testFields(object, "status", ["providerId"]);
+}
+
 /** Status fields to set. `undefined` removes a field. */
 export type StatusChange = {
   readonly [K in keyof ExternalDatabaseStatus]?: ExternalDatabaseStatus[K] | undefined;

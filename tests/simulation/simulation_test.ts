@@ -244,6 +244,7 @@ const FIXED_BUGS: readonly [seed: number, clientTokens: boolean, name: string][]
   [6_465, true, "A stale Secret list does not pass a password to the next tenant of a namespace"],
   [14_777, true, "Repointing stops if the credentials change to another account"],
   [15_559, false, "The actor of a removed resource stops if its database is ambiguous"],
+  [19_944, false, "The finalizer stays if the recorded ID changed while the watch was stalled"],
 ];
 
 for (const [seed, clientTokens, name] of FIXED_BUGS) {

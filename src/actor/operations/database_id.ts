@@ -23,7 +23,7 @@ import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
 import { isObserveOnly, specOf } from "../../statechart/model/spec.ts";
 import { expectedAccount, isOtherAccount } from "../../statechart/queries/account.ts";
 import { discoveredDatabase } from "../../statechart/queries/discovery.ts";
-import { isDeleteRequested, successorOf } from "../../statechart/queries/observation.ts";
+import { isDeleteRequested, successorOf, taggedDatabases } from "../../statechart/queries/observation.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { ExternalStateCache } from "../../statechart/stores/external_state_cache.ts";
 import { MAX_OWNERSHIP_AGE_MS } from "../../statechart/view.ts";
@@ -33,6 +33,7 @@ import { lookUp, mayHaveSucceeded, readById } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { emit, emitRecorded } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
+import { lookup } from "./reads.ts";
 
 type Present = Observation & { readonly kind: "present" };
 
@@ -52,9 +53,14 @@ export async function recordId(run: OperationRun): Promise<void> {
   const previous = planned.object.status?.providerId;
   let observation = databaseToRecord(planned);
   const { id } = observation.database;
-  // If the spec names another database, only a lookup shows whether a switchover retired that one.
-  const named = specOf(planned.object).providerId ?? id;
-  if (named !== id && previous === undefined && resource.idPublished && !cache.lookup) await lookUp(run);
+  // The status was erased and the spec names another database, as during a repointing or after a switchover.
+  // Choose between them by a lookup, as a restarted operator would.
+  if (previous === undefined && resource.idPublished && (specOf(planned.object).providerId ?? id) !== id) {
+    await lookup(run);
+    const owned = ownedAmong(planned.object, taggedDatabases(planned))?.id ?? id;
+    if (owned !== id) cache.observation = undefined;
+    precondition(owned === id);
+  }
   const account = await accountOf(run, id, observation.sentAt);
 
   if (!observing && (previous ?? id) !== id) observation = await verifySuccessor(run, id);

@@ -74,7 +74,11 @@ export async function removeFinalizer(run: OperationRun): Promise<void> {
   const id = object.status?.providerId;
   await releaseSecrets(env, ctx, cause, signal);
   if (id !== undefined && cause === "deleted") env.noteDeleted(id);
-  const operations = [...stillObserved(object), ...patches.removeFinalizer(object.metadata) ?? []];
+  const operations = [
+    ...patches.testRecordedId(object),
+    ...stillObserved(object),
+    ...patches.removeFinalizer(object.metadata) ?? [],
+  ];
   const written = await patchResource(run, "patch", operations).catch(async (error: unknown) => {
     if (!mayHaveSucceeded(error)) throw error;
     // The patch may have succeeded despite the error. Check, so that the Event about the deletion is not

@@ -381,6 +381,7 @@ function isRefused(
   // The refusal is also justified if no administrator granted access and the database could be a copy.
   return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
     (tags[TAG.uid] === undefined ||
+      (world.cloud.settings.clientTokens && !world.cloud.get(id)?.clientToken) ||
       !world.cloud.settings.clientTokens &&
         (taggedWith(world, tags[TAG.uid]).length > 1 ||
           world.store.byUid(tags[TAG.uid] ?? "") !== undefined));

@@ -40,8 +40,14 @@ export class PolicyOracle {
     const { verb, target, changesValues: values } = mutation;
     const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
     // A tag-only change may come from another resource that is adopting the database.
+    const tags = this.world.cloud.get(target)?.tags ?? {};
+    const successor = this.world.store.find({
+      namespace: tags[TAG.namespace] ?? "",
+      name: tags[TAG.crName] ?? "",
+    });
+    const byName = successor?.spec?.ifExists === "Adopt" ? [successor] : [];
     const adopted = verb === "modify" && !values &&
-      this.#referencing(target).some((o) => o.metadata.uid !== uid && !isObserveOnly(o));
+      [...this.#referencing(target), ...byName].some((o) => o.metadata.uid !== uid && !isObserveOnly(o));
     if (adopted) return;
     const viewOf = (uid: string) =>
       mutation.password ? process.view.heldByActor(uid) : process.view.known(uid);
