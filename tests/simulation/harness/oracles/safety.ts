@@ -271,7 +271,10 @@ export class SafetyOracle {
     // A resource may switch to another database after tagging the old one as retained. The tag is not
     // required if the old database has no owner tag, or has failed and rejects tag changes.
     const kept = left.tags[TAG.retained] === uid || newOwner === undefined || left.state === "Failed";
-    if (kept && id !== undefined && id === before.status?.repointingTo) return;
+    if (kept && id !== undefined && id === before.status?.repointingTo) {
+      if (left.state === "Failed") this.ledger.disowned.add(left.id);
+      return;
+    }
     this.fail("S6", `${by} removed ${lost} from the status of ${name}, but the database is ${left.state}`);
   }
 
