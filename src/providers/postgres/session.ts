@@ -25,6 +25,8 @@ export const IDLE_SECONDS = 10;
 const POOL_IDLE_MS = 4_000;
 /** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
+/** How many of those connections are reserved for {@linkcode Session.inDatabase}. */
+const TENANT_CONNECTIONS = 2;
 
 /**
  * The first key of the operator's advisory locks: "EDB" and a version byte. The second key is a hash of the
@@ -49,6 +51,18 @@ export interface PoolOptions {
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
+/**
+ * Session settings that the server applies on connection. They override `ALTER DATABASE … SET`, which a tenant
+ * can run on its own database.
+ */
+const SETTINGS = [
+  `idle_session_timeout=${IDLE_SECONDS * 1_000}`,
+  "search_path=pg_catalog",
+  "role=none",
+];
+
+type Work<T> = (session: Session) => Promise<T>;
+
 /** A connection reserved for one provider call. */
 export class Session {
   #lock: string | undefined;
@@ -57,6 +71,12 @@ export class Session {
     private readonly client: PoolClient,
     private readonly call: Call,
     private readonly onStatement: ((text: string) => void) | undefined,
+    /**
+     * Runs `work` on a second, short-lived connection into a tenant's database, as the operator's role. Do not
+     * nest calls. Never run code that the tenant can define, such as a query on its tables: `SET ROLE` does not
+     * confine that code. The server closes this session if `work` takes longer than {@linkcode IDLE_SECONDS}.
+     */
+    readonly inDatabase: <T>(database: string, work: Work<T>) => Promise<T>,
   ) {}
 
   /** Runs a read-only query and returns its rows. */
@@ -115,7 +135,9 @@ export class Session {
 export class ServerPool {
   /** A TLS pool, a plaintext pool or both, in the order in which `sslmode` tries them. */
   #pools: Promise<Pool[]> | undefined;
-  readonly #slots = new Semaphore(MAX_CONNECTIONS);
+  readonly #slots = new Semaphore(MAX_CONNECTIONS - TENANT_CONNECTIONS);
+  /** Separate from `#slots`, so that sessions that wait for a second connection cannot deadlock. */
+  readonly #tenantSlots = new Semaphore(TENANT_CONNECTIONS);
   #encrypted = false;
   #closed = false;
 
@@ -133,11 +155,22 @@ export class ServerPool {
    * Runs `work` with its own session. After a cancellation or connection error, the connection is closed
    * instead of reused.
    */
-  run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+  run<T>(call: Call, work: Work<T>): Promise<T> {
     return this.#slots.run(() => this.#run(call, work), call.signal);
   }
 
-  async #run<T>(call: Call, work: (session: Session) => Promise<T>): Promise<T> {
+  #runIn<T>(call: Call, database: string, work: Work<T>): Promise<T> {
+    return this.#tenantSlots.run(async () => {
+      const pool = new ServerPool({ ...this.options, address: { ...this.options.address, database } });
+      try {
+        return await pool.run(call, work);
+      } finally {
+        await pool.close();
+      }
+    }, call.signal);
+  }
+
+  async #run<T>(call: Call, work: Work<T>): Promise<T> {
     const client = await this.#acquire(call.signal);
     let held = true;
     const release = (clean: boolean) => {
@@ -146,7 +179,12 @@ export class ServerPool {
     };
     const onAbort = () => release(false);
     call.signal.addEventListener("abort", onAbort, { once: true });
-    const session = new Session(client, call, this.options.onStatement);
+    const session = new Session(
+      client,
+      call,
+      this.options.onStatement,
+      (database, work) => this.#runIn(call, database, work),
+    );
     let clean = false;
     try {
       const result = await work(session);
@@ -218,13 +256,13 @@ export class ServerPool {
       ...(address.password === undefined ? {} : { password: address.password }),
       database: address.database,
       ssl: tls && tlsOptions(address),
-      max: MAX_CONNECTIONS,
+      max: MAX_CONNECTIONS - TENANT_CONNECTIONS,
       idleTimeoutMillis: POOL_IDLE_MS,
       connectionTimeoutMillis: Math.min(address.connectMs, timeoutMs) + 1_000, // Closes an abandoned attempt.
       query_timeout: timeoutMs + 1_000, // Let the call's timeout fire first.
       statement_timeout: statementMs(timeoutMs),
       idle_in_transaction_session_timeout: IDLE_SECONDS * 1_000,
-      options: `-c idle_session_timeout=${IDLE_SECONDS * 1_000} -c search_path=pg_catalog`,
+      options: SETTINGS.map((setting) => `-c ${setting}`).join(" "),
       application_name: "externaldatabase-operator",
       keepAlive: true,
       allowExitOnIdle: true,

@@ -1,7 +1,11 @@
 import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import { ACTIONS } from "../../../src/providers/classify.ts";
-import { MAX_CONNECTIONS } from "../../../src/providers/postgres/session.ts";
+import { POSTGRES_URL } from "../../../src/providers/postgres/servers.ts";
+import { MAX_CONNECTIONS, ServerPool } from "../../../src/providers/postgres/session.ts";
+import { Call } from "../../../src/providers/sql/call.ts";
+import { parseServers } from "../../../src/providers/sql/servers_file.ts";
+import { systemClock as clock } from "../../../src/util/clock.ts";
 import { seed } from "../../fuzz/settings.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
@@ -189,4 +193,30 @@ Deno.test("slow size queries are skipped without hiding databases", async () => 
     await sql(server, "DROP DATABASE slow_sizes WITH (FORCE)");
   }
   assertEquals(await leftovers(server), []);
+});
+
+Deno.test("connections into a tenant's database count toward the limit and ignore its settings", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const { id, access } = await provider.create(requestFor(server, { password: "tenant" }), CALL);
+  const name = access!.database!;
+  const tenant = { user: name, password: "tenant", database: name };
+  await sql(server, `ALTER DATABASE ${name} SET role = ${name}`, tenant);
+  await sql(server, `ALTER DATABASE ${name} SET search_path = public`, tenant);
+  await provider.close();
+
+  const [address] = parseServers(server.urlOf(OPERATOR), POSTGRES_URL);
+  const pool = new ServerPool({ clock, address: address!, timeoutMs: 30_000 });
+  const query = `SELECT current_database() AS database, current_user AS role,
+    current_setting('search_path') AS path,
+    (SELECT count(*) <= ${MAX_CONNECTIONS} FROM pg_stat_activity WHERE usename = session_user) AS bounded`;
+  const rows = await Promise.all(Array.from({ length: 12 }, () =>
+    pool.run(
+      new Call("get", CALL.signal),
+      (session) => session.inDatabase(name, (inner) => inner.query(query)),
+    ))).finally(() => pool.close());
+  for (const row of rows) {
+    assertEquals(row, [{ database: name, role: OPERATOR.user, path: "pg_catalog", bounded: true }]);
+  }
+  await provider.delete(id, CALL);
 });
