@@ -271,6 +271,7 @@ export class ProviderAccount {
         snapshots: info.snapshots,
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
+        fields: info.fields,
       },
       accountCheckedAt: identity.infoAt,
       accountCheckTimes: identity.confirmations,

@@ -1,6 +1,6 @@
 /**
- * The schema of `ExternalDatabase`, from which its TypeScript types and CRD are generated. Run `deno task
- * crds` after changing it.
+ * The schema of `ExternalDatabase`, from which its TypeScript types and CRD are generated. Run
+ * `deno task generate` after changing it.
  *
  * Policies have no schema defaults, because their defaults depend on the class and on whether the database
  * was adopted.
@@ -115,9 +115,11 @@ export const conditionSchema = z.object({
 
 /** Schema of an entry in `status.updateAttempts`. */
 export const updateAttemptSchema = z.object({
-  field: z.enum(["version", "sizeGb", "deletionProtection"]).describe("The spec field being updated."),
+  field: z.string().max(63).describe("The field being updated."),
   attempts: z.int32().min(0).describe("Number of updates sent for the desired value."),
-  desired: z.string().max(63).describe("The desired value. Changing it resets the count."),
+  desired: z.string().max(63).describe(
+    "The desired value, or its checksum if it is long. Changing it resets the count.",
+  ),
   lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last update was sent."),
 });
 
@@ -193,7 +195,7 @@ export const statusSchema = z.object({
       "Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.",
     ),
   }).optional().describe("Properties of the database as last reported by the provider."),
-  updateAttempts: z.array(updateAttemptSchema).max(8).meta({
+  updateAttempts: z.array(updateAttemptSchema).max(32).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["field"],
   }).optional().describe("Updates that were sent to the provider and have not taken effect yet."),

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import type { ProviderField } from "../api/provider_fields.ts";
 import { truncateText } from "../util/text.ts";
 
 /** The state of a database. Each provider maps its own status values to the closest of these. */
@@ -98,6 +99,8 @@ export interface ProviderInfo {
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
+  /** The provider-specific spec fields that this provider supports. @default none */
+  readonly fields?: readonly ProviderField[] | undefined;
   /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
   readonly insecureServers?: readonly string[] | undefined;
   /** The fields of this object that the provider did not report, and that hold default values instead. */

@@ -4,6 +4,7 @@
  * @module
  */
 import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
+import type { ProviderField } from "../api/provider_fields.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 
 /** The current settings of a resource's class. */
@@ -51,6 +52,8 @@ export interface View {
     readonly defaultDeletionPolicy?: "Snapshot" | undefined;
     /** Whether the provider supports deletion protection. */
     readonly deletionProtection?: boolean | undefined;
+    /** The provider-specific spec fields that the provider supports. */
+    readonly fields?: readonly ProviderField[] | undefined;
   } | undefined;
   /** When the last successful account check was sent, or -Infinity if there was none. */
   readonly accountCheckedAt: number;

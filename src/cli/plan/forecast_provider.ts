@@ -15,6 +15,7 @@ import {
   ProviderError,
   type ProviderInfo,
 } from "../../providers/provider.ts";
+import { changedFields, COMPARED_FIELDS } from "../../statechart/model/drift.ts";
 import { readOnlyProvider } from "./read_only.ts";
 import type { FieldChange, PlannedAction } from "./types.ts";
 
@@ -166,16 +167,9 @@ export class ForecastProvider implements DatabaseProvider {
 }
 
 function changesOf(before: Database, request: ModifyRequest): FieldChange[] {
-  const changes: FieldChange[] = [];
-  if (request.sizeGb !== undefined) {
-    changes.push({ field: "sizeGb", from: before.sizeGb, to: request.sizeGb });
-  }
-  if (request.version !== undefined) {
-    changes.push({ field: "version", from: before.version, to: request.version });
-  }
-  const { deletionProtection: to } = request;
-  if (to !== undefined) {
-    changes.push({ field: "deletionProtection", from: before.deletionProtection ?? null, to });
-  }
-  return changes;
+  return changedFields(request).map(([field, to]) => ({
+    field,
+    from: COMPARED_FIELDS[field]?.observed(before) ?? null,
+    to,
+  }));
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { formatValue } from "../../statechart/model/drift.ts";
 import { withoutUnsafe } from "../../util/text.ts";
 import type { FieldChange, Plan, PlannedAction, PlannedResource } from "./types.ts";
 
@@ -116,7 +117,7 @@ function id(databaseId: string | null): string {
 }
 
 function change({ field, from, to }: FieldChange): string {
-  return `${field} ${from ?? "unknown"} → ${to}`;
+  return `${field} ${formatValue(from ?? "unknown")} → ${formatValue(to)}`;
 }
 
 function summary(resources: readonly PlannedResource[]): string {

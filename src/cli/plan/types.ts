@@ -6,9 +6,10 @@
 
 /** One field that would change. */
 export interface FieldChange {
-  readonly field: "version" | "sizeGb" | "deletionProtection";
-  readonly from: string | number | boolean | null;
-  readonly to: string | number | boolean;
+  readonly field: string;
+  /** The current value, or `null` if the provider reports none. */
+  readonly from: unknown;
+  readonly to: unknown;
 }
 
 /**

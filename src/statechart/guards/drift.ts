@@ -58,11 +58,11 @@ export function isUnreachable(ctx: Context): boolean {
 export function isMaintenance(ctx: Context): boolean {
   const { spec, status } = ctx.object;
   const database = databaseOf(ctx);
-  const { change, pending, engine } = driftOf(spec, database);
+  const { change, pending, immutable } = driftOf(spec, database);
   // Some providers report new values before an update ends. After a restart, only the status has the old values.
   const { sizeGb = database.sizeGb, version = database.version } = status?.observed ?? {};
   const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version }).change);
-  return isEmpty(change) && !pending && !engine && !updating;
+  return isEmpty(change) && !pending && !immutable && !updating;
 }
 
 /** The policy is to report drift instead of repairing it. */

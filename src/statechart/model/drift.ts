@@ -24,72 +24,124 @@ export interface Drift {
   readonly pending: boolean;
   /** Descriptions of the differences that no update can fix. */
   readonly irreparable: readonly string[];
-  /** The engine differs from the spec. */
-  readonly engine: boolean;
-  /** The database has a newer major version than the spec. */
-  readonly newerMajor: boolean;
+  /** A field that is fixed at creation, such as the engine, differs from the spec. */
+  readonly immutable: boolean;
+  /** The names of all fields that differ. */
+  readonly fields: readonly string[];
 }
 
-/** The part of an observation that is compared. */
-export type Compared = Pick<
-  ExternalState,
-  "engine" | "version" | "sizeGb" | "deletionProtection" | "pending"
->;
+/** The fields of a database that are known. */
+export type Observed = { readonly [K in keyof ExternalState]?: ExternalState[K] | undefined };
+
+/** An observed database. Only the fields that `status.observed` also has are required. */
+export type Compared = Pick<ExternalState, "engine" | "version" | "sizeGb"> & Observed;
+
+/** How one field differs from the spec. */
+interface Difference {
+  readonly change?: Change;
+  readonly pending?: true;
+  readonly irreparable?: string;
+  readonly immutable?: true;
+}
+
+/** The comparison of one spec field with the database. */
+export interface ComparedField {
+  /** Returns the database's value for display, or `undefined` if the provider does not report it. */
+  readonly observed: (database: Observed) => unknown;
+  /** Returns the difference, or `undefined` if the database satisfies the spec. */
+  readonly compare: (spec: ExternalDatabaseSpec, database: Compared) => Difference | undefined;
+}
+
+/** The fields that are checked for drift, by their name in the spec. A new field needs only a row here. */
+export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
+  engine: {
+    observed: (database) => database.engine,
+    compare: (spec, { engine }) =>
+      isSameEngine(engine, spec.engine) ? undefined : {
+        irreparable: `cannot change engine from ${quote(engine)} to ${quote(spec.engine)}`,
+        immutable: true,
+      },
+  },
+  version: {
+    observed: (database) => database.version,
+    compare: ({ version }, database) => {
+      const match = (actual: string) => matchVersion(version, actual, majorVersionParts(database.engine));
+      if (match(database.version) === "satisfied") return undefined;
+      if (match(database.version) === "newerMajor") {
+        return {
+          irreparable: `cannot downgrade version from ${quote(database.version)} to ${quote(version)}`,
+        };
+      }
+      const pending = database.pending?.version;
+      return pending !== undefined && match(pending) === "satisfied"
+        ? { pending: true }
+        : { change: { version } };
+    },
+  },
+  sizeGb: {
+    observed: (database) => database.sizeGb,
+    compare: ({ sizeGb }, database) => {
+      if (database.sizeGb >= sizeGb) return undefined;
+      return (database.pending?.sizeGb ?? 0) >= sizeGb ? { pending: true } : { change: { sizeGb } };
+    },
+  },
+  // Deletion protection is reconciled only if the spec sets it and the provider supports it.
+  deletionProtection: {
+    observed: (database) => database.deletionProtection,
+    compare: ({ deletionProtection }, { deletionProtection: actual }) =>
+      deletionProtection === undefined || actual === undefined || deletionProtection === actual
+        ? undefined
+        : { change: { deletionProtection } },
+  },
+};
 
 /** Compares a spec with a database. A larger disk or a newer minor version does not count as drift. */
 export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
-  const change: { -readonly [K in keyof Change]: Change[K] } = {};
-  const irreparable: string[] = [];
-  let pending = false;
-  const engine = !isSameEngine(database.engine, spec.engine);
-  if (engine) {
-    irreparable.push(`cannot change engine from ${quote(database.engine)} to ${quote(spec.engine)}`);
+  const fields: string[] = [];
+  const differences: Difference[] = [];
+  for (const [name, { compare }] of Object.entries(COMPARED_FIELDS)) {
+    const difference = compare(spec, database);
+    if (difference === undefined) continue;
+    fields.push(name);
+    differences.push(difference);
   }
-  const majorParts = majorVersionParts(database.engine);
-  const match = matchVersion(spec.version, database.version, majorParts);
-  const pendingVersion = database.pending?.version;
-  if (match === "newerMajor") {
-    irreparable.push(
-      `cannot downgrade version from ${quote(database.version)} to ${quote(spec.version)}`,
-    );
-  } else if (match !== "satisfied") {
-    if (
-      pendingVersion !== undefined && matchVersion(spec.version, pendingVersion, majorParts) === "satisfied"
-    ) {
-      pending = true;
-    } else change.version = spec.version;
-  }
-  if (database.sizeGb < spec.sizeGb) {
-    if ((database.pending?.sizeGb ?? 0) >= spec.sizeGb) pending = true;
-    else change.sizeGb = spec.sizeGb;
-  }
-  // Deletion protection is reconciled only if the spec sets it and the provider supports it.
-  const { deletionProtection: wanted } = spec;
-  const { deletionProtection: has } = database;
-  if (wanted !== undefined && has !== undefined && wanted !== has) change.deletionProtection = wanted;
-  // A spec for another engine does not describe this database, so its version and size must not be applied.
-  if (engine) {
-    delete change.version;
-    delete change.sizeGb;
-  }
-  return { change, pending, irreparable, engine, newerMajor: match === "newerMajor" };
+  const change: Change = Object.assign({}, ...differences.map((d) => d.change));
+  const immutable = differences.some((d) => d.immutable);
+  const { deletionProtection } = change;
+  return {
+    // If an immutable field differs, the spec describes another database. Apply only its protection.
+    change: !immutable ? change : deletionProtection === undefined ? {} : { deletionProtection },
+    pending: differences.some((d) => d.pending),
+    irreparable: differences.flatMap((d) => d.irreparable ?? []),
+    immutable,
+    fields,
+  };
 }
 
 /** Returns whether a change has no fields. */
 export function isEmpty(change: Change): boolean {
-  return change.version === undefined && change.sizeGb === undefined &&
-    change.deletionProtection === undefined;
+  return Object.keys(change).length === 0;
+}
+
+/** Returns the compared fields that a change sets, in the order of {@linkcode COMPARED_FIELDS}. */
+export function changedFields(change: object): [name: string, value: unknown][] {
+  const values = new Map(Object.entries(change));
+  return Object.keys(COMPARED_FIELDS).filter((name) => values.get(name) !== undefined)
+    .map((name) => [name, values.get(name)]);
 }
 
 /** Formats a change, for example `sizeGb 20 → 50, version 14.2 → 15`. */
-export function describeChange(change: Change, database: ExternalState): string {
-  const parts: string[] = [];
-  if (change.sizeGb !== undefined) parts.push(`sizeGb ${database.sizeGb} → ${change.sizeGb}`);
-  if (change.version !== undefined) parts.push(`version ${database.version} → ${change.version}`);
-  if (change.deletionProtection !== undefined) {
-    parts.push(`deletionProtection ${database.deletionProtection ?? false} → ${change.deletionProtection}`);
-  }
-  return parts.join(", ");
+export function describeChange(change: Change, database: Compared): string {
+  return Object.entries(change)
+    .map(([name, value]) =>
+      `${name} ${formatValue(COMPARED_FIELDS[name]?.observed(database))} → ${formatValue(value)}`
+    )
+    .join(", ");
+}
+
+/** Formats the value of a compared field for display. */
+export function formatValue(value: unknown): string {
+  return typeof value === "object" ? JSON.stringify(value) : String(value ?? "unset");
 }
 
 /** Quotes, escapes and truncates a value for use in a message. */

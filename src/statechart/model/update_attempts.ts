@@ -4,8 +4,9 @@
  * @module
  */
 import type { UpdateAttempt } from "../../api/schema.ts";
+import { checksum } from "../../util/checksum.ts";
 import type { Context } from "../context.ts";
-import type { Change } from "./drift.ts";
+import { type Change, changedFields, formatValue } from "./drift.ts";
 import { reconcileDue } from "./resource.ts";
 
 /** Maximum number of attempts to set a field to the same value. */
@@ -13,8 +14,6 @@ export const MAX_UPDATE_ATTEMPTS = 3;
 
 /** Delay before retrying an update that reached the attempt limit, in milliseconds. */
 export const UPDATE_RETRY_MS = 4 * 3_600_000;
-
-const FIELDS: readonly UpdateAttempt["field"][] = ["version", "sizeGb", "deletionProtection"];
 
 /**
  * Returns the part of a change that is within the attempt limit, and how long until a held-back field can be
@@ -28,10 +27,10 @@ export function permittedChange(
   // request stays pending for as long as status writes fail.
   const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
-  const sent: Record<string, Change[UpdateAttempt["field"]]> = {};
+  const sent: Record<string, unknown> = {};
   let retryInMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
-    const known = ctx.log.updateAttempts.find((r) => r.field === field && r.desired === String(value));
+    const known = ctx.log.updateAttempts.find((r) => r.field === field && r.desired === desiredText(value));
     const left = known === undefined || known.attempts < MAX_UPDATE_ATTEMPTS || retryRequested
       ? 0
       : Date.parse(known.lastAttemptTime) + UPDATE_RETRY_MS - ctx.view.wallNow;
@@ -42,13 +41,10 @@ export function permittedChange(
   return { change: sent as Change, retryInMs };
 }
 
-function changedFields(
-  change: Change,
-): (readonly [UpdateAttempt["field"], NonNullable<Change[UpdateAttempt["field"]]>])[] {
-  return FIELDS.flatMap((field) => {
-    const value = change[field];
-    return value === undefined ? [] : [[field, value] as const];
-  });
+/** Returns a value as it is stored in `status.updateAttempts`, which holds at most 63 characters. */
+function desiredText(value: unknown): string {
+  const text = formatValue(value);
+  return text.length <= 63 ? text : checksum(text).slice(0, 16);
 }
 
 /** Splits a change into single-field changes, starting with the one a provider is most likely to accept. */
@@ -58,20 +54,24 @@ export function partsOf(change: Change): readonly Change[] {
 
 /** Returns the attempt counts after the provider accepts a change. `time` is an RFC 3339 timestamp. */
 export function countAttempts(
-  repair: readonly UpdateAttempt[],
+  attempts: readonly UpdateAttempt[],
   change: Change,
   time: string,
 ): readonly UpdateAttempt[] {
-  const wanted = new Map(changedFields(change).map(([field, value]) => [field, String(value)]));
-  const kept = repair.filter((r) => !wanted.has(r.field));
-  const counted = [...wanted].map(([field, value]): UpdateAttempt => {
-    const before = repair.find((r) => r.field === field && r.desired === value);
+  const desired = new Map(changedFields(change).map(([field, value]) => [field, desiredText(value)]));
+  const kept = attempts.filter((r) => !desired.has(r.field));
+  const counted = [...desired].map(([field, value]): UpdateAttempt => {
+    const before = attempts.find((r) => r.field === field && r.desired === value);
     return { field, desired: value, attempts: (before?.attempts ?? 0) + 1, lastAttemptTime: time };
   });
   return [...kept, ...counted];
 }
 
 /** Drops the counts of fields that are in sync or have a new desired value. */
-export function pendingAttempts(repair: readonly UpdateAttempt[], change: Change): readonly UpdateAttempt[] {
-  return repair.filter((r) => change[r.field] !== undefined && String(change[r.field]) === r.desired);
+export function pendingAttempts(
+  attempts: readonly UpdateAttempt[],
+  change: Change,
+): readonly UpdateAttempt[] {
+  const desired = new Map(changedFields(change).map(([field, value]) => [field, desiredText(value)]));
+  return attempts.filter((r) => desired.get(r.field) === r.desired);
 }

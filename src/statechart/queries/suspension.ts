@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { unsupportedField } from "../../api/provider_fields.ts";
 import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
 import {
@@ -59,8 +60,16 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
   if (specOf(object).paused) {
     return no("Paused", "Reconciliation is paused. Set spec.paused to false to resume.");
   }
-  return classCondition(object, view) ??
+  return classCondition(object, view) ?? unsupportedSpec(ctx) ??
     (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) : undefined);
+}
+
+function unsupportedSpec({ object, view: { provider } }: Context): ConditionValue | undefined {
+  const field = provider && unsupportedField(object.spec, provider.fields);
+  return field && no(
+    "InvalidSpec",
+    `spec.${field} is not supported by provider ${quote(provider?.name ?? "")}. Remove the field.`,
+  );
 }
 
 function providerProblem({ log, view }: Context): ConditionValue | undefined {

@@ -41,7 +41,7 @@ import {
 } from "./shared.ts";
 
 const spec: StateConfig = {
-  description: "The version, size or deletion protection differs from the spec.",
+  description: "A field such as the version or size differs from the spec.",
   initial: "detected",
   states: {
     detected: choice("Applies the drift policy.", [
@@ -233,10 +233,10 @@ function driftReported(ctx: Context): ConditionValue {
 }
 
 function unrepairable(ctx: Context): ConditionValue {
-  const { change, engine } = currentDrift(ctx);
+  const { change, immutable } = currentDrift(ctx);
   if (isEmpty(change)) {
     return no(
-      engine ? "ImmutableFieldChanged" : "DriftNotRepairable",
+      immutable ? "ImmutableFieldChanged" : "DriftNotRepairable",
       `The database differs from the spec: ${differences(ctx)}. Edit the spec to match the database.`,
     );
   }

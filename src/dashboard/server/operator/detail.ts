@@ -8,7 +8,7 @@ import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../api/types.ts";
 import { pathOf } from "../../../statechart/path.ts";
-import { type Compared, driftOf } from "../../../statechart/model/drift.ts";
+import { COMPARED_FIELDS, driftOf, formatValue, type Observed } from "../../../statechart/model/drift.ts";
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
 import { policiesOf } from "../../../statechart/model/policies.ts";
@@ -105,39 +105,25 @@ function fieldsOf({ object, snapshot }: RunnerView): FieldComparison[] {
   const database = snapshot && presentDatabase(snapshot.context);
   const observation: Observed = database ?? object.status?.observed ?? {};
   const differing = differences(object, observation);
-  return COMPARED.flatMap((field) => {
+  return Object.entries(COMPARED_FIELDS).flatMap(([field, compared]) => {
     const desired = spec[field];
-    const observed = observation[field];
+    const observed = compared.observed(observation);
     if (desired === undefined && observed === undefined) return [];
     return [{
       field,
-      desired: desired === undefined ? undefined : String(desired),
-      observed: observed === undefined ? undefined : String(observed),
-      result: observed === undefined ? "unknown" : differing.has(field) ? "differs" : "same",
+      desired: desired === undefined ? undefined : formatValue(desired),
+      observed: observed === undefined ? undefined : formatValue(observed),
+      result: observed === undefined ? "unknown" : differing.includes(field) ? "differs" : "same",
     }];
   });
 }
 
-const COMPARED = ["engine", "version", "sizeGb", "deletionProtection"] as const;
-type Observed = { readonly [K in keyof Compared]?: Compared[K] | undefined };
-
 /** Returns the fields that have drifted. A larger disk or a newer minor version is not drift. */
-function differences(
-  object: RunnerView["object"],
-  { engine, version, sizeGb, deletionProtection, pending }: Observed,
-): ReadonlySet<string> {
+function differences(object: RunnerView["object"], observed: Observed): readonly string[] {
+  const { engine, version, sizeGb } = observed;
   if (
     typeof engine !== "string" || typeof version !== "string" || typeof sizeGb !== "number" ||
     specProblem(object) !== undefined
-  ) return new Set();
-  const drift = driftOf(object.spec, { engine, version, sizeGb, deletionProtection, pending });
-  const fields = new Set<string>(Object.keys(drift.change));
-  if (drift.engine) fields.add("engine");
-  if (drift.newerMajor) fields.add("version");
-  if (drift.pending) {
-    // A change that the provider has accepted but not applied still counts as a difference.
-    if (sizeGb < object.spec.sizeGb) fields.add("sizeGb");
-    if (pending?.version !== undefined) fields.add("version");
-  }
-  return fields;
+  ) return [];
+  return driftOf(object.spec, { ...observed, engine, version, sizeGb }).fields;
 }

@@ -71,7 +71,7 @@ for (const [name, wanted, found, change, more = {}] of TABLE) {
     const d = drift(wanted, found);
     assertEquals(d.change, change);
     assertEquals(d.pending, more.pending ?? false);
-    assertEquals(d.engine, more.engine ?? false);
+    assertEquals(d.immutable, more.engine ?? false);
     assertEquals(d.irreparable.length, more.irreparable ?? 0);
     assertEquals(isEmpty(d.change), Object.keys(change).length === 0);
   });

@@ -318,18 +318,15 @@ spec:
                       format: int32
                 updateAttempts:
                   description: Updates that were sent to the provider and have not taken effect yet.
-                  maxItems: 8
+                  maxItems: 32
                   type: array
                   items:
                     type: object
                     properties:
                       field:
                         type: string
-                        enum:
-                          - version
-                          - sizeGb
-                          - deletionProtection
-                        description: The spec field being updated.
+                        maxLength: 63
+                        description: The field being updated.
                       attempts:
                         type: integer
                         minimum: 0
@@ -338,7 +335,7 @@ spec:
                       desired:
                         type: string
                         maxLength: 63
-                        description: The desired value. Changing it resets the count.
+                        description: The desired value, or its checksum if it is long. Changing it resets the count.
                       lastAttemptTime:
                         type: string
                         format: date-time

@@ -1,0 +1,31 @@
+/**
+ * The spec fields that only some providers support.
+ *
+ * @module
+ */
+import { valueAt } from "./validate.ts";
+
+/** Paths in the spec. A provider lists the ones that it supports in `ProviderInfo.fields`. */
+export const PROVIDER_FIELDS = [
+  "databaseName",
+  "extensions",
+  "readOnlySecretRef",
+  "rotation",
+  "rotation.overlap",
+  "instanceClass",
+  "tags",
+  "restoreFrom",
+] as const;
+
+/** One of {@linkcode PROVIDER_FIELDS}. */
+export type ProviderField = typeof PROVIDER_FIELDS[number];
+
+const PATHS = PROVIDER_FIELDS.map((field) => [field, field.split(".")] as const);
+
+/** Returns the first field that the spec sets and that is not in `supported`. */
+export function unsupportedField(
+  spec: unknown,
+  supported: readonly ProviderField[] = [],
+): ProviderField | undefined {
+  return PATHS.find(([field, path]) => valueAt(spec, path) !== undefined && !supported.includes(field))?.[0];
+}
