@@ -5,7 +5,7 @@
  */
 import { assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
-import type { ExternalDatabase } from "../../src/api/schema.ts";
+import type { ExternalDatabase, ObjectKey } from "../../src/api/schema.ts";
 import { createOperator } from "../../src/controller/manager.ts";
 import { availableStatus, buildResource, RESOURCE_UID, terminatingResource } from "../support/builders.ts";
 import { PolicyOracle } from "./harness/oracles/policies.ts";
@@ -173,6 +173,8 @@ function violated(
     store: {
       all: () => objects,
       byUid: (uid: string) => objects.find((o) => o.metadata.uid === uid),
+      find: ({ namespace, name }: ObjectKey) =>
+        objects.find((o) => o.metadata.namespace === namespace && o.metadata.name === name),
       listen: (listener: (change: unknown) => void) => {
         for (const object of recent ? objects : []) listener({ object, before: buildResource(), by: "user" });
       },
