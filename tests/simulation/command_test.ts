@@ -6,7 +6,7 @@ import { mapFlags } from "../unit/cli/support.ts";
 import { parseFlags } from "./cli/flags.ts";
 import type { Job } from "./cli/job.ts";
 import { runJobs } from "./cli/pool.ts";
-import { progressLine } from "./cli/progress.ts";
+import { progressLine } from "../../tools/progress.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { Coverage, coverageGaps } from "./harness/coverage.ts";
 import { drawPlan } from "./harness/plans/generate.ts";

@@ -19,7 +19,7 @@ import { article } from "./article.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import type { Job } from "./job.ts";
 import { runJobs } from "./pool.ts";
-import { Progress } from "./progress.ts";
+import { Progress } from "../../../tools/progress.ts";
 
 /** Number of seeds that a worker thread runs in one job. */
 const BATCH = 5;

@@ -1,5 +1,5 @@
 /** Shows progress as a bar on a terminal, and as periodic lines otherwise. @module */
-import { write } from "../../../tools/output.ts";
+import { write } from "./output.ts";
 
 /** Interval between lines when stderr is not a terminal. */
 const LINE_MS = 30_000;
@@ -7,6 +7,7 @@ const LINE_MS = 30_000;
 const BAR_MS = 200;
 const WIDTH = 24;
 
+/** Reports the progress of `total` steps on stderr. */
 export class Progress {
   readonly #startedAt = performance.now();
   readonly #terminal = Deno.stderr.isTerminal();
@@ -17,8 +18,8 @@ export class Progress {
     this.#printedAt = this.#startedAt;
   }
 
-  /** Adds `done` to the number of completed runs. `failed` is the total number of failed runs so far. */
-  add(done: number, failed: number): void {
+  /** Adds `done` to the number of completed steps. `failed` is the total number of failed steps so far. */
+  add(done: number, failed?: number): void {
     this.#done += done;
     const now = performance.now();
     if (now - this.#printedAt < (this.#terminal ? BAR_MS : LINE_MS)) return;
@@ -39,15 +40,16 @@ export function progressLine(
   total: number,
   seconds: number,
   what: string,
-  failed: number,
+  failed?: number,
 ): string {
   const part = total === 0 ? 1 : done / total;
   const full = Math.round(WIDTH * part);
   const rate = done / Math.max(seconds, 0.001);
   const left = done === 0 ? "?" : clock((total - done) / rate);
+  const failures = failed === undefined ? "" : failed === 0 ? ", no violation" : `, ${failed} failed`;
   return `${"█".repeat(full)}${"░".repeat(WIDTH - full)} ${done} of ${total} ${what} (${
     Math.floor(100 * part)
-  } %), ${rate.toFixed(1)}/s, ${left} left, ${failed === 0 ? "no violation" : `${failed} failed`}`;
+  } %), ${rate.toFixed(1)}/s, ${left} left${failures}`;
 }
 
 function clock(seconds: number): string {

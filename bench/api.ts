@@ -1,0 +1,47 @@
+/**
+ * A minimal client for the ExternalDatabases of one namespace, built on plain `fetch`.
+ *
+ * @module
+ */
+import { API_VERSION, PLURAL } from "../src/api/constants.ts";
+import type { ExternalDatabase } from "../src/api/schema.ts";
+import { lines } from "../src/kube/transport/watch_stream.ts";
+
+/** Reads and writes the resources in the `default` namespace. */
+export class Api {
+  constructor(private readonly fetch: (path: string, init: RequestInit) => Promise<Response>) {}
+
+  /** Sends a request for a path below the collection. A PATCH is a merge patch. Throws if it fails. */
+  async send(method: string, path: string, body?: unknown): Promise<void> {
+    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
+    const init = { method, headers: { "content-type": type }, body: JSON.stringify(body) };
+    await (await this.#request(path, init)).json();
+  }
+
+  /** Reports the existing resources and then every change, until the signal aborts. */
+  async watch(onEvent: (type: string, object: ExternalDatabase) => void, signal: AbortSignal): Promise<void> {
+    try {
+      const list = await (await this.#request("", { signal })).json();
+      for (const object of list.items) onEvent("ADDED", object);
+      let version = list.metadata.resourceVersion;
+      // The API server closes a watch that falls behind.
+      while (true) {
+        const response = await this.#request(`?watch=true&resourceVersion=${version}`, { signal });
+        for await (const line of lines(response.body!, "Watching")) {
+          const { type, object } = JSON.parse(line);
+          if (type === "ERROR") throw new Error(`The watch failed: ${object.message}`);
+          version = object.metadata.resourceVersion;
+          onEvent(type, object);
+        }
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  async #request(path: string, init: RequestInit): Promise<Response> {
+    const response = await this.fetch(`/apis/${API_VERSION}/namespaces/default/${PLURAL}${path}`, init);
+    if (!response.ok) throw new Error(`${init.method ?? "GET"} ${path} failed: ${await response.text()}`);
+    return response;
+  }
+}
