@@ -1,33 +1,20 @@
-# The image contains Deno, the operator's source and its locked runtime dependencies. It downloads nothing at run time.
+# The image contains Deno and a bundle of the operator and its locked dependencies. It downloads nothing at run time.
 ARG DENO_VERSION=2.9.6
 
 FROM denoland/deno:debian-${DENO_VERSION} AS build
 ENV DENO_DIR=/build-cache DENO_NO_UPDATE_CHECK=1
 WORKDIR /source
 COPY . .
-RUN mkdir -p /app/tools \
-    && deno task tool tools/build_dashboard.ts \
-    && deno task tool tools/release/runtime_config.ts /app \
-    && cp -R main.ts src dist /app \
-    && cp -R tools/std /app/tools
-
-# Start from an empty cache to leave out test and build packages.
-# Running the operator once caches its compiled code, because the file system is read-only in a pod.
-ENV DENO_DIR=/deno-dir
-WORKDIR /app
-RUN deno install --entrypoint main.ts \
-    && deno run --cached-only --allow-env --allow-read main.ts --help > /dev/null \
-    && chmod -R a+rX /app /deno-dir
+RUN deno task tool tools/release/bundle.ts /app && chmod -R a+rX /app
 
 FROM denoland/deno:distroless-${DENO_VERSION}
 LABEL org.opencontainers.image.title=externaldatabase-operator \
       org.opencontainers.image.version=0.1.0 \
       org.opencontainers.image.licenses=Apache-2.0
 # The AWS SDK needs HOME to look for its configuration files.
-ENV DENO_DIR=/deno-dir DENO_NO_UPDATE_CHECK=1 NO_COLOR=1 HOME=/home/nonroot
+ENV DENO_NO_UPDATE_CHECK=1 NO_COLOR=1 HOME=/home/nonroot
 WORKDIR /app
 COPY --from=build /app /app
-COPY --from=build /deno-dir /deno-dir
 USER 65532:65532
 EXPOSE 8080
 # Deno denies any access that is not listed here. The Helm chart repeats this command and adds the providers' hosts.

@@ -1,5 +1,6 @@
 /**
  * Runs one controller as a process against a fresh API server and a mock cloud, and measures it.
+ * The operator runs as it does in the image: bundled, and with the image's V8 flags.
  *
  * @module
  */
@@ -11,8 +12,9 @@ import { type Kube, startKube } from "../tests/e2e/support/kube.ts";
 import { fastCloud } from "../tests/e2e/support/operator.ts";
 import { startBackground, stopBackground } from "../tests/e2e/support/process.ts";
 import { usageOf } from "../tests/soak/process_usage.ts";
-import { denoArgs, denoFlags } from "../tests/unit/cli/support.ts";
+import { denoFlags } from "../tests/unit/cli/support.ts";
 import { Progress } from "../tools/progress.ts";
+import { buildBundle, imageCommand } from "../tools/release/bundle.ts";
 
 /** The controllers that the benchmark compares. */
 export const SUBJECTS = ["operator", "baseline"] as const;
@@ -55,6 +57,7 @@ export class Rig {
     readonly cloud: SimulatedCloud,
     private readonly dir: string,
     private readonly args: readonly string[],
+    private readonly env: Record<string, string>,
   ) {}
 
   /** Starts the API server and the cloud. Disposing `stack` stops them and the controller. */
@@ -83,25 +86,28 @@ export class Rig {
     const times = { latencyMs: 20, provisionMs: 2_000, deleteMs: 500, effectBoundMs: 5_000 };
     const cloud = fastCloud({ ...times, jitter: 0 });
     const { url } = stack.adopt(serveCloud(cloud), (server) => server.close());
+    const image = imageCommand(`${dir}/app`, { read: [dir, kube.dir], net: ["127.0.0.1"] });
+    if (subject === "operator") await buildBundle(`${dir}/app`);
     const permissions = ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"];
     const args = subject === "operator"
-      ? denoArgs([
+      ? [
+        ...image.args,
         ...["start", "--provider=http", `--cloud-url=${url}`, `--kubeconfig=${dir}/kubeconfig`],
         ...["--listen=127.0.0.1:0", `--poll-interval=${pollMs}ms`],
-      ], permissions)
+      ]
       : [
         ...[...denoFlags(permissions), `${import.meta.dirname}/baseline.ts`],
         ...[kube.url, `${kube.dir}/ca.crt`, token, url, `${pollMs}`],
       ];
     stack.defer(() => stopBackground(kube.dir, subject));
-    return new Rig(subject, kube, cloud, dir, args);
+    return new Rig(subject, kube, cloud, dir, args, subject === "operator" ? image.env : {});
   }
 
   /** Starts the controller, after stopping it if it is running. */
   async restart(): Promise<void> {
-    const { subject: name, kube: { dir }, args } = this;
+    const { subject: name, kube: { dir }, args, env } = this;
     await stopBackground(dir, name, "SIGTERM");
-    this.#pid = await startBackground({ name, dir, command: Deno.execPath(), args });
+    this.#pid = await startBackground({ name, dir, command: Deno.execPath(), args, env });
     this.#cpuSeconds = 0;
   }
 

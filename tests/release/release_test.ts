@@ -2,11 +2,13 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { Ajv } from "ajv";
 import { Buffer } from "node:buffer";
+import { bundledSources } from "../../tools/release/bundle.ts";
 import { readFile, readModuleGraph, runtimePackages } from "../../tools/release/packages.ts";
 import { buildSbom } from "../../tools/release/sbom.ts";
 import { checkVersions, DENO_VERSION, OPERATOR_VERSION } from "../../tools/release/versions.ts";
 
 const graph = readModuleGraph();
+const sources = bundledSources();
 const lock = JSON.parse(readFile("deno.lock"));
 
 function assertValidCycloneDx(sbom: unknown): void {
@@ -40,18 +42,25 @@ Deno.test("the version check names the file that has a wrong or missing version"
   }
 });
 
+Deno.test("the bundle contains no demo or test code", () => {
+  assert(sources.includes("src/cli/commands/start.ts"));
+  assertEquals(sources.filter((path) => /^(src\/demo|src\/providers\/local|tests|bench)\//.test(path)), []);
+});
+
 Deno.test("the SBOM is valid and reproducible, and lists runtime packages with digests, licenses and dependencies", () => {
-  const packages = runtimePackages(graph);
+  const packages = runtimePackages(sources, graph);
   assertEquals(buildSbom(packages), buildSbom(packages));
   const sbom = JSON.parse(buildSbom(packages));
   assertValidCycloneDx(sbom);
   assertEquals(sbom.metadata.component.version, OPERATOR_VERSION);
 
   const names = sbom.components.map(({ name }: { name: string }) => name);
-  for (const name of ["deno", "xstate", "pg", "pg-protocol", "@aws-sdk/client-rds"]) {
+  for (const name of ["deno", "xstate", "pg", "pg-protocol", "lru-cache", "@aws-sdk/client-rds"]) {
     assert(names.includes(name), name);
   }
-  for (const name of ["fast-check", "@cyclonedx/cyclonedx-library"]) assert(!names.includes(name), name);
+  for (const name of ["fast-check", "@cyclonedx/cyclonedx-library", "ajv", "@types/node"]) {
+    assert(!names.includes(name), name);
+  }
 
   for (const { "bom-ref": key, hashes, licenses, purl } of sbom.components) {
     if (!purl.startsWith("pkg:npm/")) continue;
@@ -67,10 +76,10 @@ Deno.test("the SBOM is valid and reproducible, and lists runtime packages with d
 
 Deno.test("the SBOM lists JSR packages, and an unresolved import is an error", () => {
   const specifier = "https://registry.example/@std/async/1.2.3/mod.ts";
-  const sbom = buildSbom(runtimePackages({ modules: [{ specifier }], npmPackages: {} }));
+  const sbom = buildSbom(runtimePackages([], { modules: [{ specifier }], npmPackages: {} }));
   assertStringIncludes(sbom, "pkg:jsr/%40std/async@1.2.3");
   assertThrows(
-    () => runtimePackages({ modules: [{ specifier, error: "offline" }], npmPackages: {} }),
+    () => runtimePackages([], { modules: [{ specifier, error: "offline" }], npmPackages: {} }),
     Error,
     specifier,
   );

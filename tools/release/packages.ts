@@ -1,4 +1,4 @@
-/** Finds the packages that the operator needs at run time. Both the image and the SBOM are built from this list. */
+/** Finds the packages whose code is in the image. */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
@@ -42,18 +42,32 @@ export function readModuleGraph(): ModuleGraph {
   );
 }
 
-/** Returns the packages that are reachable from `main.ts`. Throws if an import cannot be resolved. */
-export function runtimePackages({ modules, npmPackages } = readModuleGraph()): RuntimePackages {
+/**
+ * Returns the packages that contain one of `sources`, the paths of the bundled files. Throws if an import cannot
+ * be resolved.
+ */
+export function runtimePackages(
+  sources: readonly string[],
+  { modules, npmPackages } = readModuleGraph(),
+): RuntimePackages {
+  const bundled = new Map(
+    Object.entries(npmPackages).filter(([, { localPath }]) => {
+      // Sources are relative paths, so compare only the part within Deno's cache.
+      const folder = `${localPath.slice(localPath.lastIndexOf("/npm/"))}/`;
+      return sources.some((source) => source.includes(folder));
+    }),
+  );
   const direct = new Set<string>();
   const jsr = new Map<string, string>();
   for (const { specifier, npmPackage, error } of modules) {
     if (error) throw new Error(`Cannot resolve ${specifier}: ${error}`);
-    if (npmPackage) direct.add(npmPackage);
+    if (npmPackage && bundled.has(npmPackage)) direct.add(npmPackage);
     const [, name, version] = /^https:\/\/[^/]+\/(@[^/]+\/[^/]+)\/([^/]+)\//.exec(specifier) ?? [];
     if (name && version) jsr.set(name, version);
   }
-  // Iterating over a Set also visits the keys that are added during the loop.
-  const keys = new Set(direct);
-  for (const key of keys) npmPackages[key]!.dependencies.forEach((dependency) => keys.add(dependency));
-  return { direct, jsr, npm: new Map([...keys].map((key) => [key, npmPackages[key]!])) };
+  const npm = new Map([...bundled].map(([key, found]) => [
+    key,
+    { ...found, dependencies: found.dependencies.filter((dependency) => bundled.has(dependency)) },
+  ]));
+  return { direct, jsr, npm };
 }

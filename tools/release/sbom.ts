@@ -1,4 +1,4 @@
-/** Builds a reproducible software bill of materials (SBOM) that lists Deno and the packages installed in the image. */
+/** Builds a reproducible software bill of materials (SBOM) that lists Deno and the packages bundled in the image. */
 import { Enums, Models, Serialize, SPDX, Spec } from "@cyclonedx/cyclonedx-library";
 import { Buffer } from "node:buffer";
 import { readFile, type RuntimePackages } from "./packages.ts";

@@ -16,6 +16,7 @@ import { buildContainer, writeFiles } from "../support/image.ts";
 import { createDatabase, NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
 import { startKube } from "../support/kube.ts";
 import { freePorts, runOrThrow } from "../support/process.ts";
+import { provisionOn, startProviders } from "./providers.ts";
 
 Deno.test("the image", async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -31,16 +32,18 @@ Deno.test("the image", async (t) => {
       await runOrThrow(Deno.execPath(), ["task", "tool", "tools/release.ts"], { cwd: ROOT }),
     );
     const listed = sbom.components.filter(({ purl }: Manifest) => purl.startsWith("pkg:npm/"));
-    const cwd = `${container.root}/deno-dir/npm`;
-    const installed = globSync(["*/[!@]*/*/package.json", "*/@*/*/*/package.json"], { cwd })
-      .map((path) => JSON.parse(Deno.readTextFileSync(`${cwd}/${path}`)));
-    const ids = (packages: Manifest[]) => new Set(packages.map(({ name, version }) => `${name}@${version}`));
-    assertEquals(ids(installed), ids(listed));
+    const ids = new Set(listed.map(({ name, version }: Manifest) => `${name}@${version}`));
+    const mapped = globSync(`${container.root}/app/node_modules/**/*.map`)
+      .flatMap((map) => JSON.parse(Deno.readTextFileSync(map)).sources)
+      .flatMap((path) => /\/npm\/[^/]+\/((?:@[^/]+\/)?[^/]+)\/([^/_]+)/.exec(path)?.slice(1).join("@") ?? []);
+    assert(mapped.length > 0);
+    assertEquals(new Set(mapped).difference(ids), new Set());
+    assertEquals(new Set(globSync(["[!@]*", "@*/*"], { cwd: `${container.root}/app/third_party` })), ids);
   });
 
   await t.step("runs as a non-root user who cannot modify the program", async () => {
     assertEquals(User, "65532:65532");
-    const script = "id -u && ! touch /app/x && ! touch /deno-dir/x";
+    const script = "id -u && ! touch /app/x && ! touch /app/node_modules/x";
     assertEquals(await succeeds(container.run("sh", "-c", script)), "65532\n");
   });
 
@@ -60,6 +63,14 @@ Deno.test("the image", async (t) => {
     });
   }
 
+  await t.step("explains that it omits the development commands", async () => {
+    for (const command of ["demo", "cloud", "plan"]) {
+      const { code, stderr } = await container.run(...Entrypoint, command);
+      assertEquals(code, 1);
+      assertStringIncludes(stderr, "source");
+    }
+  });
+
   await t.step("suggests the demo when started outside a cluster", async () => {
     const { code, stderr } = await container.run(...Entrypoint, "start");
     assert(code !== 0);
@@ -68,11 +79,15 @@ Deno.test("the image", async (t) => {
   });
 
   await t.step(
-    "manages a database and serves the dashboard with the chart's command and ServiceAccount",
+    "manages a database on each provider and serves the dashboard with the chart's command and ServiceAccount",
     async () => {
       const kube = stack.adopt(await startKube(), (kube) => kube.stop());
       const kubectl = (command: string) => succeeds(kube.kubectl(...command.split(" ")));
-      const objects = await renderChart(exampleValues("simulated"), "--set=renderNamespace=true");
+      const providers = await startProviders(stack);
+      const objects = await renderChart(
+        exampleValues("simulated"),
+        "--set=renderNamespace=true,allowNet={providers.example:1}",
+      );
       await applyAll(kube, objects);
       await kubectl("wait --for=condition=Established crd --all");
       await writeFiles(`${container.root}/var/run/secrets/kubernetes.io/serviceaccount`, {
@@ -84,6 +99,7 @@ Deno.test("the image", async (t) => {
       const { command, args, env } = resolveContainer(findKind(objects, "Deployment"), {
         "443": new URL(kube.url).port,
         "0.0.0.0:8080": address,
+        "providers.example:1": providers.map(({ port }) => `127.0.0.1:${port}`).join(),
       });
       const log = await container.start([...command, ...args], env);
       const get = async (path: string) => {
@@ -97,7 +113,9 @@ Deno.test("the image", async (t) => {
         for (const path of [script, "/healthz", "/readyz", "/metrics"]) await get(path);
         await kubectl(`get lease ${NAME} -n ${SYSTEM}`);
         assertStringIncludes(await kubectl("get events"), "orders");
-        await kubectl("delete edb orders --timeout=60s");
+        await Promise.all(providers.map((provider) => provisionOn(kube, provider)));
+        await kubectl("delete edb --all --timeout=60s");
+        for (const { name, leftovers } of providers) assertEquals(await leftovers(), [], name);
       } catch (cause) {
         throw new Error(`Operator log:\n${log().slice(-4_000)}`, { cause });
       }

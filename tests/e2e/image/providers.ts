@@ -1,0 +1,72 @@
+/** A backend and a class for each provider that loads code or opens connections, to test them in the image. */
+import { serveCloud } from "../../../src/providers/simulated/server.ts";
+import { objectsOn } from "../mysql/support.ts";
+import { leftovers, newServer, OPERATOR } from "../postgres/support.ts";
+import { DEFAULT_TIMING, KEYS, REGION } from "../rds/support.ts";
+import { applyAll } from "../support/helm.ts";
+import { SYSTEM } from "../support/installed.ts";
+import type { Kube } from "../support/kube.ts";
+import { startMysql } from "../support/mysql.ts";
+import { classManifest, Namespace } from "../support/namespace.ts";
+import { fastCloud } from "../support/operator.ts";
+import { startRds } from "../support/rds.ts";
+
+interface Provider {
+  readonly name: string;
+  readonly port: number;
+  readonly parameters?: Record<string, string>;
+  readonly credentials: Record<string, string>;
+  readonly spec: Record<string, string>;
+  /** Lists what exists at the provider. */
+  readonly leftovers: () => readonly unknown[] | Promise<readonly unknown[]>;
+}
+
+/** Starts the backends on 127.0.0.1. `stack` stops them. */
+export async function startProviders(stack: AsyncDisposableStack): Promise<Provider[]> {
+  const cloud = fastCloud();
+  const { url } = stack.adopt(serveCloud(cloud, { tokens: () => ["token"] }), (server) => server.close());
+  const postgres = stack.use(await newServer(18));
+  const mariadb = stack.use(await startMysql("mariadb"));
+  const rds = stack.adopt(await startRds(DEFAULT_TIMING), (server) => server.stop());
+  return [{
+    name: "http",
+    port: Number(new URL(url).port),
+    parameters: { url },
+    credentials: { token: "token" },
+    spec: {},
+    leftovers: () => cloud.databases(),
+  }, {
+    name: "postgres",
+    port: postgres.port,
+    credentials: { servers: postgres.urlOf(OPERATOR) },
+    spec: { version: "18" },
+    leftovers: () => leftovers(postgres),
+  }, {
+    name: "mysql",
+    port: mariadb.port,
+    // Verifying an IP address depends on the patch in mysql/driver.ts, which must survive minification.
+    credentials: {
+      servers: mariadb.url("sslmode=verify-full"),
+      "ca.crt": await Deno.readTextFile(mariadb.caFile),
+    },
+    spec: { engine: "mariadb", version: mariadb.version },
+    leftovers: () => objectsOn(mariadb),
+  }, {
+    name: "aws-rds",
+    port: rds.port,
+    parameters: { region: REGION, endpointUrl: rds.url, effectBoundSeconds: "2", readLagSeconds: "0" },
+    credentials: KEYS,
+    spec: { version: "16" },
+    leftovers: () => rds.instances(),
+  }];
+}
+
+/** Creates the provider's class and a resource of that class, and waits until the resource is Ready. */
+export async function provisionOn(kube: Kube, { name, parameters, credentials, spec }: Provider) {
+  await applyAll(kube, [
+    { apiVersion: "v1", kind: "Secret", metadata: { name, namespace: SYSTEM }, stringData: credentials },
+    classManifest(name, { provider: name, parameters, credentialsSecretRef: { name } }),
+  ]);
+  const namespace = new Namespace(kube, "default");
+  await namespace.provision(name, { ...spec, className: name, connectionSecretRef: {} });
+}

@@ -1,0 +1,100 @@
+/**
+ * Builds the program that the image runs: minified chunks, of which a process loads only those that it uses.
+ *
+ * The chunks form a local npm package. Deno passes such files straight to V8, but first parses any other module
+ * itself, which for a bundle takes more memory than the operator does.
+ *
+ * @module
+ */
+import { execFileSync } from "node:child_process";
+import { globSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import { buildDashboard } from "../build_dashboard.ts";
+import { readFile, ROOT, runtimePackages, USES_NPM_STD } from "./packages.ts";
+
+/** This folder is as deep as `src/cli/runtime/`, so that the relative path to the dashboard stays valid. */
+const CHUNKS = "node_modules/operator/lib";
+
+/** Development tools. They need files, subprocesses or addresses that the image does not permit. */
+const OMITTED = [
+  "src/cli/commands/{cloud,demo,plan}.ts",
+  "src/demo/tools/*.ts",
+  "src/providers/local/*.ts",
+];
+
+/** Writes the operator and its dashboard to an empty folder, given as an absolute path. */
+export async function buildBundle(folder: string): Promise<void> {
+  bundle("--minify", "--code-splitting", "--sourcemap=external", `--outdir=${folder}/${CHUNKS}`);
+  await buildDashboard(pathToFileURL(`${folder}/dist/page/`));
+  const files = {
+    "main.ts": 'import { run } from "operator";\nDeno.exit(await run(Deno.args));\n',
+    "deno.json": JSON.stringify({ nodeModulesDir: "manual", lock: false }),
+    [`${CHUNKS}/../package.json`]: JSON.stringify({ type: "module", exports: "./lib/run.js" }),
+  };
+  for (const [path, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${path}`, text);
+}
+
+/** Copies each bundled package's license, which must accompany its code, and its package.json, for image scanners. */
+async function copyNotices(folder: string): Promise<void> {
+  for (const { name, version, localPath } of runtimePackages(bundledSources()).npm.values()) {
+    const target = `${folder}/third_party/${name}@${version}`;
+    await Deno.mkdir(target, { recursive: true });
+    for (const file of globSync("{package.json,LICEN*,licen*,License*,NOTICE*}", { cwd: localPath })) {
+      await Deno.copyFile(`${localPath}/${file}`, `${target}/${file}`);
+    }
+  }
+}
+
+/**
+ * Returns the relative paths of the files that go into the bundle, which the bundler writes as comments unless it
+ * minifies. Source maps would omit the packages that have source maps of their own.
+ */
+export function bundledSources(): string[] {
+  return [...bundle().matchAll(/^\/\/ (\S+\.\w+)$/gm)].map(([, path]) => path!);
+}
+
+/**
+ * Returns the arguments for `deno` and the environment with which the image would run the bundle in `folder`.
+ * `allow` adds paths and hosts to the image's permissions. Append the operator's own arguments.
+ */
+export function imageCommand(
+  folder: string,
+  allow: { readonly read: readonly string[]; readonly net: readonly string[] },
+): { args: string[]; env: Record<string, string> } {
+  const dockerfile = readFile("Dockerfile").replaceAll("\\\n", "");
+  const [, ...entrypoint]: string[] = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)![1]!);
+  const args = entrypoint.map((arg) => {
+    if (arg.startsWith("--allow-read=")) return [arg, `${folder}/dist`, ...allow.read].join();
+    if (arg.startsWith("--allow-net=")) return [arg, ...allow.net].join();
+    return arg === "main.ts" ? `${folder}/main.ts` : arg;
+  });
+  const variables = /^ENV (.*)\nWORKDIR \/app$/m.exec(dockerfile)![1]!.matchAll(/(\w+)=(\S+)/g);
+  const env = Object.fromEntries(variables.map(([, name, value]) => [name!, value!]));
+  // The image has no writable cache.
+  return { args, env: { ...env, DENO_DIR: "/dev/null/cache" } };
+}
+
+/** Runs `deno bundle` and returns its output. */
+function bundle(...flags: string[]): string {
+  const resolve = (specifier: string) => new URL(specifier, pathToFileURL(ROOT)).href;
+  const { imports } = JSON.parse(readFile(USES_NPM_STD ? "npm.import_map.json" : "deno.json"));
+  for (const name in imports) imports[name] = resolve(imports[name]);
+  for (const path of globSync(OMITTED, { cwd: ROOT })) {
+    imports[resolve(path)] = import.meta.resolve("./omitted.ts");
+  }
+  const importMap = Deno.makeTempFileSync({ suffix: ".json" });
+  try {
+    Deno.writeTextFileSync(importMap, JSON.stringify({ imports }));
+    const args = ["bundle", "--quiet", `--import-map=${importMap}`, ...flags, "src/cli/run.ts"];
+    return execFileSync(Deno.execPath(), args, { cwd: ROOT, encoding: "utf8", maxBuffer: 64 << 20 });
+  } finally {
+    Deno.removeSync(importMap);
+  }
+}
+
+if (import.meta.main) {
+  const [folder] = Deno.args;
+  if (!folder?.startsWith("/")) throw new Error("Usage: bundle.ts ABSOLUTE_FOLDER");
+  await buildBundle(folder);
+  await copyNotices(folder);
+}
