@@ -28,11 +28,6 @@ import { Inventory } from "./inventory.ts";
 export interface AccountResources {
   /** Returns the number of databases that should exist in the account. */
   expectedCount(account: ProviderAccount): number;
-  /**
-   * Returns whether to list all databases instead of searching for each resource's database separately. One
-   * list is cheaper when many resources are waiting to see whether their database appears.
-   */
-  prefersList(account: ProviderAccount): boolean;
   /** Delivers a complete list of the account's databases to its resources. */
   onList(list: ListResult, account: ProviderAccount): Promise<void>;
   /** Notifies the resources that reads from the provider are failing. */
@@ -99,14 +94,12 @@ export class ProviderAccount {
    * allowed.
    */
   blockedReason: string | undefined;
-  readonly #o: ProviderAccountOptions;
   #periodMs: number;
   /** Send time of the last list that reached every server. */
   #completeAt = Number.NEGATIVE_INFINITY;
   #listError: ProviderError | undefined;
 
   constructor(options: ProviderAccountOptions) {
-    this.#o = options;
     this.name = options.name;
     this.#periodMs = options.periodMs;
     const periodMs = () => this.#periodMs;
@@ -176,7 +169,6 @@ export class ProviderAccount {
         return periodMs();
       },
       clusterId: options.clusterId,
-      pollSoon: () => resources.prefersList(this),
       sink: {
         onInventory: (databases, sentAt, outages) => {
           const [outage] = outages;
@@ -259,7 +251,6 @@ export class ProviderAccount {
   /** Returns the account state that the statechart needs for one resource. */
   view(uid: string): AccountView {
     const { identity, poller, breaker } = this;
-    const { resources } = this.#o;
     const { info } = identity;
     return {
       provider: info && {
@@ -282,7 +273,7 @@ export class ProviderAccount {
       // Listing a large account can outlast the poll interval. Use the longer time, so that data does not
       // look stale.
       pollMs: Math.max(this.#periodMs, poller.listDurationMs),
-      prefersPoll: resources.prefersList(this),
+      prefersPoll: poller.demand.active,
       heldByBreaker: breaker.isBlocked(uid),
       breakerOpen: breaker.isOpen,
       breakerClosedAt: breaker.closedAt,

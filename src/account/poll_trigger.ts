@@ -13,6 +13,11 @@ export class PollTrigger {
 
   constructor(private readonly clock: Clock, private readonly minIntervalMs: number) {}
 
+  /** Whether an early poll was requested. */
+  get requested(): boolean {
+    return this.#requested;
+  }
+
   /** Requests an early poll. */
   request(): void {
     this.#requested = true;

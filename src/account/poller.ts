@@ -13,6 +13,7 @@ import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { eachPage } from "../providers/paging.ts";
 import { type Database, ProviderError, type UnreadableDatabase } from "../providers/provider.ts";
+import { MIN_INTERVAL_MS, PollDemand } from "./poll_demand.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { ProviderClient } from "./client.ts";
 
@@ -26,6 +27,8 @@ export interface ListedDatabase {
 export interface ListResult {
   /** When the first page was requested, in monotonic milliseconds. */
   readonly sentAt: number;
+  /** The number of requests that the list took. */
+  readonly pages: number;
   readonly byId: ReadonlyMap<string, ListedDatabase>;
   readonly byUid: ReadonlyMap<string, readonly ListedDatabase[]>;
   /** Error messages, by ID, for databases that exist but could not be parsed. */
@@ -64,19 +67,17 @@ export interface PollerOptions {
   readonly log: Logger;
   readonly periodMs: number;
   readonly clusterId: () => string;
-  /** Returns whether to poll again as soon as allowed, instead of waiting for the full poll interval. */
-  readonly pollSoon: () => boolean;
   readonly sink: PollerSink;
 }
 
 /** Consecutive failures before resources are notified. A single dropped response is not an outage. */
 const REPORT_AFTER_FAILURES = 2;
-/** Minimum interval between requested polls, in milliseconds. */
-const MIN_INTERVAL_MS = 2_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 
 /** Lists the databases at each poll interval, or sooner on request. */
 export class Poller {
+  /** The resources whose requests a list can replace. */
+  readonly demand: PollDemand = new PollDemand(() => this.requestPoll());
   readonly #o: PollerOptions;
   #listedAt = Number.NEGATIVE_INFINITY;
   #listDurationMs = 0;
@@ -125,10 +126,21 @@ export class Poller {
       const ok = await this.#poll(failures, signal);
       if (signal.aborted) return;
       failures = ok ? 0 : failures + 1;
-      if (ok && this.#o.pollSoon()) this.#trigger.request();
       // After a failure, ignore requests for an early poll. They would defeat the backoff.
-      if (ok) await this.#trigger.wait(jitter(random, periodMs, 0.05), signal);
+      if (ok) await this.#wait(jitter(random, periodMs, 0.05), signal);
       else await sleep(this.#o.clock, backoffMs(RETRY, failures - 1, random), signal).catch(() => {});
+    }
+  }
+
+  /** Waits for `ms`, for a request, or until the waiting resources would have repeated their own requests. */
+  async #wait(ms: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#o;
+    const start = clock.monotonic();
+    // The demand changes as resources come and go, so check it at every step.
+    for (let waitedMs = 0; waitedMs < ms && !signal.aborted; waitedMs = clock.monotonic() - start) {
+      if (!this.demand.active) return await this.#trigger.wait(ms - waitedMs, signal);
+      await this.#trigger.wait(Math.min(MIN_INTERVAL_MS, Math.ceil(ms - waitedMs)), signal);
+      if (this.#trigger.requested || clock.monotonic() - start >= this.demand.intervalMs) return;
     }
   }
 
@@ -152,7 +164,10 @@ export class Poller {
         error: known.message,
         failures: failures + 1,
       });
-      if (failures + 1 >= REPORT_AFTER_FAILURES) sink.onUnreadable(known);
+      if (failures + 1 >= REPORT_AFTER_FAILURES) {
+        this.demand.review(Infinity); // Reads by ID may still work.
+        sink.onUnreadable(known);
+      }
       return false;
     }
   }
@@ -186,11 +201,13 @@ export class Poller {
     const unreachable: UnreadableDatabase[] = [];
     let unidentified: string | undefined;
     let sentAt = Number.POSITIVE_INFINITY;
+    let pages = 0;
     const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", signal);
     const broken = () =>
       new ProviderError("retryable", "The provider's database list never reaches a last page");
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);
+      pages++;
       for (const database of page.value.items) {
         all.push(database);
         if (database.tags[TAG.cluster] === clusterId()) {
@@ -206,7 +223,7 @@ export class Poller {
     }
     this.#listDurationMs = clock.monotonic() - start;
     this.#o.sink.onInventory?.(all, sentAt, unreachable);
-    return { sentAt, byId, byUid: groupByUid(byId), unreadable, unidentified };
+    return { sentAt, pages, byId, byUid: groupByUid(byId), unreadable, unidentified };
   }
 }
 

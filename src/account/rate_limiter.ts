@@ -2,8 +2,8 @@
  * Limits the concurrency and rate of calls to one provider account.
  *
  * Calls start in priority order. To prevent starvation, each waiting priority gets at least one of every ten
- * calls. When the provider throttles a call, all calls pause and the concurrency limit drops. The limit then
- * grows with each success, which avoids a burst after the pause.
+ * calls. When the provider throttles a call, all calls pause, and the concurrency and the rate drop. Both then
+ * recover gradually, which avoids a burst after the pause.
  *
  * @module
  */
@@ -26,6 +26,12 @@ const MAX_SKIPS = 10 - PRIORITIES.length;
 
 /** Throttling divides the current concurrency by this factor. */
 const THROTTLE_DIVISOR = 4;
+
+/**
+ * Throttling halves the measured call rate, but not below `minPerSecond`. The rate then doubles every `doublingMs`,
+ * and the reduction ends after `durationMs` without throttling.
+ */
+const SLOWDOWN = { minPerSecond: 5, doublingMs: 15_000, durationMs: 180_000 };
 
 /** Backoff for throttling responses that have no `Retry-After`. */
 const PAUSE: BackoffPolicy = { baseMs: 1_000, capMs: 60_000 };
@@ -57,7 +63,11 @@ interface Job {
 export class RateLimiter {
   readonly #clock: Clock;
   #concurrency: number;
-  #rate: number;
+  #configuredRate: number;
+  /** The rate at the end of the latest pause, in calls per second. */
+  #reducedRate = Infinity;
+  /** A moving average of the calls per second, and the time of its last update. */
+  #measured = { perSecond: 0, at: 0 };
   readonly #limit: number;
   readonly #onStart: (priority: Priority, waitedMs: number) => void;
   readonly #queues: Record<Priority, Queue> = {
@@ -91,7 +101,7 @@ export class RateLimiter {
     this.#clock = options.clock;
     this.#concurrency = options.concurrency ?? 64;
     this.#window = this.#concurrency;
-    this.#rate = options.ratePerSecond ?? 0;
+    this.#configuredRate = options.ratePerSecond ?? 0;
     this.#limit = options.limit ?? 100_000;
     this.#onStart = options.onStart ?? (() => {});
     this.#tokens = Math.max(1, this.#rate);
@@ -102,10 +112,10 @@ export class RateLimiter {
   limit(
     { concurrency, ratePerSecond }: { readonly concurrency: number; readonly ratePerSecond: number },
   ): void {
-    if (concurrency === this.#concurrency && ratePerSecond === this.#rate) return;
+    if (concurrency === this.#concurrency && ratePerSecond === this.#configuredRate) return;
     this.#concurrency = concurrency;
     this.#window = concurrency;
-    this.#rate = ratePerSecond;
+    this.#configuredRate = ratePerSecond;
     this.#tokens = Math.max(1, ratePerSecond);
     this.#refilledAt = this.#clock.monotonic();
     this.#pump();
@@ -133,7 +143,25 @@ export class RateLimiter {
 
   /** Maximum calls per second, or 0 for no limit. */
   get ratePerSecond(): number {
-    return this.#rate;
+    return this.#configuredRate;
+  }
+
+  /** The current limit in calls per second, or 0 for no limit. */
+  get #rate(): number {
+    const elapsedMs = Math.max(0, this.#clock.monotonic() - this.#pausedUntil);
+    if (elapsedMs >= SLOWDOWN.durationMs) return this.#configuredRate;
+    return Math.min(
+      this.#configuredRate || Infinity,
+      this.#reducedRate * 2 ** (elapsedMs / SLOWDOWN.doublingMs),
+    );
+  }
+
+  /** Adds calls to the moving average, whose time constant is one second, and returns the average. */
+  #measure(calls: number): number {
+    const at = this.#clock.monotonic();
+    const decay = Math.exp(Math.min(0, this.#measured.at - at) / 1_000);
+    this.#measured = { perSecond: this.#measured.perSecond * decay + calls, at };
+    return this.#measured.perSecond;
   }
 
   /** End of the latest pause, in monotonic milliseconds. */
@@ -167,10 +195,14 @@ export class RateLimiter {
    */
   pause(ms?: number): void {
     const now = this.#clock.monotonic();
-    // One episode of throttling fails many concurrent calls. Reduce the concurrency only for the first of
-    // them.
+    // One episode of throttling fails many concurrent calls. Reduce the limits only for the first of them.
     if (now >= this.#pausedUntil) {
       this.#window = Math.max(1, Math.floor(this.#window / THROTTLE_DIVISOR));
+      const measured = this.#measure(0);
+      // Throttling at a very low rate has another cause, such as other clients of the account.
+      if (measured >= SLOWDOWN.minPerSecond) {
+        this.#reducedRate = Math.max(SLOWDOWN.minPerSecond, measured / 2);
+      } else this.#reducedRate = this.#rate || Infinity;
       this.#pauses++;
     }
     const from = Math.max(this.#pausedUntil, now);
@@ -190,6 +222,7 @@ export class RateLimiter {
   ): Promise<T> {
     const call = async () => {
       this.#running++;
+      this.#measure(1);
       try {
         const value = await work();
         this.#pauses = 0;

@@ -4,6 +4,7 @@
  * @module
  */
 import { type Actor, createActor, type InspectionEvent, matchesState } from "xstate";
+import type { PollDemand } from "../account/poll_demand.ts";
 import { PINNED_CLASS } from "../api/constants.ts";
 import { isOlder, isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -23,7 +24,7 @@ import {
   topStateOf,
 } from "../statechart/snapshot.ts";
 import { OperationError } from "../statechart/stores/backoff.ts";
-import type { View } from "../statechart/view.ts";
+import type { PollNeed, View } from "../statechart/view.ts";
 import { type Operation, READS, type TopState } from "../statechart/vocabulary.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { type Clock, MAX_TIMER_MS, type TimerId } from "../util/clock.ts";
@@ -62,10 +63,8 @@ export interface RunnerEnv {
   readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
-  /**
-   * Called when an actor starts (1) or stops (-1) waiting for an earlier request to show up at the provider.
-   */
-  readonly onConsistencyWait: (runner: ActorRunner, delta: 1 | -1) => void;
+  /** Returns where to register a request that a poll of the resource's account can replace. */
+  readonly pollDemand?: (object: ExternalDatabase) => PollDemand;
   /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
   /** Called when an actor has nothing left to do for now. */
@@ -104,7 +103,8 @@ export class ActorRunner implements Host {
   #idleSince = Infinity;
   #startedAt = 0;
   #crashes = 0;
-  #awaitsConsistency = false;
+  /** Where the runner is registered. The account of its resource can change during a wait. */
+  #demand: PollDemand | undefined;
 
   /** Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated. */
   constructor(private readonly env: RunnerEnv, object: ExternalDatabase, restored = false) {
@@ -262,7 +262,7 @@ export class ActorRunner implements Host {
     this.#lastSnapshot = snapshot;
     this.#setTimer(Infinity);
     this.#setReport(report, ctx);
-    this.#setAwaitsConsistency(waiting && meta.awaitsConsistency?.(ctx) === true);
+    this.#setPollNeed(waiting ? meta.pollNeed?.(ctx) : undefined);
     if (snapshot.status === "done") {
       this.finished = true;
       this.#stopActor();
@@ -329,9 +329,11 @@ export class ActorRunner implements Host {
     this.#stateSince = now;
   }
 
-  #setAwaitsConsistency(awaits: boolean): void {
-    if (awaits !== this.#awaitsConsistency) this.env.onConsistencyWait(this, awaits ? 1 : -1);
-    this.#awaitsConsistency = awaits;
+  #setPollNeed(need: PollNeed | undefined): void {
+    const demand = need && this.env.pollDemand?.(this.object);
+    if (demand !== this.#demand) this.#demand?.set(this, undefined);
+    this.#demand = demand;
+    demand?.set(this, need);
   }
 
   #stopActor(): void {
@@ -344,7 +346,7 @@ export class ActorRunner implements Host {
         undefined;
     this.#idleSince = Infinity;
     this.#setTimer(Infinity);
-    this.#setAwaitsConsistency(false);
+    this.#setPollNeed(undefined);
     actor?.stop();
   }
 

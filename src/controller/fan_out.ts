@@ -3,10 +3,12 @@
  *
  * @module
  */
+import type { ProviderAccount } from "../account/account.ts";
 import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
 import type { ActorRunner } from "../actor/runner.ts";
 import { type ListResult, parseErrorFor } from "../account/poller.ts";
 import { copiesOf, isSuccessor } from "../statechart/model/ownership.ts";
+import { isObserveOnly } from "../statechart/model/spec.ts";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 
@@ -17,9 +19,11 @@ const BATCH_SIZE = 500;
 export async function fanOut(
   list: ListResult,
   runners: readonly ActorRunner[],
-  breaker: CircuitBreaker,
+  { breaker, poller }: ProviderAccount,
   clock: Clock,
 ): Promise<void> {
+  // Each ObserveOnly resource reads its database after a poll.
+  poller.demand.review(list.pages + runners.filter(({ object }) => isObserveOnly(object)).length);
   // Report all missing databases to the circuit breaker first. Otherwise, an actor could recreate its
   // database before the breaker detects that many are missing.
   count(list, runners, breaker);

@@ -277,7 +277,6 @@ export class Operator {
     const synced = () => this.reflector.synced && this.supervisor.backlog === 0;
     return {
       expectedCount: (account) => this.supervisor.expectedCount(account),
-      prefersList: (account) => this.supervisor.prefersList(account),
       onList: (list, account) => this.supervisor.onList(list, account),
       onUnreadable: (error, account, once) => this.supervisor.onUnreadable(error, account, once),
       onAccountChanged: (account, all) => {

@@ -23,7 +23,6 @@ import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
 import type { ListResult } from "../account/poller.ts";
 import type { ReconcileTracer } from "../actor/reconcile_tracer.ts";
-import { ConsistencyWaiters } from "../actor/consistency_waiters.ts";
 import { TombstoneVerifier } from "./tombstone_verifier.ts";
 import type { ProviderAccount } from "../account/account.ts";
 import { ActorRunner, type RunnerEnv, type Transition } from "../actor/runner.ts";
@@ -39,7 +38,7 @@ import type { SecretOwner } from "./secret_informer.ts";
 export interface SupervisorOptions extends
   Omit<
     RunnerEnv,
-    "onTransition" | "onCrash" | "onCacheHit" | "onConsistencyWait" | "onFinal" | "onWaiting"
+    "onTransition" | "onCrash" | "onCacheHit" | "pollDemand" | "onFinal" | "onWaiting"
   > {
   readonly cluster: Cluster;
   readonly log: Logger;
@@ -62,11 +61,6 @@ export interface SupervisorOptions extends
   readonly hibernateAfterMs?: number;
 }
 
-/**
- * When this many resources are waiting for their database to appear, one list replaces their separate
- * searches.
- */
-const LIST_THRESHOLD = 10;
 /** Interval between checks for idle actors, in milliseconds. */
 const SWEEP_MS = 60_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
@@ -83,7 +77,6 @@ export class Supervisor {
   readonly #verifier: TombstoneVerifier;
   /** Resources whose finalizer this operator removed. */
   readonly #finalized = new Tombstones();
-  readonly #waiters = new ConsistencyWaiters();
   /** Aborts the supervisor's own requests at shutdown. */
   readonly #stopped = new AbortController();
 
@@ -121,7 +114,7 @@ export class Supervisor {
         options.tracer?.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
-      onConsistencyWait: (runner, waits) => this.#waiters.follow(runner, waits, options.accountOf),
+      pollDemand: (object) => options.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
       onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
     };
@@ -145,13 +138,6 @@ export class Supervisor {
   /** Number of items in the work queue. */
   get backlog(): number {
     return this.#queue.size;
-  }
-
-  /**
-   * Returns whether enough resources are searching for their database that listing all databases is cheaper.
-   */
-  prefersList(account: ProviderAccount): boolean {
-    return this.#waiters.of(account) >= LIST_THRESHOLD;
   }
 
   /** Returns whether the resource with this UID has a runner. */
@@ -207,7 +193,7 @@ export class Supervisor {
 
   /** Delivers a complete list of an account's databases to its actors. */
   async onList(list: ListResult, account: ProviderAccount): Promise<void> {
-    await fanOut(list, [...this.#runnersOf(account)], account.breaker, this.#o.clock);
+    await fanOut(list, [...this.#runnersOf(account)], account, this.#o.clock);
     this.onAccountChanged(account);
   }
 

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { abortable } from "@std/async";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 import type { Cluster, CrdState } from "./port.ts";
@@ -12,6 +13,8 @@ import type { Cluster, CrdState } from "./port.ts";
 const MAX_AGE_MS = 10_000;
 /** Refresh interval while deletes are queued, in milliseconds. */
 const REFRESH_MS = 4_000;
+/** Minimum interval between reads, in milliseconds. The response holds the whole CRD, so it is expensive. */
+const READ_INTERVAL_MS = 200;
 
 /**
  * Holds the latest CRD state. It is refreshed while database deletes wait in the rate limiter, so that they
@@ -19,20 +22,35 @@ const REFRESH_MS = 4_000;
  */
 export class CrdStateCache {
   #cached: { readonly state: CrdState; readonly sentAt: number } | undefined;
+  /** The read that has not been sent yet. */
+  #nextRead: Promise<CrdState> | undefined;
+  #lastSentAt = -Infinity;
   #waiting = 0;
   #refreshing = new AbortController();
 
-  /** Refreshing ends when `stopped` aborts. */
+  /** Reads end when `stopped` aborts. */
   constructor(
     private readonly cluster: Pick<Cluster, "crdState">,
     private readonly clock: Clock,
-    private readonly stopped?: AbortSignal,
+    private readonly stopped: AbortSignal = new AbortController().signal,
   ) {}
 
-  /** Reads the state from the API server and caches it. */
-  async read(signal: AbortSignal): Promise<CrdState> {
-    const sentAt = this.clock.monotonic();
-    const state = await this.cluster.crdState({ signal });
+  /**
+   * Reads the state from the API server and caches it. Concurrent callers share a request, but never one that
+   * was sent before their call, because it could predate the deletion of the CRD.
+   */
+  read(signal: AbortSignal): Promise<CrdState> {
+    signal.throwIfAborted();
+    const waitMs = this.#lastSentAt + READ_INTERVAL_MS - this.clock.monotonic();
+    if (this.#nextRead === undefined && waitMs <= 0) return abortable(this.#send(), signal);
+    this.#nextRead ??= sleep(this.clock, waitMs, this.stopped).then(() => this.#send());
+    return abortable(this.#nextRead, signal);
+  }
+
+  async #send(): Promise<CrdState> {
+    this.#nextRead = undefined;
+    const sentAt = this.#lastSentAt = this.clock.monotonic();
+    const state = await this.cluster.crdState({ signal: this.stopped });
     if (this.#cached === undefined || sentAt >= this.#cached.sentAt) this.#cached = { state, sentAt };
     return state;
   }
@@ -47,8 +65,7 @@ export class CrdStateCache {
   async whileWaiting<T>(work: () => Promise<T>): Promise<T> {
     if (this.#waiting++ === 0) {
       this.#refreshing = new AbortController();
-      const ends = [this.#refreshing.signal, ...this.stopped === undefined ? [] : [this.stopped]];
-      void this.#keepFresh(AbortSignal.any(ends));
+      void this.#keepFresh(AbortSignal.any([this.#refreshing.signal, this.stopped]));
     }
     try {
       return await work();

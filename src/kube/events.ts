@@ -2,14 +2,17 @@
  * Records Kubernetes Events (events.k8s.io/v1) in the background, through a bounded, rate-limited queue.
  *
  * As in client-go, an Event that repeats within six minutes becomes a series. Events that the API server
- * rejects are logged and dropped, so recording never blocks reconciliation.
+ * rejects are counted and dropped, so recording never blocks reconciliation. Warnings have their own queue,
+ * which is served first.
  *
  * @module
  */
 import { EventsV1Api, V1MicroTime } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../api/constants.ts";
+import type { ObjectMeta } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger, LogLevel } from "../telemetry/log.ts";
+import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
@@ -24,10 +27,19 @@ const SERIES_MS = 360_000;
 /** The API server's limit on a note, in UTF-8 bytes. */
 const MAX_NOTE = 1_024;
 
+/** An Event with only the fields that identify its resource. */
+export interface StoredEvent extends Omit<EventRecord, "regarding"> {
+  readonly regarding: {
+    readonly apiVersion: string;
+    readonly kind: string;
+    readonly metadata: Pick<ObjectMeta, "namespace" | "name" | "uid" | "resourceVersion">;
+  };
+}
+
 /** The API requests that the recorder uses. */
 export interface EventsPort {
   /** Creates an Event in the namespace of its resource. */
-  create(event: EventRecord, meta: EventMeta, signal: AbortSignal): Promise<void>;
+  create(event: StoredEvent, meta: EventMeta, signal: AbortSignal): Promise<void>;
   /** Sets an Event's series count and last observed time (wall time in milliseconds). */
   series(namespace: string, name: string, count: number, at: number, signal: AbortSignal): Promise<void>;
 }
@@ -47,9 +59,13 @@ export interface EventRecorderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  readonly metrics?: Pick<Metrics, "eventDropped"> | undefined;
   /** Pod or host name. It is truncated to the API server's limit of 128 characters. */
   readonly reportingInstance: string;
-  /** Maximum number of queued Events. Further Events are dropped. @default 1_000 */
+  /**
+   * Maximum number of queued Normal Events. Further Events are dropped. The limit for Warnings is ten times
+   * higher, because an outage causes one for every resource. @default 1_000
+   */
   readonly queue?: number;
   /** Maximum requests per second. @default 20 */
   readonly rate?: number;
@@ -62,7 +78,7 @@ export interface FlushableEventRecorder extends EventRecorder {
 }
 
 interface Series {
-  readonly event: EventRecord;
+  readonly event: StoredEvent;
   readonly name: string;
   /** Monotonic time of the last repetition. */
   lastAt: number;
@@ -80,7 +96,7 @@ export function createEventRecorder(options: EventRecorderOptions): FlushableEve
 class Recorder implements FlushableEventRecorder {
   readonly #o: EventRecorderOptions;
   readonly #series = new Map<string, Series>();
-  readonly #queue: Series[] = [];
+  readonly #queues: Record<EventRecord["type"], Series[]> = { Warning: [], Normal: [] };
   readonly #stop = new AbortController();
   #working: Promise<void> | undefined;
   #dropped = 0;
@@ -104,8 +120,13 @@ class Recorder implements FlushableEventRecorder {
       this.#series.delete(key); // reinserted below to keep the map ordered by time
     } else {
       const suffix = Math.floor(random.next() * 2 ** 48).toString(16).padStart(12, "0");
+      const { apiVersion, kind, metadata: { namespace, resourceVersion } } = event.regarding;
       series = {
-        event,
+        // Keep only the fields that identify the resource, because a series stays in memory for minutes.
+        event: {
+          ...event,
+          regarding: { apiVersion, kind, metadata: { namespace, name, uid, resourceVersion } },
+        },
         // Truncation can leave a trailing dash or dot, which would make the name invalid.
         name: `${name.slice(0, 240).replace(/[-.]+$/, "")}.${suffix}`,
         lastAt: now,
@@ -119,13 +140,15 @@ class Recorder implements FlushableEventRecorder {
     series.lastWall = clock.now();
     this.#series.set(key, series);
     if (series.queued) return; // the queued write uses the latest count
-    if (this.#queue.length >= (this.#o.queue ?? 1_000)) {
+    const queue = this.#queues[event.type];
+    if (queue.length >= (this.#o.queue ?? 1_000) * (event.type === "Warning" ? 10 : 1)) {
+      this.#o.metrics?.eventDropped(event.type);
       this.#dropped++;
       if (series.written === 0) this.#series.delete(key);
       return;
     }
     series.queued = true;
-    this.#queue.push(series);
+    queue.push(series);
     this.#working ??= this.#work().finally(() => this.#working = undefined);
   }
 
@@ -137,24 +160,27 @@ class Recorder implements FlushableEventRecorder {
       const working = this.#working.finally(() => done.abort());
       await Promise.race([working, sleep(clock, deadlineMs, done.signal).catch(() => {})]);
     }
-    this.#queue.length = 0;
+    for (const queue of Object.values(this.#queues)) queue.length = 0;
     this.#stop.abort();
     await this.#working;
   }
 
   async #work(): Promise<void> {
-    const { clock, log } = this.#o;
+    const { clock, log, metrics } = this.#o;
     const pause = 1_000 / (this.#o.rate ?? 20);
-    for (let series = this.#queue.shift(); series; series = this.#queue.shift()) {
+    const { Warning: warnings, Normal: others } = this.#queues;
+    while (warnings.length + others.length > 0) {
+      const series = (warnings.shift() ?? others.shift())!;
       series.queued = false;
       const started = clock.monotonic();
-      await this.#write(series).catch((error) =>
+      await this.#write(series).catch((error) => {
+        metrics?.eventDropped(series.event.type);
         log.log(this.#level(error), "Failed to record an Event", {
           code: "EventDropped",
-          reason: series?.event.reason,
+          reason: series.event.reason,
           error: messageOf(error),
-        })
-      );
+        });
+      });
       if (this.#dropped > 0) {
         log.log("debug", "Dropped Events because the queue is full", {
           code: "EventQueueFull",
@@ -162,7 +188,7 @@ class Recorder implements FlushableEventRecorder {
         });
         this.#dropped = 0;
       }
-      if (this.#queue.length === 0 || this.#stop.signal.aborted) continue;
+      if (warnings.length + others.length === 0 || this.#stop.signal.aborted) continue;
       await sleep(clock, Math.max(0, pause - (clock.monotonic() - started)), this.#stop.signal).catch(
         () => {},
       );

@@ -14,6 +14,7 @@ import { operationActor } from "./operation_actor.ts";
 import { isAbsenceConfirmed } from "./queries/absence.ts";
 import { isReadDue } from "./queries/observation.ts";
 import { secretMachine } from "./secret_machine.ts";
+import type { PollNeed } from "./view.ts";
 import { type Operation, READS } from "./vocabulary.ts";
 
 const predicates = { ...creation, ...drift, ...deletion, isAbsenceConfirmed, isReadDue };
@@ -29,8 +30,8 @@ export interface StateMeta {
   readonly ready?: (ctx: Context, synced: ConditionValue) => ConditionValue;
   /** Returns when to reevaluate the state even if nothing changes. Times in the past are ignored. */
   readonly wakeAt?: (ctx: Context) => number;
-  /** Returns whether the state is waiting for an earlier request to show up at the provider. */
-  readonly awaitsConsistency?: (ctx: Context) => boolean;
+  /** Returns the repeated request of this state that an account-wide poll can replace, if there is one. */
+  readonly pollNeed?: (ctx: Context) => PollNeed | undefined;
   readonly operation?: Operation;
   /** Returns when to run the operation. By default, it runs at once. */
   readonly dueAt?: (ctx: Context) => number;

@@ -29,6 +29,14 @@ export interface ClassView {
   readonly credentialsAt?: number | undefined;
 }
 
+/** A request that a waiting resource repeats, and that an account-wide poll can replace. */
+export interface PollNeed {
+  /** A `read` is by ID, and a `search` is by tag. */
+  readonly kind: "read" | "search";
+  /** How often the resource would repeat the request, in milliseconds. */
+  readonly intervalMs: number;
+}
+
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
   readonly now: number;
@@ -89,8 +97,8 @@ export interface View {
   /** When the circuit breaker last closed, or -Infinity. Earlier "not found" results must be rechecked. */
   readonly breakerClosedAt: number;
   /**
-   * So many resources are searching for their database that one account-wide poll replaces their separate
-   * searches.
+   * So many resources are waiting for the provider that frequent account-wide polls replace their separate
+   * requests.
    */
   readonly prefersPoll: boolean;
   /** The resource's connection Secrets in the informer cache. */

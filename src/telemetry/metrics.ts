@@ -48,6 +48,8 @@ export interface Metrics {
   crash(): void;
   /** Records a failure to add a transition or call to an actor's history. */
   historyFailed(): void;
+  /** Records that an Event was not written, because its queue was full or the request failed. */
+  eventDropped(type: "Normal" | "Warning"): void;
 }
 
 /** A {@linkcode Metrics} implementation that does nothing. */
@@ -65,4 +67,5 @@ export const noMetrics: Metrics = {
   drift: () => {},
   crash: () => {},
   historyFailed: () => {},
+  eventDropped: () => {},
 };

@@ -179,6 +179,11 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
     "externaldatabase_history_failures_total",
     "Transitions and calls that could not be recorded in an actor's history.",
   );
+  const droppedEvents = instruments.counter(
+    "externaldatabase_events_dropped_total",
+    "Events that were not written, because the queue was full or the request failed.",
+    "type",
+  );
   expiry.remove();
   const capped = labelCap();
   const classLabel = (databaseClass: string) => capped("database_class", accountLabel(databaseClass));
@@ -254,6 +259,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
     drift: (what, reason) => (what === "found" ? found : repaired).inc({ reason: capped("reason", reason) }),
     crash: () => panics.inc({ controller }),
     historyFailed: () => historyFailures.inc(),
+    eventDropped: (type) => droppedEvents.inc({ type }),
     access: (outcome) => accesses.inc({ outcome }),
     certificate(expiresAt) {
       if (expiresAt === "failed") reloads.inc();

@@ -91,7 +91,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "deleting the CRD deletes the databases": {
     file: "src/kube/crd_state_cache.ts",
-    edit: ["await this.cluster.crdState({ signal })", '"established"'],
+    edit: ["await this.cluster.crdState({ signal: this.stopped })", '"established"'],
     test: ["tests/scenarios/lifecycle/retain_test.ts", "deleting the CRD retains all"],
   },
   "a former leader keeps calling the provider": {

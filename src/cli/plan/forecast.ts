@@ -163,7 +163,6 @@ export class Forecast {
       onFinal: () => {},
       onTransition: () => {},
       onCacheHit: () => {},
-      onConsistencyWait: () => {},
     }, input.object);
     if (read instanceof ProviderError) runner.stores.cache.error = read;
     else if (read) runner.stores.putObservation(read);

@@ -105,6 +105,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     clock,
     random,
     log,
+    metrics,
     reportingInstance: identity,
   });
   const history = new History(clock, { onFailure: logFirstError({ log, metrics }) });

@@ -9,13 +9,16 @@ import { isDuration, parseDuration } from "../../api/duration.ts";
 import { POLL_INTERVAL_MS } from "../../api/schema.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
-import { consistencyWindowMs } from "../view.ts";
+import { consistencyWindowMs, type PollNeed } from "../view.ts";
 
 /** Longest interval between reads of a database that is changing, in milliseconds. */
 export const POLL_CAP_MS = 30_000;
 
 /** Shortest interval between lookups by tag, in milliseconds. */
 export const LOOKUP_MIN_MS = 2_000;
+
+/** The need of a resource that repeats a lookup by tag. */
+export const SEARCH: PollNeed = { kind: "search", intervalMs: LOOKUP_MIN_MS };
 
 /** Conditions become Unknown after this many poll intervals without a successful read. */
 export const UNREAD_PERIODS = 3;

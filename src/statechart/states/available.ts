@@ -6,10 +6,9 @@
 import { storedCondition } from "../conditions/condition.ts";
 import { inSyncCondition, pollFailure, readiness, UNREAD } from "../conditions/readiness.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { nextPollAt } from "../queries/deadlines.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { classifying, operation, type StateConfig } from "../setup.ts";
-import { IDLE, refreshing, stillServing, suspended, syncingSecret } from "./shared.ts";
+import { changing, IDLE, refreshing, stillServing, suspended, syncingSecret } from "./shared.ts";
 
 /** The Available state. */
 export const Available: StateConfig = {
@@ -50,7 +49,7 @@ export const Available: StateConfig = {
     }),
     maintenance: operation("observe", {
       description: "Polls while the provider works on the database, for example during a backup.",
-      dueAt: nextPollAt,
+      ...changing(),
       synced: inSyncCondition,
       ready: stillServing,
     }),

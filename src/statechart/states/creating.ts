@@ -15,6 +15,7 @@ import { databaseOf, quotedId } from "../queries/observation.ts";
 import { choice, classifying, operation, type StateConfig } from "../setup.ts";
 import {
   awaitingDeletion,
+  changing,
   confirmingAbsence,
   IDLE,
   nextStatePollAt,
@@ -117,7 +118,7 @@ export const Creating: StateConfig = {
     }),
     provisioning: operation("observe", {
       description: "Polls until the database is available and has an endpoint.",
-      dueAt: nextStatePollAt,
+      ...changing(nextStatePollAt),
       synced: (ctx) => {
         const database = databaseOf(ctx);
         if (database.state === "Provisioning") return beingProvisioned(database);

@@ -26,7 +26,7 @@ import {
 import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
 import { ACCOUNT_WAIT_MS } from "../view.ts";
-import { awaitingDeletion, confirmingAbsence, held, renamed } from "./shared.ts";
+import { awaitingDeletion, changing, confirmingAbsence, held, renamed } from "./shared.ts";
 
 const resolve = [
   { guard: "nothingToCleanUp", target: ".removingFinalizer" },
@@ -82,7 +82,7 @@ export const Deleting: StateConfig = {
     ]),
     awaitingStableState: operation("confirm", {
       description: "Polls until provisioning or an update finishes, so that the database can be deleted.",
-      dueAt: nextPollAt,
+      ...changing(),
       synced: busy,
     }),
     blocked: waiting({

@@ -15,18 +15,12 @@ import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
 import { isObserveOnly, specOf } from "../model/spec.ts";
 import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf } from "../queries/absence.ts";
-import {
-  clamp,
-  nextIdleReadAt,
-  nextPollAt,
-  POLL_CAP_MS,
-  repointingSettlesAt,
-  unreadAt,
-} from "../queries/deadlines.ts";
+import { clamp, nextIdleReadAt, POLL_CAP_MS, repointingSettlesAt, unreadAt } from "../queries/deadlines.ts";
 import { blockingDatabases, databaseOf, quotedId } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
 import {
+  changing,
   confirmingAbsence,
   held,
   IDLE,
@@ -59,7 +53,7 @@ const spec: StateConfig = {
     }),
     awaitingUpdate: operation("observe", {
       description: "Polls until the provider has applied the update.",
-      dueAt: nextPollAt,
+      ...changing(),
       synced: () => no("Updating", "The provider is updating the database."),
       ready: stillServing,
     }),

@@ -19,6 +19,7 @@ import {
   nextLookupAt,
   POLL_CAP_MS,
   pollMs,
+  SEARCH,
 } from "../queries/deadlines.ts";
 import {
   adoptionTarget,
@@ -90,7 +91,7 @@ export const Pending: StateConfig = {
       description:
         "An earlier create may have succeeded. Searches by tag until its database appears or no longer can.",
       dueAt: (ctx) => nextLookupAt(ctx, consistentAt(ctx)),
-      awaitsConsistency: () => true,
+      pollNeed: () => SEARCH,
       synced: ({ backoff: { failures } }) =>
         failures.create
           ? failureCondition(failures.create)

@@ -11,9 +11,10 @@ import type { ExternalState } from "../model/database.ts";
 import { quote } from "../model/drift.ts";
 import { recreationWaitMs } from "../model/recreation.ts";
 import { isTerminating } from "../model/resource.ts";
+import { isObserveOnly } from "../model/spec.ts";
 import { doubtOf } from "../queries/absence.ts";
 import { isOtherAccount } from "../queries/account.ts";
-import { nextIdleReadAt, nextPollAt, POLL_CAP_MS, unreadAt } from "../queries/deadlines.ts";
+import { nextIdleReadAt, nextPollAt, POLL_CAP_MS, SEARCH, unreadAt } from "../queries/deadlines.ts";
 import { databaseOf, isReadDue, presentDatabase, quotedId, successorOf } from "../queries/observation.ts";
 import { suspensionOf } from "../queries/suspension.ts";
 import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
@@ -33,6 +34,30 @@ const MAX_SILENT_DELETES = 3;
  * account's.
  */
 export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
+
+/**
+ * Returns the timers of a state that waits for a database to change. The state reads the database at
+ * `nextReadAt`, unless so many databases are changing that the poller lists them all.
+ */
+export function changing(
+  nextReadAt: (ctx: Context) => number = nextPollAt,
+): Pick<StateMeta, "dueAt" | "pollNeed"> {
+  const pollNeed: StateMeta["pollNeed"] = (ctx) => {
+    // Polls do not list an ObserveOnly database, and only a read by ID shows that a database is gone.
+    if (isObserveOnly(ctx.object) || isReadDue(ctx)) return undefined;
+    const intervalMs = nextReadAt(ctx) - lastSeenAt(ctx);
+    return intervalMs >= ctx.view.pollMs ? undefined : { kind: "read", intervalMs };
+  };
+  return {
+    pollNeed,
+    dueAt: (ctx) =>
+      ctx.view.prefersPoll && pollNeed(ctx) ? lastSeenAt(ctx) + ctx.view.pollMs : nextReadAt(ctx),
+  };
+}
+
+function lastSeenAt({ cache }: Context): number {
+  return Math.max(cache.readAt, cache.phaseSince);
+}
 
 /** Returns `Ready` for a database that stays usable while `Synced` reports a problem. */
 export function stillServing(ctx: Context): ConditionValue {
@@ -104,7 +129,8 @@ export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
     // Use a timer while waiting for an account check or poll, because their completion may not wake this
     // actor.
     wakeAt: (ctx) => doubtOf(ctx)?.recheckAt === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
-    awaitsConsistency: (ctx) => isTerminating(ctx.object) && doubtOf(ctx)?.kind === "consistencyWindow",
+    pollNeed: (ctx) =>
+      isTerminating(ctx.object) && doubtOf(ctx)?.kind === "consistencyWindow" ? SEARCH : undefined,
     synced,
   });
 }
@@ -113,12 +139,13 @@ export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
 export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description: "Polls until the provider has deleted the database.",
-    dueAt: (ctx) =>
+    ...changing((ctx) =>
       nextPollAt(
         ctx,
-        Math.max(ctx.cache.readAt, ctx.cache.phaseSince),
+        lastSeenAt(ctx),
         isDeleteIgnored(ctx) ? 2_500 * 2 ** (ctx.backoff.acceptedDeletes - 1) : undefined,
-      ),
+      )
+    ),
     synced: (ctx) =>
       ctx.backoff.acceptedDeletes >= MAX_SILENT_DELETES && presentDatabase(ctx)?.state !== "Deleting"
         ? no(

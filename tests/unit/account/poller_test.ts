@@ -138,13 +138,14 @@ Deno.test("a request during a poll triggers another poll", () =>
     assert((fixture.results[1]?.sentAt ?? 0) >= at);
   }));
 
-Deno.test("the poller uses the minimum interval while pollSoon is true", () =>
+Deno.test("the poller uses the minimum interval while many resources are searching", () =>
   withFixture("poller", async (fixture) => {
-    fixture.pollSoon = true;
+    const waiters = Array.from({ length: 10 }, () => ({}));
+    for (const waiter of waiters) fixture.poller.demand.set(waiter, { kind: "search", intervalMs: 2_000 });
     fixture.run();
     await fixture.clock.advance(20_000);
     assert(fixture.results.length >= 9 && fixture.results.length <= 11, `${fixture.results.length}`);
-    fixture.pollSoon = false;
+    for (const waiter of waiters) fixture.poller.demand.set(waiter, undefined);
     await fixture.clock.advance(2_000);
     const n = fixture.results.length;
     await fixture.clock.advance(60_000);

@@ -93,21 +93,21 @@ Deno.test("concurrency drops after a pause and recovers with each success", asyn
   const call = () =>
     limiter.run("poll", never, async () => {
       most = Math.max(most, ++running);
-      await sleep(clock, 10);
+      await sleep(clock, 2_000); // slow enough that the reduced rate is not the limit
       running--;
     });
   const calls = Array.from({ length: 64 }, call);
-  limiter.pause(1_000);
-  for (let i = 0; i < 20; i++) limiter.pause(1_000); // overlapping pauses reduce the concurrency once
-  await clock.advance(999);
+  limiter.pause(3_000);
+  for (let i = 0; i < 20; i++) limiter.pause(3_000); // overlapping pauses reduce the concurrency once
+  await clock.advance(2_999);
   assertEquals([most, running], [64, 0]);
   most = 0;
-  calls.push(...Array.from({ length: 10_000 }, call));
-  await clock.advance(11);
+  calls.push(...Array.from({ length: 2_500 }, call));
+  await clock.advance(2_200);
   assert(most >= 16 && most <= 20, `${most} at once after the pause`);
-  await clock.advance(100);
-  assert(most > 16 && most < 32, `${most} at once after 100 ms`);
-  await clock.advance(5_000);
+  await clock.advance(20_000);
+  assert(most > 16 && most < 32, `${most} at once after ten more rounds`);
+  await clock.advance(200_000);
   await Promise.all(calls);
   assertEquals(most, 64);
   for (let i = 0; i < 9; i++) {
@@ -119,7 +119,22 @@ Deno.test("concurrency drops after a pause and recovers with each success", asyn
   call();
   await clock.advance(5);
   assertEquals(most, 1, "concurrency never drops to zero");
-  await clock.advance(100);
+  await clock.advance(5_000);
+});
+
+Deno.test("the rate drops after throttling and recovers gradually", async () => {
+  const { clock, limiter, started, add } = busy(10);
+  for (let i = 0; i < 2_600; i++) add("create");
+  const rateAfter = async (ms: number) => {
+    await clock.advance(ms);
+    const before = started.length;
+    await clock.advance(1_000);
+    return started.length - before;
+  };
+  assertEquals(await rateAfter(5_000), 100);
+  limiter.pause(1_000);
+  const rates = [await rateAfter(4_000), await rateAfter(6_000), await rateAfter(10_000)] as const;
+  assert(rates[0] > 40 && rates[0] < 65 && rates[1] > 70 && rates[1] < 90 && rates[2] === 100, String(rates));
 });
 
 Deno.test("the concurrency limit holds when calls fail", async () => {

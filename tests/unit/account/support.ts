@@ -50,7 +50,6 @@ export class AccountFixture {
   /** The fields of each log line. */
   readonly fields: LogFields[] = [];
   changes = 0;
-  pollSoon = false;
   page: (options: ListOptions) => DatabasePage | Promise<DatabasePage> = () => ({ items: [] });
   info: () => ProviderInfo | Promise<ProviderInfo> = () => ({
     account: "acct",
@@ -104,7 +103,6 @@ export class AccountFixture {
       log,
       periodMs: PERIOD,
       clusterId: () => "cluster-1",
-      pollSoon: () => this.pollSoon,
       sink: {
         onList: async (result) => {
           this.results.push(result);

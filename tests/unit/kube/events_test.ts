@@ -4,6 +4,7 @@ import {
   createEventRecorder,
   type EventMeta,
   type EventsPort,
+  type StoredEvent,
   truncateNote,
 } from "../../../src/kube/events.ts";
 import { type EventRecord, KubeError } from "../../../src/kube/port.ts";
@@ -29,9 +30,10 @@ function setUp(
   options: { fail?: () => boolean; refusal?: string; hang?: boolean; queue?: number; rate?: number } = {},
 ) {
   const clock = new ManualClock(), log = recordingLogger();
-  const created: { event: EventRecord; meta: EventMeta; at: number }[] = [];
+  const created: { event: StoredEvent; meta: EventMeta; at: number }[] = [];
   const counted: { name: string; count: number }[] = [];
   const stored = new Set<string>();
+  const dropped: string[] = [];
   let aborted = 0;
   const request = (signal: AbortSignal) => {
     if (options.fail?.()) {
@@ -64,11 +66,21 @@ function setUp(
     clock,
     random: seededRandom(1),
     log,
+    metrics: { eventDropped: (type) => dropped.push(type) },
     reportingInstance: "pod-1",
     ...(options.queue === undefined ? {} : { queue: options.queue }),
     ...(options.rate === undefined ? {} : { rate: options.rate }),
   });
-  return { clock, log, created, counted, recorder, aborted: () => aborted, lose: () => stored.clear() };
+  return {
+    clock,
+    log,
+    created,
+    counted,
+    dropped,
+    recorder,
+    aborted: () => aborted,
+    lose: () => stored.clear(),
+  };
 }
 
 Deno.test("an Event that repeats within six minutes becomes a series", async () => {
@@ -180,6 +192,15 @@ Deno.test("a missing permission for Events causes only one warning", async () =>
     await clock.advance(1_000);
   }
   assertEquals(log.lines.map((line) => line.level), ["warn", "debug"]);
+});
+
+Deno.test("Warnings overtake a full queue, and dropped Events are counted", async () => {
+  const { clock, created, dropped, recorder } = setUp({ queue: 10, rate: 5 });
+  for (let i = 0; i < 100; i++) recorder.record(event(`N${i}`));
+  for (let i = 0; i < 30; i++) recorder.record({ ...event(`W${i}`), type: "Warning" });
+  await clock.advance(10_000);
+  assertEquals(created.slice(1, 31).map((c) => c.event.type), Array(30).fill("Warning"));
+  assertEquals(dropped, Array(89).fill("Normal"));
 });
 
 Deno.test("flush writes queued Events, respects its deadline and closes the recorder", async () => {
