@@ -175,7 +175,7 @@ Deno.test("The monitor detects a replaced leader that sends more calls than coul
       await change(caller, u);
       monitor.frozen();
     }
-    // These late calls by former leaders are allowed, because a freeze could have delayed them.
+    // A leader that was paused with SIGSTOP may send one call per database after it has lost the Lease.
     await change("a", u);
     await change("a", v);
     await change("b", u);

@@ -79,8 +79,8 @@ export class Server extends SqlServer<ServerInfo> {
     const found = toEntry(row, {
       identity,
       endpoint: this.endpoint,
-      // `prefer` also uses TLS where it is optional. Requiring it there would make node-postgres clients reject
-      // the self-signed certificate that many servers have by default.
+      // Under `prefer`, the operator's connection is encrypted even if the server does not demand it. Do not require
+      // TLS from applications then, because node-postgres would reject a self-signed server certificate.
       tls: this.clientTls(this.pool.encrypted && this.address.sslmode !== "prefer"),
     });
     this.refuseCopy(found?.record?.address);

@@ -15,7 +15,7 @@ import { inWorld, type World } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
-/** A value for each optional field that requires no change to the database. */
+/** Edits of optional spec fields. None of these edits requires a change to the database. */
 const OPTIONAL: Readonly<Record<string, (id: string) => Partial<ExternalDatabaseSpec>>> = {
   deletionPolicy: () => ({ deletionPolicy: "Retain" }),
   driftPolicy: () => ({ driftPolicy: "Report" }),
