@@ -12,6 +12,9 @@ import type { PostgresServer } from "../support/postgres.ts";
 import { freePorts, run, runOrThrow, startBackground, stopBackground } from "../support/process.ts";
 import { newServer, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
 
+/** The PostgreSQL JDBC driver, by default from Debian's libpostgresql-jdbc-java. */
+const JDBC_DRIVER = Deno.env.get("POSTGRES_JDBC_JAR") ?? "/usr/share/java/postgresql.jar";
+
 /** Restarts a server with the certificate in its folder. `hba` is the only connection type that it accepts. */
 async function serveTls(server: PostgresServer, hba = "hostssl"): Promise<void> {
   const script = `cp server.crt server.key data && chown --reference=data data/server.* &&
@@ -106,6 +109,9 @@ Deno.test("clients reach a TLS-only server with only the Secret, which follows t
     const client = new pg.Client(`${secret["uri"]}&${ca ? `sslrootcert=${mounted}` : "uselibpqcompat=true"}`);
     await client.connect();
     await client.end();
+    await runOrThrow("java", ["-cp", JDBC_DRIVER, `${import.meta.dirname}/JdbcLogin.java`], {
+      env: { JDBC_URI: `${secret["jdbc-uri"]}${ca ? `&sslrootcert=${mounted}` : ""}` },
+    });
     return secret["password"]!;
   };
   await cluster.create("orders");
