@@ -24,7 +24,7 @@ const OMITTED = [
 
 /** Writes the operator and its dashboard to an empty folder, given as an absolute path. */
 export async function buildBundle(folder: string): Promise<void> {
-  bundle("--minify", "--code-splitting", "--sourcemap=external", `--outdir=${folder}/${CHUNKS}`);
+  bundle(`${folder}/${CHUNKS}`, "--minify", "--sourcemap=external");
   await buildDashboard(pathToFileURL(`${folder}/dist/page/`));
   const files = {
     "main.ts": 'import { run } from "operator";\nDeno.exit(await run(Deno.args));\n',
@@ -50,7 +50,14 @@ async function copyNotices(folder: string): Promise<void> {
  * minifies. Source maps would omit the packages that have source maps of their own.
  */
 export function bundledSources(): string[] {
-  return [...bundle().matchAll(/^\/\/ (\S+\.\w+)$/gm)].map(([, path]) => path!);
+  const folder = Deno.makeTempDirSync();
+  try {
+    bundle(folder);
+    const code = globSync(`${folder}/*.js`).map((chunk) => Deno.readTextFileSync(chunk)).join("\n");
+    return [...code.matchAll(/^\/\/ (\S+\.\w+)$/gm)].map(([, path]) => path!);
+  } finally {
+    Deno.removeSync(folder, { recursive: true });
+  }
 }
 
 /**
@@ -74,8 +81,8 @@ export function imageCommand(
   return { args, env: { ...env, DENO_DIR: "/dev/null/cache" } };
 }
 
-/** Runs `deno bundle` and returns its output. */
-function bundle(...flags: string[]): string {
+/** Writes the chunks to `folder`. */
+function bundle(folder: string, ...flags: string[]): void {
   const resolve = (specifier: string) => new URL(specifier, pathToFileURL(ROOT)).href;
   const { imports } = JSON.parse(readFile(USES_NPM_STD ? "npm.import_map.json" : "deno.json"));
   for (const name in imports) imports[name] = resolve(imports[name]);
@@ -85,8 +92,8 @@ function bundle(...flags: string[]): string {
   const importMap = Deno.makeTempFileSync({ suffix: ".json" });
   try {
     Deno.writeTextFileSync(importMap, JSON.stringify({ imports }));
-    const args = ["bundle", "--quiet", `--import-map=${importMap}`, ...flags, "src/cli/run.ts"];
-    return execFileSync(Deno.execPath(), args, { cwd: ROOT, encoding: "utf8", maxBuffer: 64 << 20 });
+    const args = ["--quiet", "--code-splitting", `--import-map=${importMap}`, `--outdir=${folder}`, ...flags];
+    execFileSync(Deno.execPath(), ["bundle", ...args, "src/cli/run.ts"], { cwd: ROOT });
   } finally {
     Deno.removeSync(importMap);
   }
