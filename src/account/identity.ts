@@ -20,8 +20,11 @@ const REFRESH_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 /** Minimum interval between account checks when callers request an early one, in milliseconds. */
 const MIN_INTERVAL_MS = 1_000;
-/** Number of successful account checks whose timestamps are kept. */
-const MAX_CONFIRMATIONS = 64;
+/**
+ * Number of successful account checks whose timestamps are kept. They must reach back further than a resource
+ * waits in the reconcile queue, or it would have to repeat its last read every time.
+ */
+const MAX_CONFIRMATIONS = 2_048;
 
 /** Tracks which account the provider's credentials belong to. Times are monotonic milliseconds. */
 export class AccountIdentity {

@@ -8,6 +8,7 @@ import type { PollDemand } from "../account/poll_demand.ts";
 import { PINNED_CLASS } from "../api/constants.ts";
 import { isOlder, isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import { KubeError } from "../kube/port.ts";
 import type { Context, Host } from "../statechart/context.ts";
 import { classifyDatabase, classifyResource } from "../statechart/events.ts";
 import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
@@ -47,8 +48,23 @@ export interface Transition {
   readonly durationMs: number;
 }
 
+/** Limits how many actors work at once. */
+export interface Slots {
+  /** Returns whether the runner now holds a slot. If not, queues it and calls its `resume` once it does. */
+  acquire(runner: ActorRunner): boolean;
+  /** Frees the runner's slot or its place in the queue. */
+  release(runner: ActorRunner): void;
+  /** Reports that the API server throttled a request. */
+  slowDown(): void;
+}
+
+/** An event that makes the actor reevaluate its state. */
+type WakeEvent = "resync" | "read.due" | "resource.specChanged";
+
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
+  /** Omit for no limit. */
+  readonly slots?: Slots;
   /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
   /** Returns the dependencies of the resource's operations. */
@@ -96,6 +112,8 @@ export class ActorRunner implements Host {
   finished = false;
   #actor: Actor<DatabaseMachine> | undefined;
   #lastSnapshot: DatabaseSnapshot | undefined;
+  /** The event to send once the runner has a slot. */
+  #queuedEvent: WakeEvent | undefined;
   /** Wakes a waiting actor, or restarts a crashed one. */
   #timer: TimerId | undefined;
   #statusWrite: AbortController | undefined;
@@ -128,6 +146,11 @@ export class ActorRunner implements Host {
     return this.report?.state;
   }
 
+  /** Whether the runner waits for a slot. */
+  get queued(): boolean {
+    return this.#queuedEvent !== undefined;
+  }
+
   /** Whether a mutation is in flight. It must finish before the actor stops, or its outcome would be lost. */
   get busy(): boolean {
     return this.operation !== undefined && this.operation !== "writeStatus" && !READS.has(this.operation);
@@ -154,21 +177,28 @@ export class ActorRunner implements Host {
     const error = await runOperation(operation, run, this.env.random);
     if (signal.aborted) return;
     this.operation = undefined;
+    if (error?.cause instanceof KubeError && error.cause.kind === "throttled") this.env.slots?.slowDown();
     if (error instanceof OperationError && error.errorClass === "bug") this.#crashed(error);
-    else if (this.stores.resource.discontinuity) this.start();
+    else if (this.stores.resource.discontinuity) this.#startActor();
     else if (operation === "writeStatus") this.resync();
     else if (error) throw error;
+  }
+
+  /** Starts the actor as soon as a slot is free. */
+  start(): void {
+    this.finished = false;
+    this.#wake("resync");
   }
 
   /**
    * Starts a new actor, replacing any running one. This is also how the runner recovers from a crash or
    * cluster restore.
    */
-  start(): void {
+  #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
     if (this.stores.resource.discontinuity) this.stores.recover();
-    this.hibernating = this.finished = false;
+    this.hibernating = false;
     this.#startedAt = clock.monotonic();
     const actor = this.#actor = createActor(databaseMachine, {
       input: this,
@@ -193,10 +223,22 @@ export class ActorRunner implements Host {
    * Makes the actor reevaluate its state. During a write or after a crash, does nothing: the actor
    * reevaluates afterward.
    */
-  resync(type: "resync" | "read.due" | "resource.specChanged" = "resync"): void {
-    if (this.finished || this.busy || (this.#actor === undefined && !this.hibernating)) return;
-    if (this.hibernating || this.stores.resource.discontinuity) this.start();
-    else if (this.operation !== "writeStatus") this.#actor?.send({ type });
+  resync(type: WakeEvent = "resync"): void {
+    if (this.finished || this.busy) return;
+    if (this.#actor !== undefined || this.hibernating || this.queued) this.#wake(type);
+  }
+
+  #wake(type: WakeEvent): void {
+    this.#queuedEvent = this.queued ? "resync" : type;
+    if (this.env.slots?.acquire(this) ?? true) this.resume();
+  }
+
+  /** Does the work that waited for a slot. The runner must hold one. */
+  resume(): void {
+    const type = this.#queuedEvent ?? "resync";
+    this.#queuedEvent = undefined;
+    if (this.#actor === undefined || this.stores.resource.discontinuity) this.#startActor();
+    else if (this.operation !== "writeStatus") this.#actor.send({ type });
   }
 
   /** Delivers a watch event. After a cluster restore, `lost` is the resourceVersion that no longer exists. */
@@ -248,6 +290,7 @@ export class ActorRunner implements Host {
   /** Stops the actor for good. */
   stop(): void {
     this.#stopActor();
+    this.#releaseSlot();
     this.hibernating = false;
     this.finished = true;
     this.#setReport(undefined, "stop");
@@ -266,6 +309,7 @@ export class ActorRunner implements Host {
     if (snapshot.status === "done") {
       this.finished = true;
       this.#stopActor();
+      this.#releaseSlot();
       this.env.onWaiting(this);
       this.env.onFinal(this, ctx);
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
@@ -300,7 +344,13 @@ export class ActorRunner implements Host {
       (wakeAt - now) * (1 + this.env.random.next() / 10),
       wakeAt === operationAt ? "read.due" : "resync",
     );
+    this.#releaseSlot();
     this.env.onWaiting(this);
+  }
+
+  #releaseSlot(): void {
+    this.#queuedEvent = undefined;
+    this.env.slots?.release(this);
   }
 
   #setTimer(ms: number, event?: "resync" | "read.due"): void {
@@ -353,6 +403,7 @@ export class ActorRunner implements Host {
   #crashed(error: unknown): void {
     const { clock, random } = this.env;
     this.#stopActor();
+    this.#releaseSlot();
     this.hibernating = false;
     this.stores.resource.discontinuity ??= "crashed";
     if (clock.monotonic() - this.#startedAt > HEALTHY_MS) this.#crashes = 0;

@@ -29,13 +29,15 @@ export class ActorStores implements Stores {
   readonly log: OperationLog;
   readonly backoff: Backoff;
   secret: SecretStore = new SecretStore();
+  /** When this process first received the resource, in monotonic milliseconds. */
+  readonly receivedAt: number;
 
   constructor(
     object: ExternalDatabase,
     private readonly env: { readonly clock: Clock; view(object: ExternalDatabase): View },
     private readonly host: Host,
   ) {
-    const now = env.clock.monotonic();
+    const now = this.receivedAt = env.clock.monotonic();
     this.resource = new ResourceStore(object);
     this.cache = new ExternalStateCache(now, object.status?.copies);
     this.log = new OperationLog(object);

@@ -18,6 +18,7 @@ import { isExpected } from "../account/circuit_breaker.ts";
 import { reportCrash } from "../actor/crash_report.ts";
 import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
+import { ReconcileQueue } from "./reconcile_queue.ts";
 import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
@@ -38,7 +39,7 @@ import type { SecretOwner } from "./secret_informer.ts";
 export interface SupervisorOptions extends
   Omit<
     RunnerEnv,
-    "onTransition" | "onCrash" | "onCacheHit" | "pollDemand" | "onFinal" | "onWaiting"
+    "slots" | "onTransition" | "onCrash" | "onCacheHit" | "pollDemand" | "onFinal" | "onWaiting"
   > {
   readonly cluster: Cluster;
   readonly log: Logger;
@@ -96,6 +97,7 @@ export class Supervisor {
         }),
     );
     this.#env = {
+      slots: new ReconcileQueue(options.clock, options.accountOf),
       view: options.view,
       operationEnv: options.operationEnv,
       clock: options.clock,

@@ -66,6 +66,10 @@ function resourceGauges(
     "externaldatabase_actors_asleep",
     "Idle actors that are suspended until their resource or database changes.",
   );
+  const queued = instruments.gauge(
+    "externaldatabase_actors_queued",
+    "Resources that wait for their turn to be reconciled.",
+  );
   const attention = instruments.gauge(
     "externaldatabase_attention",
     "Resources that need manual intervention, by reason.",
@@ -86,6 +90,7 @@ function resourceGauges(
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
     let suspendedCount = 0;
+    let queuedCount = 0;
     let age = 0;
     let replacements = 0;
     let replacedAt = 0;
@@ -96,6 +101,7 @@ function resourceGauges(
       if (!reasons) byStateAndReason.set(actor.state, reasons = new Map());
       reasons.set(actor.reason, (reasons.get(actor.reason) ?? 0) + 1);
       if (actor.asleep) suspendedCount++;
+      if (actor.queued) queuedCount++;
       age = Math.max(age, actor.unreadySeconds ?? 0);
       if (actor.replacedAt !== undefined) replacements++;
       replacedAt = Math.max(replacedAt, finite(actor.replacedAt ?? 0));
@@ -107,6 +113,7 @@ function resourceGauges(
       }
     }
     asleep.set(suspendedCount);
+    queued.set(queuedCount);
     oldest.set(finite(age));
     replaced.set(replacements);
     lastReplacement.set(replacedAt / 1_000);

@@ -13,6 +13,8 @@ export interface ActorSample {
   /** Whether the resource needs manual intervention. */
   readonly needsAttention?: boolean;
   readonly asleep: boolean;
+  /** Whether the resource waits for its turn to be reconciled. */
+  readonly queued?: boolean;
   /**
    * Age in seconds. Set only if the resource has never been Ready, is not paused and needs no intervention.
    */

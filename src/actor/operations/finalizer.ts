@@ -22,7 +22,7 @@ import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { LogEntry } from "../../statechart/stores/operation_log.ts";
 import { messageOf } from "../../util/text.ts";
 import { releaseSecrets } from "../connection_secret/archive.ts";
-import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
+import { type OperationRun, precondition } from "../env.ts";
 import { mayHaveSucceeded, patchResource, readResource } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
@@ -45,16 +45,19 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
     // Another operator process added the finalizer first. Wait in case it is creating the database.
     return log.reopenWindow(env.clock.monotonic());
   }
-  if (resource.seenSinceNew && isNew(object) && isYoung(env, object)) log.provenNewAt = env.clock.monotonic();
+  if (resource.seenSinceNew && isNew(object) && arrivedYoung(run)) log.provenNewAt = env.clock.monotonic();
 }
 
 /** Age in milliseconds after which a resource that looks new may have been restored from a backup. */
 const YOUNG_MS = 60_000;
 
-/** Returns whether the resource was created in the last minute, so it is unlikely to come from a backup. */
-function isYoung(env: OperationEnv, { metadata }: ExternalDatabase): boolean {
-  const createdAt = Date.parse(metadata.creationTimestamp ?? "");
-  return Number.isNaN(createdAt) || env.clock.now() - createdAt < YOUNG_MS;
+/**
+ * Returns whether this process received the resource within a minute of its creation, so that it is unlikely to
+ * come from a backup. Time in the queue does not count, because this process has watched the resource since.
+ */
+function arrivedYoung({ env: { clock }, stores: { resource, receivedAt } }: OperationRun): boolean {
+  const ageMs = clock.now() - Date.parse(resource.object.metadata.creationTimestamp ?? "");
+  return Number.isNaN(ageMs) || ageMs - (clock.monotonic() - receivedAt) < YOUNG_MS;
 }
 
 /** Cleans up the connection Secrets and removes the finalizer. */

@@ -74,6 +74,7 @@ function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<Acto
       reason,
       needsAttention: needsUserAction(reason),
       asleep: hibernating,
+      queued: runner.queued,
       ...(age > 0 ? { unreadySeconds: age } : {}),
       ...(replaced && { replacedAt: Date.parse(replaced.at) }),
     };

@@ -18,7 +18,7 @@ import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchErro
 import { type ReflectorList, ReflectorScope } from "./scope.ts";
 import { StaleListCheck } from "./restore.ts";
 
-/** A watch that ends within this time counts as failed. The backoff then prevents a tight reconnect loop. */
+/** A watch that ends within this time without progress counts as failed, which prevents a tight reconnect loop. */
 const SHORT_WATCH_MS = 1_000;
 /** Shared abort reason, which avoids creating an error for every closed watch. */
 const CLOSED = new Error("The watch was closed");
@@ -173,6 +173,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     }
     metrics.watchRestart("ended");
     this.#contact();
+    // The API server closes a watch that falls behind during a burst of events. Resume such a watch at once.
+    if (this.#resourceVersion !== from) return;
     if (clock.monotonic() - openedAt < Math.min(SHORT_WATCH_MS, times.watchTimeoutSeconds * 500)) {
       throw new KubeError("unavailable", "The API server closed the watch immediately");
     }

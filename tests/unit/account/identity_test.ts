@@ -111,8 +111,8 @@ Deno.test("a change of account resets the confirmations and records the previous
     const third = await check();
     assertEquals([account.confirmations, account.changedAt], [[third + 30], third + 30]);
     assertEquals(account.previous, { account: "acct", sentAt: second });
-    for (let n = 0; n < 70; n++) await check();
-    assertEquals(account.confirmations.length, 64, "the oldest are forgotten");
+    for (let n = 0; n < 2_050; n++) await check();
+    assertEquals(account.confirmations.length, 2_048, "the oldest are forgotten");
     assertEquals(account.changedAt, third + 30);
     assertEquals(fixture.fields[0], {
       code: "ProviderConnected",

@@ -200,6 +200,16 @@ for (const [name, watch] of Object.entries({ ends: () => new Response(""), expir
   });
 }
 
+test("a watch that delivers an event and ends immediately reopens without a backoff", async (f) => {
+  f.afterOpen(100, (stream) => {
+    stream.send("MODIFIED", resource("a", 1_000 + f.streams.length));
+    stream.body.close();
+  });
+  await f.start();
+  await f.clock.advance(350);
+  assertEquals([f.gaps("watch"), f.warnings], [[100, 100, 100], []]);
+});
+
 test("the backoff doubles from 0.8 to 30 seconds, with jitter", async (f) => {
   f.list = reset;
   await f.start();

@@ -29,7 +29,7 @@ const readings: OperatorSample = {
     { state: "Available", reason: "Available", asleep: false },
     { state: "Drifted", reason: "DriftReported", needsAttention: true, asleep: false },
     { state: "Creating", reason: "Creating", asleep: false, unreadySeconds: 77 },
-    { state: "Pending", reason: "Throttled", asleep: false, unreadySeconds: 12 },
+    { state: "Pending", reason: "Throttled", asleep: false, queued: true, unreadySeconds: 12 },
   ],
   accounts: [account, {
     ...account,
@@ -110,6 +110,7 @@ Deno.test("collects gauges on every scrape and removes obsolete series", async (
     'externaldatabase_actors{state="Drifted",reason="DriftReported"} 1',
     'externaldatabase_attention{reason="DriftReported"} 1',
     "externaldatabase_actors_asleep 1",
+    "externaldatabase_actors_queued 1",
     "externaldatabase_oldest_unready_seconds 77",
     'workqueue_depth{name="externaldatabase"} 14',
     'externaldatabase_cloud_queue_depth{database_class="west",lane="poll"} 5',

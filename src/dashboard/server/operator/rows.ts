@@ -18,7 +18,7 @@ import type { ConditionValue } from "../../../statechart/conditions/condition.ts
 /** The parts of an actor runner that the dashboard reads. */
 export type RunnerView = Pick<
   ActorRunner,
-  "object" | "snapshot" | "hibernating" | "report" | "stores" | "wakeAt"
+  "object" | "snapshot" | "hibernating" | "queued" | "report" | "stores" | "wakeAt"
 >;
 
 /** The part of the operator that {@linkcode fleetRows} reads. */
@@ -49,7 +49,11 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     version: text(spec?.version),
     sizeGb: typeof spec?.sizeGb === "number" ? spec.sizeGb : 0,
     state: stateOf(runner),
-    detail: hibernating ? "suspended" : snapshot && pathOf(snapshot.value),
+    detail: runner.queued && !snapshot
+      ? "queued"
+      : hibernating
+      ? "suspended"
+      : snapshot && pathOf(snapshot.value),
     className: optionalText(spec?.className) ?? optionalText(status?.className),
     ...(attention ? { attention } : {}),
     synced: synced &&

@@ -1,0 +1,179 @@
+/**
+ * Limits how many resources are reconciled at once, and decides which one is next.
+ *
+ * A runner holds a slot only while its actor makes requests, not while it waits for a database or backs off.
+ * Each account has its own slots, so a slow account does not delay the others.
+ *
+ * @module
+ */
+import type { ProviderAccount } from "../account/account.ts";
+import type { ActorRunner, Slots } from "../actor/runner.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { isEdited, isTerminating } from "../statechart/model/resource.ts";
+import type { Clock, TimerId } from "../util/clock.ts";
+
+/**
+ * The kinds of work, most urgent first. `started` continues earlier work, and `resync` reevaluates a resource
+ * that was Available, for example after a poll.
+ */
+const KINDS = ["edit", "started", "delete", "resync", "create"] as const;
+type Kind = typeof KINDS[number];
+
+/** Slots per account, unless it allows more concurrent provider calls than this. */
+const MIN_SLOTS = 64;
+/** Each kind of work can hold this many slots even if the account has none free, so that no kind starves. */
+const GUARANTEED_SLOTS = 8;
+/**
+ * How long only edits get slots after the API server throttles a request, in milliseconds. This is twice its
+ * usual `Retry-After`, so that throttled edits are retried before other work resumes.
+ */
+const PAUSE_MS = 2_000;
+/** Interval between checks for the end of a pause, in milliseconds. */
+const PAUSE_STEP_MS = 100;
+/** Number of runners per account to resume before yielding to the event loop. */
+const BATCH_SIZE = 100;
+
+/** One kind of work in one account. */
+class Lane {
+  /** Number of runners that hold a slot. */
+  active = 0;
+  /** The waiting runners by namespace, both in the order in which they are served. */
+  readonly #waiting = new Map<string, Set<ActorRunner>>();
+
+  constructor(readonly kind: Kind) {}
+
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
+  }
+
+  add(runner: ActorRunner): void {
+    const { namespace } = runner.object.metadata;
+    this.#waiting.set(namespace, (this.#waiting.get(namespace) ?? new Set()).add(runner));
+  }
+
+  delete(runner: ActorRunner): void {
+    const { namespace } = runner.object.metadata;
+    const runners = this.#waiting.get(namespace);
+    if (runners?.delete(runner) && runners.size === 0) this.#waiting.delete(namespace);
+  }
+
+  /** Removes and returns the next runner. Namespaces take turns. The lane must not be empty. */
+  shift(): ActorRunner {
+    const [namespace, runners] = this.#waiting.entries().next().value!;
+    const runner = runners.values().next().value!;
+    runners.delete(runner);
+    this.#waiting.delete(namespace);
+    if (runners.size > 0) this.#waiting.set(namespace, runners);
+    return runner;
+  }
+}
+
+/** Grants slots to runners by kind of work, then by namespace, then in order of arrival. */
+export class ReconcileQueue implements Slots {
+  /** Each account's lanes, in the order of {@linkcode KINDS}. */
+  readonly #lanes = new WeakMap<ProviderAccount, readonly Lane[]>();
+  readonly #active = new Map<ActorRunner, Lane>();
+  readonly #waiting = new Map<ActorRunner, Lane>();
+  /** The accounts that may have waiting runners. */
+  readonly #backlogged = new Set<ProviderAccount>();
+  #timer: TimerId | undefined;
+  #pausedUntil = -Infinity;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly accountOf: (object: ExternalDatabase) => ProviderAccount,
+  ) {}
+
+  acquire(runner: ActorRunner): boolean {
+    if (this.#active.has(runner)) return true;
+    const account = this.accountOf(runner.object);
+    const lane = this.#lanesOf(account)[KINDS.indexOf(kindOf(runner))]!;
+    // A removed resource must be forgotten promptly, and that rarely takes a request.
+    const granted = runner.stores.resource.removed !== undefined ||
+      (!this.#backlogged.has(account) && this.#hasSlot(account, lane));
+    if (granted) this.#grant(runner, lane);
+    else if (this.#waiting.get(runner) !== lane) {
+      this.#dequeue(runner);
+      lane.add(runner);
+      this.#waiting.set(runner, lane);
+      this.#backlogged.add(account);
+      this.#schedule();
+    }
+    return granted;
+  }
+
+  release(runner: ActorRunner): void {
+    const lane = this.#active.get(runner);
+    if (lane !== undefined) lane.active--;
+    this.#active.delete(runner);
+    this.#dequeue(runner);
+    this.#schedule();
+  }
+
+  slowDown(): void {
+    // With only a few resources in progress, their own backoff is enough.
+    if (this.#active.size > GUARANTEED_SLOTS) this.#pausedUntil = this.clock.monotonic() + PAUSE_MS;
+  }
+
+  get #isPaused(): boolean {
+    return this.clock.monotonic() < this.#pausedUntil;
+  }
+
+  #lanesOf(account: ProviderAccount): readonly Lane[] {
+    if (!this.#lanes.has(account)) this.#lanes.set(account, KINDS.map((kind) => new Lane(kind)));
+    return this.#lanes.get(account)!;
+  }
+
+  #hasSlot(account: ProviderAccount, lane: Lane): boolean {
+    if (lane.kind !== "edit" && this.#isPaused) return false;
+    const active = this.#lanesOf(account).reduce((sum, { active }) => sum + active, 0);
+    return active < Math.max(MIN_SLOTS, account.limiter.concurrency) || lane.active < GUARANTEED_SLOTS;
+  }
+
+  #grant(runner: ActorRunner, lane: Lane): void {
+    this.#dequeue(runner);
+    this.#active.set(runner, lane);
+    lane.active++;
+  }
+
+  #dequeue(runner: ActorRunner): void {
+    this.#waiting.get(runner)?.delete(runner);
+    this.#waiting.delete(runner);
+  }
+
+  /** Uses a timer, so that an actor never runs inside the step of another. */
+  #schedule(ms = 0): void {
+    if (this.#waiting.size > 0) this.#timer ??= this.clock.setTimeout(() => this.#dispatch(), ms);
+    else {
+      if (this.#timer !== undefined) this.clock.clearTimeout(this.#timer);
+      this.#timer = undefined;
+      this.#backlogged.clear();
+    }
+  }
+
+  #dispatch(): void {
+    this.#timer = undefined;
+    if (this.#isPaused) this.#schedule(PAUSE_STEP_MS);
+    for (const account of this.#backlogged) {
+      const lanes = this.#lanesOf(account);
+      for (let n = 0; n < BATCH_SIZE; n++) {
+        const lane = lanes.find((lane) => !lane.isEmpty && this.#hasSlot(account, lane));
+        if (lane === undefined) break;
+        const runner = lane.shift();
+        this.#grant(runner, lane);
+        this.#schedule();
+        runner.resume();
+      }
+      if (lanes.every((lane) => lane.isEmpty)) this.#backlogged.delete(account);
+    }
+  }
+}
+
+function kindOf({ object, state: current, stores }: ActorRunner): Kind {
+  const state = current ?? object.status?.state ?? "Pending";
+  if (isTerminating(object)) return state === "Deleting" ? "started" : "delete";
+  if (state === "Pending") return "create";
+  // The status acknowledges an edit before a failed update is retried.
+  if (isEdited(object) || stores.backoff.failures.modify) return "edit";
+  return state === "Available" ? "resync" : "started";
+}
