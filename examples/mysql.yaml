@@ -8,6 +8,8 @@ spec:
   provider: mysql
   credentialsSecretRef:
     name: mysql-servers
+  parameters:
+    connectionLimit: "20"
   defaults:
     deletionPolicy: Retain
 ---
@@ -20,3 +22,4 @@ spec:
   engine: mysql
   version: "9"
   sizeGb: 20
+  databaseName: db_shop

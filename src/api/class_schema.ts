@@ -71,6 +71,8 @@ export const classSpecSchema = z.object({
       .describe("Allowed engines. Default: all engines that the provider supports."),
     versions: z.array(z.string().min(1).max(63)).max(64).optional()
       .describe("Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."),
+    extensions: z.array(z.string().min(1).max(63)).max(128).optional()
+      .describe("PostgreSQL extensions that a resource may request. Default: none."),
     sizeGb: z.object({
       min: z.int32().min(1).max(65536).optional().describe("Minimum size in GiB."),
       max: z.int32().min(1).max(65536).optional().describe("Maximum size in GiB."),

@@ -24,6 +24,14 @@ export const specSchema = z.object({
     ),
   sizeGb: z.int32().min(1).max(65536)
     .describe("Minimum storage size in GiB. A larger database is left at its size."),
+  databaseName: z.string().min(1).max(253).optional()
+    .describe(
+      "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the class's prefix. A name that is taken is reported as a Conflict. A change after the database exists is reported and not applied. Default: a generated name.",
+    ),
+  extensions: z.array(z.string().min(1).max(63)).max(32).optional()
+    .describe(
+      "Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.",
+    ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
       "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",

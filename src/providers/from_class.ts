@@ -41,7 +41,7 @@ export interface ClassProviderOptions {
   readonly fetch?: Fetch | undefined;
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /** Reads have no side effects: `local` does not lock its folder, and `mysql` does not create its schema. @default false */
+  /** Reads have no side effects: `local` does not lock its folder, and SQL providers run no DDL. @default false */
   readonly readOnly?: boolean | undefined;
   /** The logger of the `local` provider. By default, nothing is logged. */
   readonly log?: Logger | undefined;
@@ -60,12 +60,26 @@ const httpUrl = z.string().refine((text) => {
 
 const none = z.strictObject({});
 
+const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
+  .transform(Number).optional();
+
 /** Parameter schemas. The schema for RDS is in `aws-rds/parameters.ts`. */
 const PARAMETERS = {
   simulated: none,
   http: z.strictObject({ url: httpUrl.describe("Base URL of the cloud.") }),
-  postgres: none,
-  mysql: none,
+  postgres: z.strictObject({
+    connectionLimit,
+    template: z.string().regex(/^[ -~]{1,63}$/, "must have 1 to 63 printable ASCII characters").optional(),
+  }),
+  mysql: z.strictObject({
+    connectionLimit,
+    prefix: z.string().regex(
+      /^([a-z][a-z0-9_]{0,15})?$/,
+      "must start with a lowercase letter and have at most 16 lowercase letters, digits and _",
+    ).optional(),
+    template: z.never("is not supported by the mysql provider, because MySQL has no templates. Remove it")
+      .optional(),
+  }),
   local: z.strictObject({
     folder: z.string().min(1).max(4_096).describe(
       "Folder on the operator's machine that stores the databases. Classes cannot share a folder.",
@@ -92,7 +106,7 @@ export function createClassProvider(request: ClassRequest, options: ClassProvide
     }
     case "mysql":
     case "postgres": {
-      check(PARAMETERS[request.provider], request);
+      const parameters = check(PARAMETERS[request.provider], request);
       if (credentials === undefined) {
         throw new ClassError(
           'credentialsSecretRef is missing. Reference a Secret whose "servers" key has one URL per line',
@@ -104,6 +118,7 @@ export function createClassProvider(request: ClassRequest, options: ClassProvide
           : (await import("./postgres/provider.ts")).createPostgresProvider;
         return create({
           ...options,
+          ...parameters,
           urlFile: "key servers in the class's Secret",
           readFile: () => secretValue(credentials, "servers"),
           readCa: async () => (await credentials())["ca.crt"],

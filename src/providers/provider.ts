@@ -32,6 +32,10 @@ export interface Database {
   /** Set if the database may have finished provisioning. It may then hold data, even without an endpoint. */
   readonly mayHoldData?: true | undefined;
   readonly name: string;
+  /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
+  readonly databaseName?: string | undefined;
+  /** The extensions that are known to be installed. Absent if the provider does not track them. */
+  readonly extensions?: readonly string[] | undefined;
   readonly engine: string;
   readonly version: string;
   /** Size in GiB. */
@@ -127,6 +131,10 @@ export interface CreateRequest {
    * when the database is replaced.
    */
   readonly clientToken: string;
+  /** The name on the SQL server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
+  readonly databaseName?: string | undefined;
+  /** The extensions to install. */
+  readonly extensions?: readonly string[] | undefined;
   /**
    * Password for the user in {@linkcode Database.access}, if the provider supports passwords. Never logged.
    */
@@ -138,6 +146,8 @@ export interface CreateRequest {
 export interface ModifyRequest {
   readonly version?: string | undefined;
   readonly sizeGb?: number | undefined;
+  /** The extensions to install if they are missing. Others are kept. */
+  readonly extensions?: readonly string[] | undefined;
   readonly tags?: Readonly<Record<string, string | null>> | undefined;
   /** New password for the user in {@linkcode Database.access}. Setting it again is harmless. Never logged. */
   readonly password?: string | undefined;

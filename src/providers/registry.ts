@@ -68,7 +68,7 @@ export function createProvider(name: string, options: ProviderOptions): Database
       if (urlFile === undefined) throw new Error("--provider postgres requires --postgres-url-file");
       return createLazyProvider("postgres", async () => {
         const { createPostgresProvider } = await import("./postgres/provider.ts");
-        return createPostgresProvider({ clock, urlFile, timeoutMs });
+        return createPostgresProvider({ clock, urlFile, timeoutMs, readOnly: options.readOnly });
       });
     }
     case "mysql": {

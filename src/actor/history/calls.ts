@@ -65,7 +65,14 @@ export class CallRecorder {
 
 type FinishedCall = Pick<ProviderCall, "signal" | "sentAt" | "error"> & Pick<CallRecord, "verb" | "outcome">;
 
-const REQUEST_FIELDS = ["engine", "version", "sizeGb", "deletionProtection"] as const;
+const REQUEST_FIELDS = [
+  "engine",
+  "version",
+  "sizeGb",
+  "databaseName",
+  "extensions",
+  "deletionProtection",
+] as const;
 
 /** Summarizes a provider call for display: the values that a write requested, or what a read returned. */
 function summarize(call: ProviderCall): string {

@@ -142,12 +142,14 @@ export function tagsOf(
  * provision could be neither unprotected nor replaced.
  */
 export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
-  const { engine, version, sizeGb } = object.spec;
+  const { engine, version, sizeGb, databaseName, extensions } = object.spec;
   return {
     name: object.metadata.name,
     engine,
     version,
     sizeGb,
+    ...(databaseName === undefined ? {} : { databaseName }),
+    ...(extensions === undefined ? {} : { extensions }),
     tags: tagsOf(object, clusterId, namespaceUid),
     clientToken: clientToken(object),
   };

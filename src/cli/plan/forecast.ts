@@ -215,6 +215,7 @@ export class Forecast {
         snapshots: info.snapshots,
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         deletionProtection: info.deletionProtection,
+        fields: info.fields,
       },
       // Report the provider account as just verified. It is unlikely to change during a short plan.
       accountCheckedAt: now,

@@ -97,7 +97,7 @@ export class ForecastProvider implements DatabaseProvider {
 
   create(request: CreateRequest, options: CallOptions): Promise<Database> {
     options.beforeSend?.();
-    const { name, engine, version, sizeGb, tags } = request;
+    const { name, engine, version, sizeGb, tags, databaseName, extensions } = request;
     const database: Database = {
       id: `${PLANNED_ID_PREFIX}${++this.#createdCount}`,
       name,
@@ -110,14 +110,15 @@ export class ForecastProvider implements DatabaseProvider {
       createdAt: "1970-01-01T00:00:00Z",
     };
     this.#changed.set(database.id, database);
-    this.#record({ action: "create", id: null, engine, version, sizeGb, why: "" });
+    const optional = { ...(databaseName && { databaseName }), ...(extensions && { extensions }) };
+    this.#record({ action: "create", id: null, engine, version, sizeGb, ...optional, why: "" });
     return Promise.resolve(database);
   }
 
   async modify(id: string, request: ModifyRequest, options: CallOptions): Promise<Database> {
     const before = await this.get(id, options);
     options.beforeSend?.();
-    const { version, sizeGb, deletionProtection, password } = request;
+    const { version, sizeGb, deletionProtection, password, extensions } = request;
     const changes = changesOf(before, request);
     const tags: Record<string, string> = { ...before.tags };
     for (const [key, value] of Object.entries(request.tags ?? {})) {
@@ -129,6 +130,7 @@ export class ForecastProvider implements DatabaseProvider {
       ...before,
       tags,
       ...(deletionProtection === undefined ? {} : { deletionProtection }),
+      ...(extensions && { extensions }),
       ...(takesTime
         ? {
           state: "Modifying",

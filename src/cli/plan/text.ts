@@ -79,7 +79,11 @@ function lineOf(action: PlannedAction): Line {
       return {
         sign: "+",
         word: "create",
-        detail: `${action.engine} ${action.version}, ${action.sizeGb} GiB`,
+        detail: [
+          `${action.engine} ${action.version}, ${action.sizeGb} GiB`,
+          action.databaseName && `name ${action.databaseName}`,
+          action.extensions && `extensions ${formatValue(action.extensions)}`,
+        ].filter(Boolean).join(", "),
         why,
       };
     case "adopt":

@@ -25,6 +25,8 @@ export type PlannedAction =
     readonly engine: string;
     readonly version: string;
     readonly sizeGb: number;
+    readonly databaseName?: string;
+    readonly extensions?: readonly string[];
     readonly why: string;
   }
   | { readonly action: "adopt" | "retain" | "password"; readonly id: string | null; readonly why: string }

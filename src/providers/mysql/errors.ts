@@ -20,6 +20,8 @@ export const ERRORS = {
    * for CREATE USER and DROP USER if the user is the DEFINER of a view or other stored code.
    */
   user: [1396, 4006],
+  /** REVOKE failed, because the user does not exist. */
+  cannotRevoke: [1269],
   /** KILL failed, because the target session has already ended or belongs to an administrator. */
   cannotKill: [1094, 1095, 1227],
   forbidden: [1044, 1142, 1227, 1410],

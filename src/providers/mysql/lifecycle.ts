@@ -4,17 +4,18 @@
  * Each database has a record: the operator's JSON metadata, in a row of `externaldatabase.records`. DDL is
  * not transactional, so the record is written first and removed last, and a repeated call resumes from it.
  * Until creation finishes, any content in the database may belong to someone else. The operator then neither
- * drops a nonempty database nor grants access to it.
+ * drops a nonempty database nor grants access to it. If a user chose the name, the same applies to an empty
+ * database that lacks the operator's marker.
  *
  * @module
  */
 import { createHash } from "node:crypto";
 import { messageOf } from "../../util/text.ts";
 import type { CreateRequest, Database, ModifyRequest, ProviderErrorClass } from "../provider.ts";
-import type { DatabaseId } from "../sql/names.ts";
-import { failure, isStatementError } from "./errors.ts";
+import { type DatabaseId, nameTaken } from "../sql/names.ts";
+import { failure, isError, isStatementError } from "./errors.ts";
 import { hashPassword, PLUGINS } from "./passwords.ts";
-import { type DatabaseRecord, grantPattern, lockName, newUser, SCHEMA } from "./record.ts";
+import { type DatabaseRecord, grantPattern, lockName, MARKER_COLLATION, newUser, SCHEMA } from "./record.ts";
 import { CREATE_INTERRUPTED, type Entry, type Server } from "./server.ts";
 import { identifier, literal, type Session } from "./session.ts";
 
@@ -52,7 +53,9 @@ export class Lifecycle {
     const found = await server.read(session, this.id);
     if (found !== undefined) {
       // The lock holder may have created the database between our queries for its metadata and its existence.
-      if (found.record === undefined) throw locked ? this.#taken() : this.#busy();
+      if (found.record === undefined || found.record.derived !== this.id.derived) {
+        throw locked ? this.#taken() : this.#busy();
+      }
       if (found.record.request !== requestDigest(request)) {
         throw this.#error(
           "exists",
@@ -75,6 +78,7 @@ export class Lifecycle {
       passwordHash: this.#hash(request.password),
       request: requestDigest(request),
       server: this.id.server,
+      ...(this.id.derived === undefined ? {} : { derived: this.id.derived, marked: true }),
       ownsData: false,
     };
     await this.#save(record);
@@ -82,11 +86,13 @@ export class Lifecycle {
       await this.#provision(record, false);
     } catch (error) {
       if (!isStatementError(error)) throw error;
-      await this.#read().then((entry) => this.#drop(entry)).catch(() => {
+      // If someone else just created a database with this name, remove only the row that claims it.
+      const taken = isError(error, "duplicate");
+      await (taken ? this.#forget() : this.#read().then((entry) => this.#drop(entry))).catch(() => {
         throw this.#error("unknown", "RollbackFailed", `is partly created: ${messageOf(error)}`);
       });
       session.call.markRolledBack();
-      throw error;
+      throw taken ? this.#taken() : error;
     }
     return await this.#result();
   }
@@ -144,6 +150,7 @@ export class Lifecycle {
   async #resume(entry: Entry, password?: string): Promise<Database> {
     const { database, record, exists } = entry;
     if (record === undefined || database.state !== "Provisioning") return database;
+    if (entry.taken) return { ...database, state: "Failed", providerState: "CreateRefused" };
     if (await this.#hasForeignData(entry)) {
       return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
     }
@@ -160,17 +167,12 @@ export class Lifecycle {
   }
 
   async #provision(record: DatabaseRecord, exists: boolean): Promise<void> {
-    const create = `CREATE DATABASE ${identifier(this.id.name)} CHARACTER SET utf8mb4`;
-    if (!exists && !await this.session.mutate(create, "duplicate")) {
-      // Someone else just created a database with this name. Remove the metadata row that claims it.
-      await this.#forget().catch(() => {
-        throw this.#error(
-          "unknown",
-          "RollbackFailed",
-          "was created by someone else, and the operator's metadata row for it could not be removed",
-        );
-      });
-      throw this.#taken();
+    const options = `${identifier(this.id.name)} CHARACTER SET utf8mb4`;
+    const marker = record.marked === true ? ` COLLATE ${MARKER_COLLATION}` : "";
+    if (!exists) await this.session.mutate(`CREATE DATABASE ${options}${marker}`);
+    if (record.derived !== undefined) {
+      await this.#save(record = { ...record, marked: false });
+      await this.session.mutate(`ALTER DATABASE ${options}`);
     }
     await this.#setLogin(record, record.passwordHash ?? this.#hash(undefined));
     await this.#save({ ...record, passwordHash: undefined, ownsData: true });
@@ -224,20 +226,29 @@ export class Lifecycle {
       throw this.#error("rejected", "DatabaseNotEmpty", text);
     }
     if (record.deleting !== true) await this.#save({ ...record, deleting: true });
-    // Lock the user out and end the database's sessions, because an open transaction would block the drop.
+    // Lock the user out and end its sessions, because an open transaction would block the drop.
     await session.mutate(`ALTER USER ${account(record)} ACCOUNT LOCK`, "user");
+    // `exists` is also false if the operator lost its privileges on the database, so try the DROP anyway.
+    const drops = exists || (record.ownsData && record.marked !== true);
     const sessions = await session.query<{ id: number }>(
-      `SELECT id AS id FROM information_schema.processlist
-      WHERE user = ${literal(record.user)} OR (CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
+      `SELECT id AS id FROM information_schema.processlist WHERE user = ${literal(record.user)}
+      OR (${drops} AND CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
     );
     for (const { id } of sessions) await session.mutate(`KILL ${Number(id)}`, "cannotKill");
-    // `exists` is also false if the operator lost its privileges on the database, so try the DROP anyway.
-    if (exists || record.ownsData) {
+    if (drops) {
+      // If a later step fails, a retry must not drop a database that was created or restored under this name.
+      const deleting = { ...record, deleting: true, marked: record.derived !== undefined };
+      if (exists && deleting.marked) {
+        await session.mutate(`ALTER DATABASE ${identifier(this.id.name)} COLLATE ${MARKER_COLLATION}`);
+        await this.#save(deleting);
+      }
       await session.mutate(`DROP DATABASE ${identifier(this.id.name)}`, "missing");
-      // If a later step fails, a retry must not drop a database that was restored under this name.
-      await this.#save({ ...record, deleting: true, ownsData: false });
+      await this.#save({ ...deleting, ownsData: false });
     }
-    await session.mutate(`DROP USER ${account(record)}`, "user");
+    if (!await session.mutate(`DROP USER ${account(record)}`, "user")) {
+      // A user that remains would keep its grant on the next database with this name.
+      await session.mutate(`REVOKE ALL, GRANT OPTION FROM ${account(record)}`, "cannotRevoke");
+    }
     await this.#forget();
   }
 
@@ -251,7 +262,9 @@ export class Lifecycle {
 
   async #read(): Promise<Entry> {
     const entry = await this.server.read(this.session, this.id);
-    if (entry === undefined) throw this.#error("absent", "NotFound", "does not exist");
+    if (entry === undefined || entry.record?.derived !== this.id.derived) {
+      throw this.#error("absent", "NotFound", "does not exist");
+    }
     return entry;
   }
 
@@ -281,7 +294,11 @@ export class Lifecycle {
   }
 
   #login(record: DatabaseRecord, hash: string): string {
-    return `${account(record)} IDENTIFIED WITH ${PLUGINS[this.server.info!.engine]} AS ${literal(hash)}`;
+    const { info, options: { connectionLimit } } = this.server;
+    const limit = connectionLimit === undefined
+      ? ""
+      : ` WITH MAX_USER_CONNECTIONS ${Number(connectionLimit)}`;
+    return `${account(record)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)}${limit}`;
   }
 
   #hash(password: string | undefined): string {
@@ -293,6 +310,7 @@ export class Lifecycle {
   }
 
   #taken(): Error {
+    if (this.id.derived !== undefined) return nameTaken(this.id.name);
     return this.#error("exists", "AlreadyExists", "already exists and is not managed by this operator");
   }
 

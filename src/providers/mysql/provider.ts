@@ -11,18 +11,20 @@ import { TAG } from "../../api/constants.ts";
 import type { DatabaseProvider, ModifyRequest } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage } from "../sql/list.ts";
-import { parseId } from "../sql/names.ts";
+import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
 import { asProviderError, failure } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
-import { derivedName, isManageable } from "./record.ts";
+import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { IDLE_SECONDS } from "./session.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
+  /** The class parameter that the name of every new database starts with. @default "db_" */
+  readonly prefix?: string | undefined;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /** How long the server list is cached. @default 60_000 */
@@ -33,7 +35,7 @@ export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOpt
 export function createMysqlProvider(
   options: MysqlProviderOptions,
 ): DatabaseProvider & { close(): Promise<void> } {
-  const { timeoutMs = 30_000 } = options;
+  const { timeoutMs = 30_000, prefix = DEFAULT_PREFIX } = options;
   const servers = new ServerSet({
     ...options,
     timeoutMs,
@@ -69,6 +71,7 @@ export function createMysqlProvider(
         readLagSeconds: 0,
         effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
         passwords: "always",
+        fields: ["databaseName"],
       })),
     get: (id, options) =>
       servers.perform("get", options, (call) => withDatabase(call, id, (database) => database.get())),
@@ -89,9 +92,12 @@ export function createMysqlProvider(
           );
         }
         validate(call, request);
-        const server = await servers.choose(call, request.version, request.clientToken, engine);
-        const name = derivedName({ ...request, namespace: request.tags[TAG.namespace] });
-        const id = { server: server.info!.identity, name };
+        const { databaseName: chosen } = request;
+        if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
+        const server = await servers.choose(call, request, engine);
+        const derived = derivedName({ ...request, namespace: request.tags[TAG.namespace] }, prefix);
+        const names = chosen === undefined ? { name: derived } : { name: chosen, derived };
+        const id = { server: server.info!.identity, ...names };
         return await server.pool.run(call, (session) => new Lifecycle(server, session, id).create(request));
       }),
     modify: (id, request, options) =>

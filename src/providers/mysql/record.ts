@@ -15,6 +15,13 @@ import { literal } from "./session.ts";
  */
 export const SCHEMA = "externaldatabase";
 
+/**
+ * A rarely used collation that marks a database with a chosen name just after it is created and just before
+ * it is dropped. After a crash at those points, it distinguishes the operator's database from one that someone
+ * else created meanwhile. MySQL has no other attribute that `CREATE DATABASE` sets atomically.
+ */
+export const MARKER_COLLATION = "utf8mb4_esperanto_ci";
+
 const shape = z.looseObject({
   /** The name in the create request. */
   name: z.string(),
@@ -30,6 +37,10 @@ const shape = z.looseObject({
   passwordHash: z.string().min(1).optional(),
   /** Hash of the create request, to detect a retry with different parameters. Absent if adopted. */
   request: z.string().optional(),
+  /** The name derived from the create's token. Set only if the user chose the database's name. */
+  derived: z.string().optional(),
+  /** If true, a database with this name is the recorded one only if it has {@linkcode MARKER_COLLATION}. */
+  marked: z.boolean().optional(),
   /** Identity of the server that the database was created on. */
   server: z.string().optional(),
   /**
@@ -98,10 +109,21 @@ export function grantPattern(name: string): string {
 }
 
 /** Returns the name of a new database, shortened so that it fits GRANT's 64 characters after escaping. */
-export function derivedName(parts: NameParts): string {
-  let name = databaseName(parts);
-  while (grantPattern(name).length > 64) name = name.replace(/.(_[^_]+)$/, "$1");
+export function derivedName(parts: NameParts, prefix: string): string {
+  let name = databaseName(parts, prefix);
+  while (!fitsGrant(name)) name = name.replace(/.(_[^_]+)$/, "$1");
   return name;
+}
+
+/** Returns why a user cannot choose this name, if there is a reason specific to MySQL. */
+export function chosenNameProblem(name: string, prefix: string): string | undefined {
+  if (!isManageable(name)) return "it is a system name";
+  if (!name.startsWith(prefix)) return `it must start with the class's prefix "${prefix}"`;
+  return fitsGrant(name) ? undefined : "it must have at most 64 characters, counting each _ twice";
+}
+
+function fitsGrant(name: string): boolean {
+  return grantPattern(name).length <= 64;
 }
 
 /** Returns false for system schemas, and for names that the server rejects or treats as another name. */

@@ -4,23 +4,23 @@
  * @module
  */
 import { LRUCache } from "lru-cache";
-import { clientTokenOf, TAG } from "../../api/constants.ts";
+import { clientTokenOf } from "../../api/constants.ts";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
 import type { Database, ListOptions, UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
-import { type DatabaseId, formatId } from "../sql/names.ts";
+import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import type { ServerAddress, UrlFormat } from "../sql/servers_file.ts";
 import { errorNumber, failure, isError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import {
   type DatabaseRecord,
-  derivedName,
   hasTag,
   lockName,
+  MARKER_COLLATION,
   newIdentity,
   parseRecord,
   SCHEMA,
@@ -57,6 +57,8 @@ export interface ServerInfo extends SqlServerInfo {
 export interface Entry {
   readonly record: DatabaseRecord | undefined;
   readonly exists: boolean;
+  /** Someone else's database has the recorded name, because it lacks the marker. `exists` is then false. */
+  readonly taken: boolean;
   readonly database: Database;
 }
 
@@ -65,6 +67,8 @@ export interface ServerOptions extends PoolOptions {
   readonly clock: Clock;
   /** Stops reads from creating the operator's schema or completing a create. */
   readonly readOnly?: boolean | undefined;
+  /** The class parameter that limits the concurrent connections of each login. */
+  readonly connectionLimit?: number | undefined;
 }
 
 interface RecordRow {
@@ -102,7 +106,7 @@ export class Server extends SqlServer<ServerInfo> {
     return this.pool.close();
   }
 
-  /** Reads a database. Fails if this address now leads to a different server than the one in the id. */
+  /** Reads the database with the id's name. Fails if this address now leads to a different server than the one in the id. */
   async read(session: Session, { server, name }: DatabaseId): Promise<Entry | undefined> {
     const info = await this.#describe(session);
     if (info.identity !== server) {
@@ -111,11 +115,11 @@ export class Server extends SqlServer<ServerInfo> {
     }
     const readRow = async () => (await records(session, info, `name = ${literal(name)}`))[0];
     let row = await readRow();
-    const exists = (await this.#existing(session, [name])).has(name);
+    const collation = (await this.#existing(session, [name])).get(name);
     // Another session may have created the database between the two queries. It must not look unmanaged.
-    if (exists) row ??= await readRow();
+    if (collation !== undefined) row ??= await readRow();
     try {
-      return row === undefined && !exists ? undefined : this.#entry(info, name, row, exists);
+      return (row ?? collation) === undefined ? undefined : this.#entry(info, name, row, collation);
     } catch (error) {
       throw failure(session.call, "retryable", "InvalidResponse", `${name}: ${messageOf(error)}`);
     }
@@ -134,10 +138,11 @@ export class Server extends SqlServer<ServerInfo> {
       const unreadable: UnreadableDatabase[] = [];
       for (const row of rows) {
         try {
-          const { database } = this.#entry(info, row.name, row, existing.has(row.name));
+          const { database } = this.#entry(info, row.name, row, existing.get(row.name));
           if (tags.every(([key, value]) => database.tags[key] === value)) items.push(database);
         } catch (error) {
-          const id = formatId({ server: info.identity, name: row.name });
+          const derived = /"derived":"(\w+)"/.exec(row.record)?.[1];
+          const id = formatId({ server: info.identity, name: row.name, derived });
           unreadable.push({ id, message: `cannot read "${id}": ${messageOf(error)}` });
         }
       }
@@ -185,17 +190,17 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   /**
-   * Returns the names for which a database with exactly that spelling exists. Also refreshes cached sizes.
+   * Returns the collation of each database that exists with exactly that spelling. Also refreshes cached sizes.
    */
-  async #existing(session: Session, names: readonly string[]): Promise<Set<string>> {
-    if (names.length === 0) return new Set();
+  async #existing(session: Session, names: readonly string[]): Promise<Map<string, string>> {
+    if (names.length === 0) return new Map();
     // CONCAT makes MariaDB return each name as stored. Otherwise it can echo the letter case of the query.
-    const rows = await session.query<{ name: string }>(
-      `SELECT schema_name AS name FROM information_schema.schemata
+    const rows = await session.query<{ name: string; collated: string }>(
+      `SELECT schema_name AS name, default_collation_name AS collated FROM information_schema.schemata
       WHERE CONCAT(schema_name) IN (${names.map(literal)})`,
     );
     await this.#measure(session, names);
-    return new Set(rows.map(({ name }) => name));
+    return new Map(rows.map(({ name, collated }) => [name, collated]));
   }
 
   /** Caches database sizes. A tenant can make the query time out, so a failure keeps the previous sizes. */
@@ -217,22 +222,20 @@ export class Server extends SqlServer<ServerInfo> {
     }
   }
 
-  #entry(info: ServerInfo, name: string, row: RecordRow | undefined, exists: boolean): Entry {
+  #entry(info: ServerInfo, name: string, row: RecordRow | undefined, collation: string | undefined): Entry {
     const record = row && parseRecord(row.record);
+    const taken = record?.marked === true && collation !== undefined && collation !== MARKER_COLLATION;
+    const exists = collation !== undefined && !taken;
     this.refuseCopy(record?.address);
-    const usedGb = this.#sizes.get(name);
+    const usedGb = taken ? undefined : this.#sizes.get(name);
     const tags = record?.tags ?? {};
     const state = stateOf(record, exists, row?.locked === 1);
     const database: Database = {
-      id: formatId({ server: info.identity, name }),
+      id: formatId({ server: info.identity, name, derived: record?.derived }),
       original: record?.server === info.identity &&
-        name ===
-          derivedName({
-            namespace: tags[TAG.namespace],
-            name: record.name,
-            clientToken: clientTokenOf(tags),
-          }),
+        isDerivedFrom(record.derived ?? name, clientTokenOf(tags)),
       name: record?.name ?? printable(name),
+      databaseName: name,
       engine: info.engine,
       version: info.version,
       sizeGb: record?.sizeGb ?? usedGb ?? 0,
@@ -256,7 +259,7 @@ export class Server extends SqlServer<ServerInfo> {
       // MySQL stores no creation time, so a database that the operator did not create counts as the oldest.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     };
-    return { record, exists, database };
+    return { record, exists, taken, database };
   }
 }
 

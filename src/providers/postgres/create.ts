@@ -1,9 +1,10 @@
 /**
- * Creates a database in three steps: create the owner role, create the database, allow connections. The
- * role's SQL comment holds the operator's JSON metadata (the record), which tracks whether creation finished.
+ * Creates a database in steps: create the owner role, create the database, allow connections, install
+ * extensions. The role's SQL comment holds the operator's JSON metadata (the record), which tracks the progress.
  *
  * The role name is derived from the request's idempotency token, so a repeated create finds the earlier
- * attempt and resumes it.
+ * attempt and resumes it. A database counts as the result of that attempt only if the role owns it. Its name
+ * proves nothing, because a user may have chosen it.
  *
  * @module
  */
@@ -13,25 +14,32 @@ import { ACTIONS, printable } from "../classify.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
-import { absent, classifySqlState, isStatementError, sqlState } from "./errors.ts";
-import { databaseName } from "../sql/names.ts";
+import { classifySqlState, isStatementError, sqlState } from "./errors.ts";
+import { installExtensions, requireTrusted } from "./extensions.ts";
+import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { type DatabaseRecord, formatRecord } from "./record.ts";
-import { type CatalogEntry, CREATE_INTERRUPTED } from "./rows.ts";
+import { type CatalogEntry, CREATE_INTERRUPTED, NAME_IN_USE } from "./rows.ts";
 import type { ServerSet } from "../sql/servers.ts";
 import type { Server } from "./servers.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Session } from "./session.ts";
 import {
+  commentOnRole,
   createDatabase,
   createRole,
   dropDatabase,
   dropRole,
+  limitConnections,
   openDatabase,
   setPassword,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.create;
+
+/** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
+const SYSTEM_NAME =
+  /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
@@ -40,132 +48,132 @@ export async function create(
   call: Call,
 ): Promise<Database> {
   check(request);
-  const { name, tags, clientToken, password } = request;
+  const { tags, clientToken, password, databaseName: chosen } = request;
   const verifier = password === undefined ? undefined : await scramVerifier(password);
-  const server = await servers.choose(call, request.version, clientToken);
+  const server = await servers.choose(call, request);
+  const { template, connectionLimit } = server.parameters;
+  if (chosen !== undefined) {
+    const reserved = SYSTEM_NAME.test(chosen) || chosen === template;
+    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
+  }
   const identity = server.info!.identity;
-  const derivedName = databaseName({ namespace: tags[TAG.namespace], name, clientToken });
+  const owner = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
+  const name = chosen ?? owner;
   return await server.run(call, async (session) => {
-    const read = () => server.read(call, session, derivedName, identity);
-    if (!await session.lock(derivedName)) {
-      const found = await read();
-      if (found !== undefined) return sameRequest(found, request).database;
-      throw new ProviderError("busy", `${ACTION}: ${derivedName} is locked by another session`, {
-        code: "Locked",
-      });
-    }
+    const read = () => server.read(call, session, owner, identity);
+    const locked = await session.lock(name);
     const found = await read();
     if (found !== undefined) sameRequest(found, request);
-    const record = found?.record ??
-      { ...await firstRecord(session, request), server: identity, address: server.label };
-    if (found !== undefined && (record.ready || record.deleting === true)) return found.database;
-    await runSteps(call, session, { server, name: derivedName, found, record, verifier });
+    if (found !== undefined && (!locked || found.database.providerState !== CREATE_INTERRUPTED)) {
+      return found.database;
+    }
+    if (!locked) {
+      throw new ProviderError("busy", `${ACTION}: ${name} is locked by another session`, { code: "Locked" });
+    }
+    const record = found?.record ?? await firstRecord(call, session, server, request);
+    if (found === undefined) {
+      const role = createRole(owner, formatRecord(record), server.info!.version.major, verifier);
+      await session.mutate([role, ...limitConnections(owner, connectionLimit)].join("; "));
+    }
+    const progress = { name, owner, record };
+    try {
+      // The interrupted create may have used a different password.
+      if (found !== undefined && verifier !== undefined) await session.mutate(setPassword(owner, verifier));
+      await completeSteps(call, session, progress, found?.row.database === true);
+    } catch (error) {
+      if (!isStatementError(error)) throw error;
+      await rollBack(call, session, read, error);
+      throw chosen !== undefined && classifySqlState(sqlState(error)!) === "exists" ? nameTaken(name) : error;
+    }
     const created = await read();
     if (created === undefined) {
-      throw new ProviderError(
-        "unknown",
-        `${ACTION}: ${derivedName} was deleted immediately after it was created`,
-        {
-          code: "Vanished",
-        },
-      );
+      throw new ProviderError("unknown", `${ACTION}: ${name} was deleted immediately after it was created`, {
+        code: "Vanished",
+      });
     }
     return created.database;
   });
 }
 
-interface CreateContext {
-  readonly server: Server;
-  readonly name: string;
-  /** The result of an earlier, interrupted create. */
-  readonly found: CatalogEntry | undefined;
-  readonly record: DatabaseRecord;
-  /** The password's SCRAM hash, if the request has a password. */
-  readonly verifier: string | undefined;
-}
-
-/**
- * Creates the role, creates the database and allows connections, skipping the steps that are already done.
- */
-async function runSteps(call: Call, session: Session, context: CreateContext): Promise<void> {
-  const { server, name, found, record, verifier } = context;
-  if (found === undefined) {
-    await session.mutate(createRole(name, formatRecord(record), server.info!.version.major, verifier));
-  }
-  try {
-    // The interrupted create may have used a different password.
-    if (found !== undefined && verifier !== undefined) await session.mutate(setPassword(name, verifier));
-    await completeSteps(session, name, found?.row.database === true, record);
-  } catch (error) {
-    if (!isStatementError(error)) throw error;
-    await rollBack(call, session, name, error);
-    throw error;
-  }
-}
-
+/** Runs the steps that follow the creation of the role, skipping those that are already done. */
 async function completeSteps(
+  call: Call,
   session: Session,
-  name: string,
+  { name, owner, record }: { readonly name: string; readonly owner: string; readonly record: DatabaseRecord },
   hasDatabase: boolean,
-  record: DatabaseRecord,
 ): Promise<void> {
-  if (!hasDatabase) await session.mutate(createDatabase(name));
-  await session.mutate(openDatabase(name, { ...record, ready: true }));
+  if (!record.ready) {
+    if (!hasDatabase) await session.mutate(createDatabase(name, owner, record.template));
+    await session.mutate(openDatabase(name, owner, { ...record, ready: true }));
+  }
+  const { pendingExtensions, ...rest } = record;
+  if (pendingExtensions === undefined) return;
+  const extensions = await installExtensions(call, session, { name, owner }, pendingExtensions)
+    .catch((error: unknown) => {
+      // The database is usable now. The missing extensions count as drift, whose repair reports the error.
+      const refused = error instanceof ProviderError
+        ? error.errorClass === "rejected"
+        : isStatementError(error);
+      return refused ? undefined : Promise.reject(error);
+    });
+  await session.mutate(commentOnRole(owner, { ...rest, ready: true, extensions }));
 }
 
 /**
- * Completes an interrupted create. Reads call this, because the operator does not repeat a create once it has
- * found the database.
+ * Completes an interrupted create, while the session holds the database's lock. Reads call this, because the
+ * operator does not repeat a create once it has found the database.
  *
  * It needs no leadership check: the steps are idempotent and run under the advisory lock. If the server
  * rejects a step, the database is reported as `Failed` so that it can be deleted.
  */
 export async function finish(
   server: Server,
-  found: CatalogEntry,
+  id: DatabaseId,
   call: Call,
   session: Session,
 ): Promise<Database> {
-  const { name, database } = found;
-  const identity = server.info!.identity;
-  if (!await session.lock(name)) return database; // Another session is completing the create.
-  const again = await server.read(call, session, name, identity);
-  if (again === undefined) throw absent({ server: identity, name }, ACTIONS[call.verb]);
-  const { record } = again;
-  if (again.database.providerState !== CREATE_INTERRUPTED || record === undefined) return again.database;
+  const { name, owner, record, row, database } = await server.get(call, session, id);
+  if (database.providerState !== CREATE_INTERRUPTED || record === undefined) return database;
   try {
-    await completeSteps(session, name, again.row.database === true, record);
+    await completeSteps(call, session, { name, owner, record }, row.database === true);
   } catch (error) {
     if (!isStatementError(error)) throw error;
-    return { ...again.database, state: "Failed", providerState: "CreateRefused" };
+    return { ...database, state: "Failed", providerState: "CreateRefused" };
   }
-  return (await server.read(call, session, name, identity))?.database ?? again.database;
+  return (await server.get(call, session, id)).database;
 }
 
 /**
- * Rolls back a create that the server rejected partway. No data is lost, because connections were never
- * allowed. If the rollback fails, the outcome is `unknown`.
+ * Rolls back a create that the server rejected partway. It drops a database only if the new role owns it and
+ * connections were never allowed, so no data is lost. If the rollback fails, the outcome is `unknown`.
  */
-async function rollBack(call: Call, session: Session, name: string, failure: unknown): Promise<void> {
+async function rollBack(
+  call: Call,
+  session: Session,
+  read: () => Promise<CatalogEntry | undefined>,
+  failure: unknown,
+): Promise<void> {
   try {
-    // 42P04 (duplicate_database) means that someone else's database has this name, so do not drop it.
-    if (sqlState(failure) !== "42P04") await session.mutateAs(name, dropDatabase(name));
-    await session.mutate(dropRole(name));
+    const found = await read();
+    if (found?.record?.ready !== false || found.row.connectable === true) throw failure;
+    if (found.row.database === true) await session.mutateAs(found.owner, dropDatabase(found.name));
+    await session.mutate(dropRole(found.owner));
     call.markRolledBack();
   } catch (cause) {
     const state = sqlState(failure) ?? "";
     const what = failure instanceof Error ? failure.message : "refused";
     throw new ProviderError(
       "unknown",
-      `${ACTION}: ${printable(what)} (${classifySqlState(state)}; the owner role could not be removed)`,
+      `${ACTION}: ${printable(what)} (${classifySqlState(state)}; the create could not be rolled back)`,
       { code: state, cause },
     );
   }
 }
 
 /** Throws `exists` unless the database was created with the same parameters. */
-function sameRequest(found: CatalogEntry, request: CreateRequest): CatalogEntry {
-  if (found.record?.request === requestDigest(request)) return found;
+function sameRequest(found: CatalogEntry, request: CreateRequest): void {
+  const { record } = found;
+  if (record?.request === requestDigest(request) && record.databaseName === request.databaseName) return;
   throw new ProviderError(
     "exists",
     found.record === undefined
@@ -175,7 +183,13 @@ function sameRequest(found: CatalogEntry, request: CreateRequest): CatalogEntry 
   );
 }
 
-async function firstRecord(session: Session, request: CreateRequest): Promise<DatabaseRecord> {
+/** Checks that the server can host the database, and returns its initial record. */
+async function firstRecord(
+  call: Call,
+  session: Session,
+  server: Server,
+  request: CreateRequest,
+): Promise<DatabaseRecord> {
   const [row] = await session.query<{ now: Date; version: number }>(
     "SELECT now() AS now, current_setting('server_version_num')::int AS version",
   );
@@ -189,14 +203,25 @@ async function firstRecord(session: Session, request: CreateRequest): Promise<Da
       },
     );
   }
-  const { name, sizeGb, tags } = request;
+  const { name, databaseName, sizeGb, tags, extensions = [] } = request;
+  const { template } = server.parameters;
+  if (databaseName !== undefined && (await session.query(NAME_IN_USE, [databaseName])).length > 0) {
+    throw nameTaken(databaseName);
+  }
+  // A template can supply extensions that the operator cannot install.
+  if (template === undefined) await requireTrusted(call, session, extensions);
   return {
+    databaseName,
     name,
     sizeGb,
     tags,
     createdAt: (row?.now ?? new Date(0)).toISOString(),
     request: requestDigest(request),
+    server: server.info!.identity,
+    address: server.label,
     ready: false,
+    template,
+    pendingExtensions: extensions.length === 0 ? undefined : extensions,
   };
 }
 

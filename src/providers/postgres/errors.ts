@@ -46,7 +46,7 @@ const HINTS: Readonly<Record<string, string>> = {
   "08P01": `if this is PgBouncer, ${POOLER_ADVICE}`,
   "42501": "see the grants in docs/providers.md",
   "55006":
-    "the database is in use by a replication slot, a prepared transaction or a session that cannot be terminated",
+    "the database or template is in use by a replication slot, a prepared transaction or a session that cannot be terminated",
 };
 
 /** Returns the error class for a SQLSTATE. */

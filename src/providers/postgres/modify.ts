@@ -1,6 +1,6 @@
 /**
- * Updates a database's tags, size quota and password. The version belongs to the server and cannot be
- * changed.
+ * Updates a database's tags, size quota, extensions and password. The version belongs to the server and
+ * cannot be changed.
  *
  * @module
  */
@@ -8,14 +8,14 @@ import { ACTIONS, printable } from "../classify.ts";
 import type { Database, ModifyRequest } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
-import { absent } from "./errors.ts";
+import { installExtensions } from "./extensions.ts";
 import { loginSql } from "./login.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
-import { commentOnDatabase, commentOnRole, setPassword } from "./statements.ts";
+import { commentOnDatabase, commentOnRole, limitConnections, setPassword } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.modify;
@@ -33,11 +33,7 @@ export async function modify(
   }
   const verifier = password === undefined ? undefined : await scramVerifier(password);
   return await server.run(call, async (session) => {
-    const read = async () => {
-      const found = await server.read(call, session, id.name, id.server);
-      if (found === undefined) throw absent(id, ACTION);
-      return found;
-    };
+    const read = () => server.get(call, session, id);
     if (!await session.lock(id.name)) {
       await read();
       throw new ProviderError("busy", `${ACTION}: the database is locked by another session`, {
@@ -45,17 +41,24 @@ export async function modify(
       });
     }
     const found = await read();
-    const record = applyChange(found, request, server.address.database);
+    let record = applyChange(found, request, server.address.database);
+    if (request.extensions !== undefined) {
+      const extensions = await installExtensions(call, session, found, request.extensions);
+      record = { ...record ?? found.record!, extensions };
+    }
     const owned = found.row.role === true;
     const statements: string[] = [];
     if (record !== undefined) {
       const next = { ...record, address: server.label };
       statements.push(
-        owned ? commentOnRole(found.name, next) : commentOnDatabase(found.name, found.row.owner!, next),
+        owned ? commentOnRole(found.owner, next) : commentOnDatabase(found.name, found.owner, next),
       );
     }
     if (verifier !== undefined) {
-      statements.push(owned ? setPassword(found.name, verifier) : await loginSql(session, found, verifier));
+      statements.push(
+        owned ? setPassword(found.owner, verifier) : await loginSql(session, found, verifier),
+        ...limitConnections(found.database.access!.username, server.parameters.connectionLimit),
+      );
     }
     if (statements.length === 0) return found.database;
     await session.mutate(statements.join("; "));
@@ -72,17 +75,17 @@ function applyChange(
   maintenance: string,
 ): DatabaseRecord | undefined {
   const { database, row } = found;
-  const { version, sizeGb, tags = {}, password } = request;
-  const onlyTags = version === undefined && sizeGb === undefined && password === undefined;
+  const { version, sizeGb, tags = {}, password, extensions } = request;
+  const onlyTags = (version ?? sizeGb ?? password ?? extensions) === undefined;
   if (!onlyTags && database.state !== "Available") {
     throw new ProviderError("busy", `${ACTION}: the database is in state ${database.providerState}`, {
       code: "InvalidState",
     });
   }
-  if (password !== undefined && database.access === undefined) {
+  if ((password ?? extensions) !== undefined && database.access === undefined) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot set the password of a database that has not been adopted`,
+      `${ACTION}: cannot change a database that has not been adopted`,
       { code: "NotManaged" },
     );
   }

@@ -19,20 +19,22 @@ import { listPage, type ServerPage } from "../sql/list.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
 import { create, finish } from "./create.ts";
-import { absent, asProviderError } from "./errors.ts";
+import { asProviderError } from "./errors.ts";
 import { modify } from "./modify.ts";
-import { type DatabaseId, formatId, parseId } from "../sql/names.ts";
+import { type DatabaseId, parseId } from "../sql/names.ts";
 import { tagFragment } from "./record.ts";
 import { remove } from "./remove.ts";
-import { CREATE_INTERRUPTED } from "./rows.ts";
-import { POSTGRES_URL, Server } from "./servers.ts";
+import { CREATE_INTERRUPTED, idOfRow } from "./rows.ts";
+import { POSTGRES_URL, type PostgresParameters, Server } from "./servers.ts";
 import { IDLE_SECONDS, ServerPool } from "./session.ts";
 
 /** The default page size. One query must have time to measure the disk usage of this many databases. */
 const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
-export interface PostgresProviderOptions extends ServersFileOptions {
+export interface PostgresProviderOptions extends ServersFileOptions, PostgresParameters {
+  /** Stops reads from completing a create. */
+  readonly readOnly?: boolean | undefined;
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /**
@@ -52,14 +54,14 @@ export interface PostgresProvider extends DatabaseProvider {
 
 /** Creates the provider. It performs no I/O until the first call. */
 export function createPostgresProvider(options: PostgresProviderOptions): PostgresProvider {
-  const { clock, onStatement, timeoutMs = 30_000 } = options;
+  const { clock, onStatement, readOnly = false, timeoutMs = 30_000 } = options;
   const servers = new ServerSet({
     ...options,
     timeoutMs,
     format: POSTGRES_URL,
     classify: asProviderError,
     open: (address, peers) =>
-      new Server(address, new ServerPool({ address, clock, timeoutMs, onStatement }), clock, peers),
+      new Server(address, new ServerPool({ address, clock, timeoutMs, onStatement }), clock, peers, options),
   });
 
   async function serverOf(call: Call, id: DatabaseId): Promise<Server> {
@@ -76,6 +78,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
           readLagSeconds: 0,
           effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
           passwords: "always",
+          fields: ["databaseName", "extensions"],
         };
       });
     },
@@ -84,11 +87,10 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       return await servers.perform("get", options, async (call): Promise<Database> => {
         const server = await serverOf(call, parsed);
         return await server.run(call, async (session) => {
-          const found = await server.read(call, session, parsed.name, parsed.server);
-          if (found === undefined) throw absent(parsed, ACTIONS.get);
-          const { database } = found;
-          if (database.providerState !== CREATE_INTERRUPTED) return database;
-          return await finish(server, found, call, session);
+          const { database } = await server.get(call, session, parsed);
+          if (database.providerState !== CREATE_INTERRUPTED || readOnly) return database;
+          // If the lock is held, another session is completing the create.
+          return await session.lock(parsed.name) ? await finish(server, parsed, call, session) : database;
         });
       });
     },
@@ -159,7 +161,7 @@ async function readPage(
       if (database === undefined) continue;
       if (wanted.every(([key, value]) => database.tags[key] === value)) items.push(database);
     } catch (error) {
-      const id = formatId({ server: page.identity, name: row.name ?? "" });
+      const id = idOfRow(row, page.identity);
       const why = error instanceof Error ? error.message : "unknown error";
       unreadable.push({ id, message: `the record of "${id}" is not valid (${printable(why)})` });
     }

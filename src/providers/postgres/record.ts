@@ -12,7 +12,12 @@ import { z } from "zod";
 /** The prefix of a SQL comment that holds the operator's JSON metadata. */
 export const MARKER = "externaldatabase/1 ";
 
+/** How the comment of a database with a chosen name starts. The name follows, so that SQL can extract it. */
+export const CHOSEN_NAME_MARKER = `${MARKER}{"databaseName":"`;
+
 const shape = z.object({
+  /** The name that the user chose. If absent, the database has the name of its owner role. */
+  databaseName: z.string().optional(),
   /** The name in the create request. */
   name: z.string(),
   /** The requested size in GiB. Usage is compared with it, but not limited. */
@@ -30,6 +35,12 @@ const shape = z.object({
   address: z.string().optional(),
   /** Whether creation finished, so the database may hold data. */
   ready: z.boolean(),
+  /** The template to create the database from. Default: template0. */
+  template: z.string().optional(),
+  /** The extensions that the create has yet to install. */
+  pendingExtensions: z.array(z.string()).readonly().optional(),
+  /** The OIDs of the database's extensions by name, when the operator last looked. */
+  extensions: z.record(z.string(), z.number()).optional(),
   /** A delete has begun. */
   deleting: z.boolean().optional(),
   /** The database's comment before it was adopted. */
@@ -40,8 +51,8 @@ const shape = z.object({
 export type DatabaseRecord = Readonly<z.output<typeof shape>>;
 
 /** Serializes a database's metadata as the text of a SQL comment. */
-export function formatRecord(record: DatabaseRecord): string {
-  return MARKER + JSON.stringify(record);
+export function formatRecord({ databaseName, ...rest }: DatabaseRecord): string {
+  return MARKER + JSON.stringify({ databaseName, ...rest });
 }
 
 /**

@@ -7,9 +7,10 @@
 import { ACTIONS } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
-import { absent, sqlState } from "./errors.ts";
+import { sqlState } from "./errors.ts";
 import { loginMemberships } from "./login.ts";
 import { type DatabaseId, loginName } from "../sql/names.ts";
+import { NOT_EMPTY } from "./rows.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
 import {
@@ -29,33 +30,35 @@ const ACTION = ACTIONS.delete;
 /** Deletes a managed database. Drops the owner role only if the operator created it. */
 export async function remove(server: Server, id: DatabaseId, call: Call): Promise<void> {
   await server.run(call, async (session) => {
-    const read = async () => {
-      const found = await server.read(call, session, id.name, id.server);
-      if (found === undefined) throw absent(id, ACTION);
-      return found;
-    };
+    const read = () => server.get(call, session, id);
     if (!await session.lock(id.name)) {
       if ((await read()).database.state === "Deleting") return;
       throw new ProviderError("busy", `${ACTION}: the database is locked by another session`, {
         code: "InvalidState",
       });
     }
-    const { name, row, record } = await read();
+    const { name, owner, row, record, database } = await read();
     if (record === undefined) {
       throw new ProviderError("rejected", `${ACTION}: the database is not managed by this operator`, {
         code: "NotManaged",
       });
     }
+    if (database.providerState === NOT_EMPTY) {
+      throw new ProviderError(
+        "rejected",
+        `${ACTION}: the database may hold someone else's data. Drop it manually, or set deletionPolicy to Retain`,
+        { code: NOT_EMPTY },
+      );
+    }
     const owned = row.role === true;
-    const owner = row.owner ?? name;
     if (record.deleting !== true) {
       const next = { ...record, deleting: true };
-      const comment = owned ? commentOnRole(name, next) : commentOnDatabase(name, owner, next);
+      const comment = owned ? commentOnRole(owner, next) : commentOnDatabase(name, owner, next);
       // A connection limit of -2 marks an interrupted DROP DATABASE, after which ALTER DATABASE fails.
       const close = row.database === true && row.limit !== -2;
       await session.mutate(close ? `${comment}; ${closeDatabase(name, owner)}` : comment);
     }
-    let role = owned ? name : undefined;
+    let role = owned ? owner : undefined;
     // Remove an adopted database's login role first. Dropping the database also drops the operator's
     // metadata, so a retry after that point would leave the role behind.
     if (!owned && await loginMemberships(session, name) !== undefined) {

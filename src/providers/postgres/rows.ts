@@ -7,7 +7,8 @@ import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
 import { databaseName, formatId, loginName } from "../sql/names.ts";
-import { type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
+import { EXTENSION_OIDS, installedExtensions } from "./extensions.ts";
+import { CHOSEN_NAME_MARKER, type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
 import { literal } from "./statements.ts";
 import { formatVersion, versionOf } from "./versions.ts";
@@ -27,6 +28,7 @@ export interface ServerInfoRow {
  * columns are null if neither exists.
  */
 export interface CatalogRow extends ServerInfoRow {
+  /** The name of the role if `role` is true, and otherwise of the database. */
   readonly name: string | null;
   /** Whether a role with this name exists and has the operator's metadata in its SQL comment. */
   readonly role: boolean | null;
@@ -38,6 +40,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly connectable: boolean | null;
   /** The connection limit. -2 marks a database whose DROP was interrupted. */
   readonly limit: number | null;
+  /** The OIDs of the database's extensions, except those that built-in roles own. */
+  readonly extensions?: readonly number[];
   readonly role_comment: string | null;
   readonly database_comment: string | null;
   /** Whether another session holds the operator's advisory lock for this database. */
@@ -61,7 +65,17 @@ export const serverInfoSql = (identity: string | undefined) =>
 const HAS_MARKER = `LIKE '${MARKER}%'`;
 
 const DETAILS = `d.oid IS NOT NULL AS database, d.datistemplate AS template, d.datallowconn AS connectable,
-    d.datconnlimit AS limit, pg_get_userbyid(d.datdba)::text AS owner`;
+    d.datconnlimit AS limit, pg_get_userbyid(d.datdba)::text AS owner, ${EXTENSION_OIDS} AS extensions`;
+
+/** SQL for the chosen database name in a role's comment, or NULL. A JSON cast would fail on a damaged comment. */
+const CHOSEN = (comment: string) =>
+  `CASE WHEN starts_with(${comment}, '${CHOSEN_NAME_MARKER}') THEN split_part(${comment}, '"', 4) END`;
+
+/** Selects a row if the name $1 belongs to a database, or to a managed role whose database is missing. */
+export const NAME_IN_USE = `SELECT 1 FROM pg_database WHERE datname = $1::text UNION ALL
+SELECT 1 FROM pg_shdescription WHERE classoid = 'pg_authid'::regclass AND ${
+  CHOSEN("description")
+} = $1::text`;
 
 const LOCKED = (name: string) =>
   `EXISTS (SELECT 1 FROM pg_locks l WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 2
@@ -80,15 +94,20 @@ const SIZE = `CASE WHEN clock_timestamp() < statement_timestamp() + interval '${
 
 const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
-/** Returns the query for the database named $1 and its managed owner role. It always yields one row. */
+/**
+ * Returns the query for the managed role named $1 and its database, or else for the database named $1. It
+ * always yields one row. A database with a chosen name is found only by its role, so it never looks unmanaged.
+ */
 export const oneSql = (measured: boolean, identity: string | undefined) =>
   `WITH f AS (${serverInfoSql(identity)})
 SELECT f.*, coalesce(r.rolname, d.datname)::text AS name, r.oid IS NOT NULL AS role, ${DETAILS},
   shobj_description(r.oid, 'pg_authid') AS role_comment, shobj_description(d.oid, 'pg_database') AS database_comment,
-  ${LOCKED("$1")}, ${sizeOf(measured)}
+  ${LOCKED("n.name")}, ${sizeOf(measured)}
 FROM f
 LEFT JOIN pg_roles r ON r.rolname = $1 AND shobj_description(r.oid, 'pg_authid') ${HAS_MARKER}
-LEFT JOIN pg_database d ON d.datname = $1 AND (r.oid IS NULL OR d.datdba = r.oid)`;
+CROSS JOIN LATERAL (SELECT coalesce(${CHOSEN("shobj_description(r.oid, 'pg_authid')")}, $1::text) AS name) n
+LEFT JOIN pg_database d ON d.datname = n.name AND CASE WHEN r.oid IS NOT NULL THEN d.datdba = r.oid
+  ELSE ${CHOSEN("shobj_description(d.datdba, 'pg_authid')")} IS DISTINCT FROM n.name END`;
 
 /**
  * Returns the query for a page of managed databases. $1 is the previous page's last name, $2 is the page
@@ -99,7 +118,7 @@ export const pageSql = (measured: boolean, identity: string | undefined) =>
   SELECT r.rolname::text COLLATE "C" AS name, true AS role, d.oid AS db, s.description AS role_comment,
     NULL::text AS database_comment
   FROM pg_shdescription s JOIN pg_roles r ON r.oid = s.objoid
-  LEFT JOIN pg_database d ON d.datname = r.rolname AND d.datdba = r.oid
+  LEFT JOIN pg_database d ON d.datname = coalesce(${CHOSEN("s.description")}, r.rolname) AND d.datdba = r.oid
   WHERE s.classoid = 'pg_authid'::regclass AND s.description ${HAS_MARKER}
   UNION ALL
   SELECT d.datname::text COLLATE "C", false, d.oid, NULL, s.description
@@ -111,14 +130,19 @@ export const pageSql = (measured: boolean, identity: string | undefined) =>
     AND NOT EXISTS (SELECT 1 FROM unnest($3::text[]) t WHERE strpos(coalesce(role_comment, database_comment), t) = 0)
   ORDER BY o.name LIMIT $2
 )
-SELECT f.*, p.name, p.role, ${DETAILS}, p.role_comment, p.database_comment, ${LOCKED("p.name")},
+SELECT f.*, p.name, p.role, ${DETAILS}, p.role_comment, p.database_comment, ${
+    LOCKED(`coalesce(${CHOSEN("p.role_comment")}, p.name)`)
+  },
   ${sizeOf(measured)}
 FROM f LEFT JOIN page p ON true LEFT JOIN pg_database d ON d.oid = p.db
 ORDER BY p.name`;
 
 /** A database with its catalog row. `record` is the operator's metadata, which unmanaged databases lack. */
 export interface CatalogEntry {
+  /** The name of the database. */
   readonly name: string;
+  /** The name of its owner role. */
+  readonly owner: string;
   readonly record: DatabaseRecord | undefined;
   readonly row: CatalogRow;
   readonly database: Database;
@@ -132,25 +156,39 @@ export interface RowOrigin {
   readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
 }
 
+/** Returns the id of a row's database, even if its metadata is invalid. */
+export function idOfRow(row: CatalogRow, server: string): string {
+  const name = row.name ?? "";
+  const chosen = row.role_comment?.startsWith(CHOSEN_NAME_MARKER)
+    ? row.role_comment.split('"')[3]
+    : undefined;
+  return formatId(chosen === undefined ? { server, name } : { server, name: chosen, derived: name });
+}
+
 /** Converts a catalog row to a database, or `undefined` if none exists. Throws if its metadata is invalid. */
 export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | undefined {
-  const { name } = row;
-  if (name === null || (row.role !== true && row.database !== true)) return undefined;
+  if (row.name === null || (row.role !== true && row.database !== true)) return undefined;
   if (row.role !== true && row.template === true) return undefined; // Templates cannot be managed.
   const stored = parseRecord(row.role === true ? row.role_comment : row.database_comment);
   // An adopted database always counts as fully created. Its owner can edit the metadata in its comment, and
-  // could otherwise set `ready: false` to make the operator run the create steps.
-  const record = stored && { ...stored, ready: stored.ready || row.role !== true };
-  const username = row.role === true ? name : loginName(name);
+  // could otherwise make the operator run the create steps or act on another database.
+  const adopted = { ready: true, databaseName: undefined, pendingExtensions: undefined };
+  const record = stored && (row.role === true ? stored : { ...stored, ...adopted });
+  const name = record?.databaseName ?? row.name;
+  const owner = row.owner ?? row.name;
+  const username = row.role === true ? owner : loginName(name);
   const provisioned = record === undefined || record.ready;
   return {
     name,
+    owner,
     record,
     row,
     database: {
-      id: formatId({ server: origin.identity, name }),
+      id: idOfRow(row, origin.identity),
       original: isOriginal(row, record, origin),
       name: record?.name ?? printable(name),
+      databaseName: name,
+      ...(record === undefined ? {} : { extensions: installedExtensions(record, row.extensions ?? []) }),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
       sizeGb: record?.sizeGb ?? row.size ?? 0,
@@ -192,19 +230,28 @@ function isOriginal(
 export const CREATE_INTERRUPTED = "CreateInterrupted";
 
 /**
+ * The provider state of a database that accepts connections although its create never allowed them. Someone
+ * else made or opened it, so it may hold their data.
+ */
+export const NOT_EMPTY = "DatabaseNotEmpty";
+
+/**
  * Derives the state. The advisory lock distinguishes a running operation from an interrupted one. An
  * interrupted delete is `Failed`, so that the operator sends the delete again.
  */
 function stateOf(
   row: CatalogRow,
   record: DatabaseRecord | undefined,
-): Pick<Database, "state" | "providerState"> {
+): Pick<Database, "state" | "providerState" | "mayHoldData"> {
   if (record?.deleting === true) {
     return row.locked === true
       ? { state: "Deleting", providerState: "Deleting" }
       : { state: "Failed", providerState: "DeleteInterrupted" };
   }
-  if (record !== undefined && !record.ready) {
+  if (record?.ready === false && row.connectable === true) {
+    return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
+  }
+  if (record?.ready === false || (record?.pendingExtensions !== undefined && row.database === true)) {
     return {
       state: "Provisioning",
       providerState: row.locked === true ? "Provisioning" : CREATE_INTERRUPTED,

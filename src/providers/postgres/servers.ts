@@ -7,7 +7,8 @@ import type { Clock } from "../../util/clock.ts";
 import { ACTIONS, printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
-import { POOLER_ADVICE } from "./errors.ts";
+import { type DatabaseId, formatId } from "../sql/names.ts";
+import { absent, POOLER_ADVICE } from "./errors.ts";
 import {
   type CatalogEntry,
   type CatalogRow,
@@ -30,6 +31,14 @@ export const POSTGRES_URL: UrlFormat = {
   defaultDatabase: "postgres",
 };
 
+/** The class parameters of the provider. */
+export interface PostgresParameters {
+  /** The database that new databases are cloned from. @default "template0" */
+  readonly template?: string | undefined;
+  /** Maximum number of concurrent connections of each login. */
+  readonly connectionLimit?: number | undefined;
+}
+
 interface ServerInfo extends SqlServerInfo {
   readonly version: ServerVersion;
 }
@@ -43,6 +52,7 @@ export class Server extends SqlServer<ServerInfo> {
     readonly pool: Pick<ServerPool, "run" | "close" | "encrypted">,
     clock: Pick<Clock, "monotonic">,
     peers?: () => readonly SqlServer[],
+    readonly parameters: PostgresParameters = {},
   ) {
     super(address, peers);
     this.#sizes = new Sizes(clock);
@@ -87,7 +97,17 @@ export class Server extends SqlServer<ServerInfo> {
     return found;
   }
 
-  /** Reads a database by name. Fails if the server at this address no longer has the given identity. */
+  /** Reads a database by id. Fails as `absent` if it does not exist, even if another database has its name. */
+  async get(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
+    const found = await this.read(call, session, id.derived ?? id.name, id.server);
+    if (found?.database.id !== formatId(id)) throw absent(id, ACTIONS[call.verb]);
+    return found;
+  }
+
+  /**
+   * Reads a database by the name of its managed owner role, or by its own name if it has none. Fails if the
+   * server at this address no longer has the given identity.
+   */
   async read(
     call: Call,
     session: Session,

@@ -62,20 +62,37 @@ export function setPassword(name: string, verifier: string): string {
 }
 
 /**
- * Creates the database with connections disabled. It uses template0, because any session on template1 would
- * block it.
+ * Limits a role's concurrent connections, if there is a limit. The limit is not set on the database, because
+ * its owner could lift it there.
  */
-export function createDatabase(name: string): string {
-  const both = identifier(name);
-  return `CREATE DATABASE ${both} OWNER ${both} TEMPLATE template0 ALLOW_CONNECTIONS false`;
+export function limitConnections(role: string, limit: number | undefined): string[] {
+  return limit === undefined ? [] : [`ALTER ROLE ${identifier(role)} CONNECTION LIMIT ${Number(limit)}`];
+}
+
+/**
+ * Creates the database with connections disabled. The default is template0, because any session on template1
+ * would block it.
+ */
+export function createDatabase(name: string, owner: string, template = "template0"): string {
+  return `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)} ` +
+    `TEMPLATE ${identifier(template)} ALLOW_CONNECTIONS false`;
+}
+
+/**
+ * Creates extensions in the schema `public`, unless they require another. It omits CASCADE, which could
+ * install an extension that the class does not allow. The lock timeout stops a tenant from blocking the session.
+ */
+export function createExtensions(owner: string, names: readonly string[]): string {
+  const create = names.map((name) => `CREATE EXTENSION ${identifier(name)}`).join("; ");
+  return asRole(owner, `SET LOCAL lock_timeout = '2s'; SET LOCAL search_path = public; ${create}`);
 }
 
 /** Allows connections only from the owner and the operator, which needs CONNECT to measure the size. */
-export function openDatabase(name: string, record: DatabaseRecord): string {
+export function openDatabase(name: string, owner: string, record: DatabaseRecord): string {
   const database = identifier(name);
   const open = `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; ` +
     `GRANT CONNECT ON DATABASE ${database} TO SESSION_USER; ALTER DATABASE ${database} ALLOW_CONNECTIONS true`;
-  return `${commentOnRole(name, record)}; ${asRole(name, open)}`;
+  return `${commentOnRole(owner, record)}; ${asRole(owner, open)}`;
 }
 
 /** Stores the operator's JSON metadata in the comment on a database's owner role. */

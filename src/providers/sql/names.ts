@@ -5,12 +5,20 @@
  * A database is named `db_<namespace>_<name>_<digest>`. The digest of the token alone makes the name unique,
  * so the readable prefix can be truncated safely.
  *
+ * A user can choose another name, which a later database can use again. The id of such a database also
+ * contains the derived name, so that an id is never reused.
+ *
  * @module
  */
 import { createHash } from "node:crypto";
+import { ACTIONS, printable } from "../classify.ts";
+import { ProviderError } from "../provider.ts";
 
 /** Maximum length of a PostgreSQL identifier (`NAMEDATALEN` - 1). */
 export const MAX_NAME_BYTES = 63;
+
+/** The default prefix of derived names. */
+export const DEFAULT_PREFIX = "db_";
 
 const DIGEST_CHARS = 20;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
@@ -25,10 +33,49 @@ export interface NameParts {
 /**
  * Returns the name of the database and its owner role: at most 63 lowercase letters, digits and underscores.
  */
-export function databaseName({ namespace, name, clientToken }: NameParts): string {
-  const prefix = [namespace, name].filter((part) => part !== undefined && part !== "").join("_");
-  const plain = `db_${prefix.toLowerCase().replace(/[^a-z0-9]+/g, "_")}`;
+export function databaseName({ namespace, name, clientToken }: NameParts, prefix = DEFAULT_PREFIX): string {
+  const readable = [namespace, name].filter((part) => part !== undefined && part !== "").join("_");
+  const plain = prefix + readable.toLowerCase().replace(/[^a-z0-9]+/g, "_");
   return `${plain.slice(0, MAX_NAME_BYTES - 1 - DIGEST_CHARS)}_${digest(clientToken)}`;
+}
+
+/** Returns whether `name` was derived from this token, with any prefix. */
+export function isDerivedFrom(name: string, clientToken: string): boolean {
+  return name.endsWith(`_${digest(clientToken)}`);
+}
+
+/**
+ * Validates `spec.databaseName`.
+ *
+ * @param problem Why this provider cannot use the name, in addition to the common rules.
+ * @throws {ProviderError} `rejected`, if the name is invalid or reserved.
+ */
+export function checkChosenName(provider: string, name: string, problem: string | undefined): void {
+  const why = /^[a-z][a-z0-9_-]{0,62}$/.test(name)
+    ? problem
+    : "it must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -";
+  if (why !== undefined) {
+    throw new ProviderError(
+      "rejected",
+      `${ACTIONS.create}: spec.databaseName "${
+        printable(name, 63)
+      }" is not valid for the ${provider} provider: ${why}`,
+      { code: "InvalidParameter" },
+    );
+  }
+  // A tenant could otherwise take the name that another resource is about to derive.
+  if (new RegExp(`_[${ALPHABET}]{${DIGEST_CHARS}}$`).test(name)) {
+    throw nameTaken(name, "is reserved, because it ends like a generated name");
+  }
+}
+
+/** Returns the error for a chosen name that is in use. It reveals nothing about the owner. */
+export function nameTaken(name: string, why = "is taken on the server"): ProviderError {
+  return new ProviderError(
+    "rejected",
+    `${ACTIONS.create}: spec.databaseName "${name}" ${why}. Choose another name`,
+    { code: "NameTaken" },
+  );
 }
 
 /** Returns the name of the login role of an adopted database. */
@@ -54,18 +101,20 @@ export interface DatabaseId {
   readonly server: string;
   /** Name of the database. */
   readonly name: string;
+  /** The name derived from the token. Set only if the user chose `name`. */
+  readonly derived?: string | undefined;
 }
 
-/** Formats an id as `server/name`, with the name percent-encoded. */
-export function formatId({ server, name }: DatabaseId): string {
-  return `${server}/${encodeURIComponent(name)}`;
+/** Formats an id as `server/name` or `server/name/derived`, with the name percent-encoded. */
+export function formatId({ server, name, derived }: DatabaseId): string {
+  return `${server}/${encodeURIComponent(name)}${derived === undefined ? "" : `/${derived}`}`;
 }
 
 /**
  * Parses an id. Returns `undefined` unless it is in canonical form, so that each database has exactly one id.
  */
 export function parseId(id: string): DatabaseId | undefined {
-  const match = /^(\d{15,20})\/([\x21-\x7e]{1,189})$/.exec(id);
+  const match = /^(\d{15,20})\/([^/]{1,189})(?:\/([a-z0-9_]{1,63}))?$/.exec(id);
   if (match === null) return undefined;
   let name: string;
   try {
@@ -74,6 +123,6 @@ export function parseId(id: string): DatabaseId | undefined {
     return undefined; // Invalid percent-encoding.
   }
   if (new TextEncoder().encode(name).length > MAX_NAME_BYTES || name.includes("\0")) return undefined;
-  const parsed = { server: match[1]!, name };
+  const parsed = { server: match[1]!, name, ...(match[3] === undefined ? {} : { derived: match[3] }) };
   return formatId(parsed) === id ? parsed : undefined;
 }

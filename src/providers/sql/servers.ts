@@ -7,7 +7,13 @@ import { createHash } from "node:crypto";
 import { messageOf } from "../../util/text.ts";
 import { withDeadline } from "../../util/wait.ts";
 import { ACTIONS, type CallVerb, printable } from "../classify.ts";
-import { type CallOptions, ProviderError, type ProviderInfo, type SslMode } from "../provider.ts";
+import {
+  type CallOptions,
+  type CreateRequest,
+  ProviderError,
+  type ProviderInfo,
+  type SslMode,
+} from "../provider.ts";
 import { Call, statementMs } from "./call.ts";
 import {
   readServersFile,
@@ -240,10 +246,13 @@ export class ServerSet<S extends SqlServer> {
 
   /**
    * Chooses a server of the requested version by hashing the idempotency token, so that a repeated create
-   * goes to the same server. An unreachable server could already hold the database, so it is skipped only if
+   * goes to the same server. A chosen database name replaces the token, so that all requests for it meet on
+   * one server. An unreachable server could already hold the database, so it is skipped only if
    * the caller has ruled out an earlier create.
    */
-  async choose(call: Call, version: string, token: string, engine?: string): Promise<S> {
+  async choose(call: Call, request: CreateRequest, engine?: string): Promise<S> {
+    const { version } = request;
+    const token = request.databaseName ?? request.clientToken;
     const servers = await this.current(call);
     const maySkip = call.tokenUnused && servers.length > 1;
     const unidentified = servers.filter((server) => server.info === undefined);

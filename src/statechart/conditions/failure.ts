@@ -37,6 +37,7 @@ export function failureReason(failure: Failure): Reason {
     case "ProvisioningFailed":
     case "SnapshotFailed":
       return failure.code;
+    case "NameTaken":
     case "SnapshotExists":
       return "Conflict";
     case "DatabaseFailed": // The database to adopt has failed.

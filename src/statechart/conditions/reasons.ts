@@ -200,9 +200,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   ImmutableFieldChanged: {
     actionBy: "user",
-    means: "The database's engine differs from the spec, and an engine cannot be changed.",
-    operator: "Does not change the engine, version or size.",
-    user: "Revert `spec.engine`, or create a separate resource for the other engine.",
+    means: "A field that is fixed at creation, such as `engine` or `databaseName`, differs from the spec.",
+    operator: "Applies no changes except to deletion protection.",
+    user: "Revert the field, or create a separate resource.",
   },
   DriftNotRepairable: {
     actionBy: "user",
@@ -223,7 +223,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Conflict: {
     actionBy: "user",
     means:
-      "The database or snapshot belongs to another resource or cluster, the credentials are for the wrong account, or the spec and status name different databases or classes.",
+      "The database or snapshot belongs to another resource or cluster, `spec.databaseName` is taken, the credentials are for the wrong account, or the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt or observe a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",

@@ -116,6 +116,15 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   if (closed) {
     return "This resource has the operator's finalizer but no class, and new databases must use a class. Delete the resource and apply it again without metadata.finalizers.";
   }
+  // Unlike the other limits, this one applies even if the class does not set it.
+  const extension = name === ""
+    ? undefined
+    : specOf(object).extensions?.find((e) => !allowed?.extensions?.includes(e));
+  if (extension !== undefined) {
+    return `spec.extensions has ${quote(extension)}, but class ${quote(name)} allows ${
+      allowed?.extensions?.length ? `only ${allowed.extensions.join(", ")}` : "no extensions"
+    }. ${LIMIT_ADVICE}`;
+  }
   if (allowed === undefined) return undefined;
   const { engine = "", version = "", sizeGb = 0 } = specOf(object);
   const { engines, versions, sizeGb: size } = allowed;

@@ -17,6 +17,10 @@ export interface ExternalState {
   readonly original?: boolean | undefined;
   /** The database may hold data even if it has no endpoint. */
   readonly mayHoldData?: true | undefined;
+  /** The database's name on its SQL server. */
+  readonly databaseName?: string | undefined;
+  /** The extensions that are known to be installed. Absent if the provider does not track them. */
+  readonly extensions?: readonly string[] | undefined;
   readonly engine: string;
   readonly version: string;
   readonly sizeGb: number;

@@ -13,6 +13,7 @@ import { matchVersion } from "./versions.ts";
 export interface Change {
   readonly version?: string;
   readonly sizeGb?: number;
+  readonly extensions?: readonly string[];
   readonly deletionProtection?: boolean;
 }
 
@@ -61,6 +62,22 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         irreparable: `cannot change engine from ${quote(engine)} to ${quote(spec.engine)}`,
         immutable: true,
       },
+  },
+  databaseName: {
+    observed: (database) => database.databaseName,
+    compare: ({ databaseName }, { databaseName: actual }) =>
+      databaseName === undefined || actual === undefined || databaseName === actual ? undefined : {
+        irreparable: `cannot change databaseName from ${quote(actual)} to ${quote(databaseName)}`,
+        immutable: true,
+      },
+  },
+  // Additional extensions are not drift, because dropping one could drop data.
+  extensions: {
+    observed: (database) => database.extensions,
+    compare: ({ extensions = [] }, { extensions: actual }) =>
+      actual === undefined || extensions.every((name) => actual.includes(name))
+        ? undefined
+        : { change: { extensions } },
   },
   version: {
     observed: (database) => database.version,

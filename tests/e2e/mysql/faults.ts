@@ -7,7 +7,7 @@ import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD, providerOn } 
  * Runs `round` repeatedly. In the nth run, the provider call that `round` passes to `interrupt` loses its
  * connection after its nth statement.
  */
-async function afterEachStatement(
+export async function afterEachStatement(
   { proxy }: Fixture,
   round: (interrupt: (send: () => Promise<unknown>) => Promise<void>) => Promise<void>,
 ): Promise<void> {
@@ -39,7 +39,8 @@ const interrupted = ({ provider }: Fixture) =>
       (await listAll(provider)).items.find(({ providerState }) => providerState.endsWith("Interrupted")),
   );
 
-async function deleteAll({ provider, server }: Fixture): Promise<void> {
+/** Deletes every managed database, and checks that nothing is left. */
+export async function deleteAll({ provider, server }: Fixture): Promise<void> {
   for (const { id } of (await listAll(provider)).items) {
     await retryUntil(() => provider.delete(id, CALL), () => false);
   }

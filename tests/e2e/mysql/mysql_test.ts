@@ -2,5 +2,6 @@
 import "./contract.ts";
 import "./faults.ts";
 import "./isolation.ts";
+import "./names.ts";
 import "./servers.ts";
 import "./operator.ts";

@@ -54,7 +54,9 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   const ns = new Namespace(kube, "default");
   await ns.ready("shop");
   const first = (await ns.secret("shop-connection"))!;
-  assertEquals([first.type, first.sslmode], ["mysql", "verify-full"]);
+  assertEquals([first.type, first.sslmode, first.database], ["mysql", "verify-full", "db_shop"]);
+  const limit = `SELECT max_user_connections AS n FROM mysql.user WHERE user = '${first.username}'`;
+  assertEquals(Number((await server.sql(limit))[0]!.n), 20);
   await write(kube.dir, first);
   await assertRejects(() => connect({ uri: first.uri!.split("?")[0]! }));
 

@@ -50,7 +50,7 @@ export async function fixture(engine: Engine, options: Partial<MysqlProviderOpti
   const identity = (await provider.info(CALL)).account!.split("/")[1];
   const request = (change: Partial<CreateRequest> = {}) =>
     createRequest({ engine, version: server.version, password: PASSWORD, ...change });
-  const login = ({ access }: Database, password = PASSWORD) =>
+  const login = ({ access }: Pick<Database, "access">, password = PASSWORD) =>
     connect({
       host: "127.0.0.1",
       port: server.port,

@@ -45,6 +45,7 @@ async function removeAll(provider: DatabaseProvider, uid: string): Promise<void>
 /** Records the statements of a create, a password change and a delete without faults. */
 async function recordCalls(
   server: PostgresServer,
+  change: Partial<CreateRequest> = {},
 ): Promise<{ create: string[]; renew: string[]; remove: string[] }> {
   const create: string[] = [];
   const renew: string[] = [];
@@ -53,7 +54,7 @@ async function recordCalls(
   const provider = providerOn(server.urlOf(OPERATOR), { onStatement: (text) => into.push(text) });
   await provider.info(CALL); // Identify the server first, so that this query is not recorded.
   create.length = 0;
-  const { id } = await provider.create(requestFor(server, { password: PASSWORD }), CALL);
+  const { id } = await provider.create(requestFor(server, { password: PASSWORD, ...change }), CALL);
   into = renew;
   await provider.modify(id, { password: RENEWED }, CALL);
   into = remove;
@@ -164,6 +165,24 @@ for (const major of MAJORS) {
       }
       await removeAll(second, request.tags["db.my.domain/uid"]!);
       assertEquals(await names(request), []);
+    });
+  });
+
+  Deno.test(`PostgreSQL ${major}: a create with a chosen name and extensions recovers after any statement`, async () => {
+    const extensions = ["tcn"];
+    const { create } = await recordCalls(await sharedServer(major), { databaseName: "shop", extensions });
+    await cutEach(major, create, async ({ server, proxy, first, second }, n, cut) => {
+      const databaseName = `shop-${crypto.randomUUID()}`;
+      const request = requestFor(server, { password: PASSWORD, databaseName, extensions });
+      proxy.cutAt(n, cut);
+      await classOf(first.create(request, CALL));
+      const { items: [found] } = await listAll(second, request.tags);
+      const recover = () =>
+        found && cut === "after" ? second.get(found.id, CALL) : second.create(request, CALL);
+      const { id, access } = (await retryUntil(recover, ({ state }) => state === "Available"))!;
+      const tenant = { user: access!.username, password: PASSWORD, database: databaseName };
+      await sql(server, "DROP EXTENSION tcn", tenant);
+      await retryUntil(() => second.delete(id, CALL), () => true);
     });
   });
 

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import { ACTIONS } from "../../../src/providers/classify.ts";
 import { POSTGRES_URL } from "../../../src/providers/postgres/servers.ts";
-import { MAX_CONNECTIONS, ServerPool } from "../../../src/providers/postgres/session.ts";
+import { MAX_CONNECTIONS, ServerPool, type Session } from "../../../src/providers/postgres/session.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
 import { parseServers } from "../../../src/providers/sql/servers_file.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
@@ -207,16 +207,17 @@ Deno.test("connections into a tenant's database count toward the limit and ignor
 
   const [address] = parseServers(server.urlOf(OPERATOR), POSTGRES_URL);
   const pool = new ServerPool({ clock, address: address!, timeoutMs: 30_000 });
-  const query = `SELECT current_database() AS database, current_user AS role,
-    current_setting('search_path') AS path,
-    (SELECT count(*) <= ${MAX_CONNECTIONS} FROM pg_stat_activity WHERE usename = session_user) AS bounded`;
-  const rows = await Promise.all(Array.from({ length: 12 }, () =>
-    pool.run(
-      new Call("get", CALL.signal),
-      (session) => session.inDatabase(name, (inner) => inner.query(query)),
-    ))).finally(() => pool.close());
-  for (const row of rows) {
-    assertEquals(row, [{ database: name, role: OPERATOR.user, path: "pg_catalog", bounded: true }]);
-  }
+  const query = "SELECT current_database() AS database, user, current_setting('search_path') AS path";
+  let open = 0;
+  const counted = <T>(work: (session: Session) => Promise<T>) => (session: Session) => {
+    assert(++open <= MAX_CONNECTIONS);
+    return work(session).finally(() => open--);
+  };
+  const ask = counted((session) => session.inDatabase(name, counted((inner) => inner.query(query))));
+  const rows = await Promise.all(
+    Array.from({ length: 12 }, () => pool.run(new Call("get", CALL.signal), ask)),
+  )
+    .finally(() => pool.close());
+  for (const row of rows) assertEquals(row, [{ database: name, user: OPERATOR.user, path: "pg_catalog" }]);
   await provider.delete(id, CALL);
 });

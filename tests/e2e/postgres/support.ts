@@ -6,7 +6,11 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import type { Build } from "../../../src/providers/local/binaries.ts";
-import { createPostgresProvider, type PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import {
+  createPostgresProvider,
+  type PostgresProvider,
+  type PostgresProviderOptions,
+} from "../../../src/providers/postgres/provider.ts";
 import type { CreateRequest } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { LONG } from "../../support/long.ts";
@@ -66,7 +70,7 @@ export async function leftovers(server: PostgresServer): Promise<string[]> {
 /** Creates a provider for the given server URLs. */
 export function providerOn(
   urls: string | readonly string[],
-  options: { timeoutMs?: number; onStatement?: (text: string) => void } = {},
+  options: Partial<PostgresProviderOptions> = {},
 ): PostgresProvider & AsyncDisposable {
   const text = typeof urls === "string" ? urls : urls.join("\n");
   const provider = createPostgresProvider({

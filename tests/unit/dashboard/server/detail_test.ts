@@ -61,6 +61,21 @@ Deno.test("builds a row and a detail from a malformed stored resource", () => {
   }
 });
 
+Deno.test("another database name or a missing extension is drift, but an additional extension is not", () => {
+  const base = { engine: "postgres", version: "14", sizeGb: 20 };
+  const differences = (observed: object) => {
+    const object = {
+      metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
+      spec: { ...base, databaseName: "shop", extensions: ["citext"] },
+      status: { observed: { ...base, ...observed } },
+    };
+    return detailOf({ object, stores } as unknown as RunnerView, history, new ManualClock()).fields
+      .filter(({ result }) => result !== "same").map(({ field }) => field);
+  };
+  assertEquals(differences({ databaseName: "shop", extensions: ["citext", "hstore"] }), []);
+  assertEquals(differences({ databaseName: "other", extensions: [] }), ["databaseName", "extensions"]);
+});
+
 Deno.test("a different engine or major version is drift, but a newer minor version or larger disk is not", () => {
   const differences = (observed: Record<string, unknown>) => {
     const runner = {

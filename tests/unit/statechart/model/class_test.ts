@@ -149,6 +149,14 @@ Deno.test("limits match versions by component and engines case-insensitively", (
   assertEquals(violation({}, {}), undefined);
 });
 
+Deno.test("a class allows only the extensions that it lists", () => {
+  const object = buildResource({ spec: { extensions: ["citext", "hstore"] } });
+  const allows = (allowed: ClassView["allowed"]) => !notAllowed(object, { class: { name: "gold", allowed } });
+  assertEquals([undefined, {}, { extensions: ["citext"] }].map(allows), [false, false, false]);
+  assertEquals(allows({ extensions: ["hstore", "citext"] }), true);
+  assertEquals(notAllowed(object, { class: { name: "" } }), undefined);
+});
+
 Deno.test("default policies apply to unset fields, except for adopted databases", () => {
   const defaults = { deletionPolicy: "Retain", driftPolicy: "Report", onMissing: "Report" } as const;
   const strict = { name: "gold", defaults };

@@ -166,6 +166,14 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                    extensions:
+                      description: "PostgreSQL extensions that a resource may request. Default: none."
+                      maxItems: 128
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
                     sizeGb:
                       description: Allowed range of storage sizes.
                       type: object

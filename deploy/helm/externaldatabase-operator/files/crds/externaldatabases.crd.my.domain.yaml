@@ -93,6 +93,19 @@ spec:
                   minimum: 1
                   maximum: 65536
                   description: Minimum storage size in GiB. A larger database is left at its size.
+                databaseName:
+                  description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the class's prefix. A name that is taken is reported as a Conflict. A change after the database exists is reported and not applied. Default: a generated name."
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                extensions:
+                  description: Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 63
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string

@@ -1,0 +1,74 @@
+/**
+ * Installs extensions. The operator installs only trusted extensions, and does so as the database's owner, so
+ * a tenant gains no privileges from them. It never drops an extension.
+ *
+ * Polls do not connect to each database. Instead, the record stores each extension's OID, and the shared
+ * catalog `pg_shdepend` shows whether that OID still exists.
+ *
+ * @module
+ */
+import { ACTIONS, printable } from "../classify.ts";
+import { ProviderError } from "../provider.ts";
+import type { Call } from "../sql/call.ts";
+import type { DatabaseRecord } from "./record.ts";
+import type { Session } from "./session.ts";
+import { createExtensions } from "./statements.ts";
+
+/** The OID recorded for an extension that belongs to a built-in role, which `pg_shdepend` does not track. */
+const UNTRACKED = 0;
+
+/** SQL for the OIDs of the tracked extensions in the database `d`. */
+export const EXTENSION_OIDS =
+  "array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass)";
+
+/** Returns the names of the recorded extensions that have not been dropped since. */
+export function installedExtensions({ extensions = {} }: DatabaseRecord, oids: readonly number[]): string[] {
+  return Object.entries(extensions).filter(([, oid]) => oid === UNTRACKED || oids.includes(oid))
+    .map(([name]) => name);
+}
+
+/** Throws `rejected` unless the server has all of these extensions and marks them as trusted. */
+export async function requireTrusted(call: Call, session: Session, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  const trusted = await session.query<{ name: string }>(
+    `SELECT name FROM pg_available_extensions JOIN pg_available_extension_versions USING (name)
+    WHERE version = default_version AND trusted`,
+  );
+  const refused = names.find((name) => !trusted.some((row) => row.name === name));
+  if (refused === undefined) return;
+  throw new ProviderError(
+    "rejected",
+    `${ACTIONS[call.verb]}: spec.extensions has "${printable(refused, 63)}", but the postgres provider ` +
+      "installs only extensions that the server has and marks as trusted. " +
+      "Ask an administrator to install it in the database or the class's template",
+    { code: "InvalidParameter" },
+  );
+}
+
+/**
+ * Installs the missing extensions among `wanted`, in that order and in one transaction.
+ *
+ * @returns The OIDs of all the database's extensions by name, for the record.
+ */
+export function installExtensions(
+  call: Call,
+  session: Session,
+  { name, owner }: { readonly name: string; readonly owner: string },
+  wanted: readonly string[],
+): Promise<Record<string, number>> {
+  return session.inDatabase(name, async (inner) => {
+    const read = async () => {
+      const rows = await inner.query<{ extname: string; oid: number }>(
+        `SELECT extname, CASE WHEN extowner < 16384 THEN ${UNTRACKED} ELSE oid END AS oid
+        FROM pg_extension ORDER BY extname`,
+      );
+      return Object.fromEntries(rows.map(({ extname, oid }) => [extname, oid]));
+    };
+    const present = await read();
+    const missing = [...new Set(wanted)].filter((extension) => !Object.hasOwn(present, extension));
+    if (missing.length === 0) return present;
+    await requireTrusted(call, inner, missing);
+    await inner.mutate(createExtensions(owner, missing));
+    return await read();
+  });
+}

@@ -1,0 +1,99 @@
+/** Tests of `spec.extensions` and of the class parameters `template` and `connectionLimit`. */
+// @ts-types="@types/pg"
+import pg from "pg";
+import { assertEquals, assertRejects } from "@std/assert";
+import type { Database } from "../../../src/providers/provider.ts";
+import { CALL, failure, listAll } from "../../support/provider_calls.ts";
+import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
+
+const password = "tenant-0123456789";
+const tenantOf = ({ access }: Database) => ({ user: access!.username, database: access!.database, password });
+
+const HOSTILE = [
+  'citext"; CREATE ROLE pwned; --',
+  "citext' OR '1",
+  "citext CASCADE",
+  "../citext",
+  "\0",
+  "constructor",
+];
+
+for (const major of MAJORS) {
+  Deno.test(`PostgreSQL ${major}: extensions are installed and kept, and a list notices a dropped one`, async () => {
+    const server = await sharedServer(major);
+    await using provider = providerOn(server.urlOf(OPERATOR));
+    const made = await provider.create(requestFor(server, { password, extensions: ["citext"] }), CALL);
+    const asTenant = (text: string) => sql(server, text, tenantOf(made));
+    const listed = async () => (await listAll(provider)).items[0]!.extensions;
+    assertEquals([made.state, made.extensions], ["Available", ["citext", "plpgsql"]]);
+    await asTenant("CREATE TABLE t (name citext); CREATE EXTENSION hstore");
+
+    await provider.modify(made.id, { extensions: ["hstore", "uuid-ossp", "uuid-ossp"] }, CALL);
+    assertEquals(await listed(), ["citext", "hstore", "plpgsql", "uuid-ossp"]);
+    await asTenant("DROP EXTENSION hstore");
+    assertEquals(await listed(), ["citext", "plpgsql", "uuid-ossp"]);
+    await provider.modify(made.id, { extensions: ["hstore"] }, CALL);
+    await asTenant("SELECT name, 'a=>1'::hstore, uuid_generate_v4() FROM t");
+    await provider.delete(made.id, CALL);
+    assertEquals(await leftovers(server), []);
+  });
+}
+
+Deno.test("hostile and untrusted extensions change nothing, even if the operator is a superuser", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.url);
+  const made = await provider.create(requestFor(server, { password }), CALL);
+  for (const name of [...HOSTILE, "file_fdw", "dblink"]) {
+    const extensions = ["citext", name];
+    assertEquals((await failure(provider.modify(made.id, { extensions }, CALL))).code, "InvalidParameter");
+    assertEquals(
+      (await failure(provider.create(requestFor(server, { extensions }), CALL))).code,
+      "InvalidParameter",
+    );
+  }
+  assertEquals(await sql(server, "SELECT extname FROM pg_extension", tenantOf(made)), [{
+    extname: "plpgsql",
+  }]);
+  await provider.delete(made.id, CALL);
+  assertEquals(await leftovers(server), []);
+});
+
+Deno.test("a template supplies untrusted extensions, and its name injects nothing", async () => {
+  const server = await sharedServer(18);
+  const template = `t" OWNER admin --'\\`;
+  const quoted = pg.escapeIdentifier(template);
+  await using provider = providerOn(server.urlOf(OPERATOR), { template });
+  const create = (extensions: string[]) =>
+    provider.create(requestFor(server, { password, extensions }), CALL);
+  assertEquals([(await failure(create([]))).errorClass, await leftovers(server)], ["rejected", []]);
+
+  await sql(server, `CREATE DATABASE ${quoted} IS_TEMPLATE true`);
+  await sql(server, "CREATE EXTENSION pageinspect", { database: template });
+  const made = await create(["pageinspect", "citext"]);
+  assertEquals(made.extensions, ["citext", "pageinspect", "plpgsql"]);
+  // The database is usable without the extension, so the refusal is left to drift repair.
+  const partial = await create([HOSTILE[0]!]);
+  assertEquals([partial.state, partial.extensions], ["Available", []]);
+
+  for (const { id } of [made, partial]) await provider.delete(id, CALL);
+  await sql(server, `ALTER DATABASE ${quoted} IS_TEMPLATE false`);
+  await sql(server, `DROP DATABASE ${quoted}`);
+  assertEquals(await leftovers(server), []);
+});
+
+Deno.test("a tenant cannot lift the connection limit, and a password change applies a new limit", async () => {
+  const server = await sharedServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR), { connectionLimit: 1 });
+  const made = await provider.create(requestFor(server, { password }), CALL);
+  const tenant = new pg.Client({ connectionString: server.urlOf(tenantOf(made)) });
+  await tenant.connect();
+  await tenant.query(`ALTER DATABASE ${made.databaseName} CONNECTION LIMIT -1`);
+  await assertRejects(() => tenant.query("ALTER ROLE CURRENT_USER CONNECTION LIMIT -1"));
+  await assertRejects(() => sql(server, "SELECT 1", tenantOf(made)), Error, "too many connections");
+
+  await using raised = providerOn(server.urlOf(OPERATOR), { connectionLimit: 2 });
+  await raised.modify(made.id, { password }, CALL);
+  await sql(server, "SELECT 1", tenantOf(made));
+  await tenant.end();
+  await provider.delete(made.id, CALL);
+});
