@@ -419,9 +419,9 @@ function retryIfFull(error: unknown): never {
     : error;
 }
 
-/** Returns `values` if the request changes the version, size or password, and `metadata` otherwise. */
-function kindOf({ version, sizeGb, password }: ModifyRequest): MutationKind {
-  return version === undefined && sizeGb === undefined && password === undefined ? "metadata" : "values";
+/** Returns `values` if the request changes the version, size or logins, and `metadata` otherwise. */
+function kindOf({ version, sizeGb, password, disableLogins }: ModifyRequest): MutationKind {
+  return (version ?? sizeGb ?? password ?? disableLogins) === undefined ? "metadata" : "values";
 }
 
 /**

@@ -114,11 +114,13 @@ export class ActorRunner implements Host {
   #lastSnapshot: DatabaseSnapshot | undefined;
   /** The event to send once the runner has a slot. */
   #queuedEvent: WakeEvent | undefined;
-  /** Wakes a waiting actor, or restarts a crashed one. */
+  /** Wakes a waiting actor, or restarts a crashed or hibernating one. */
   #timer: TimerId | undefined;
   #statusWrite: AbortController | undefined;
   #stateSince: number;
   #idleSince = Infinity;
+  /** When the Secret machine next has work, such as a rotation. It also wakes a hibernating actor. */
+  #secretAt = Infinity;
   #startedAt = 0;
   #crashes = 0;
   /** Where the runner is registered. The account of its resource can change during a wait. */
@@ -282,8 +284,10 @@ export class ActorRunner implements Host {
 
   /** Stops the actor if it has been idle for `ms`. Returns whether it did. */
   hibernate(ms: number): boolean {
-    if (this.operation !== undefined || this.env.clock.monotonic() - this.#idleSince < ms) return false;
+    const now = this.env.clock.monotonic();
+    if (this.operation !== undefined || now - this.#idleSince < ms) return false;
     this.#stopActor();
+    this.#setTimer(this.#secretAt - now);
     return this.hibernating = true;
   }
 
@@ -322,6 +326,7 @@ export class ActorRunner implements Host {
     this.operation = undefined;
     let secretAt = secretOutdatedAt(ctx);
     if (secretAt < Infinity && !snapshot.can(SECRET_OUTDATED)) secretAt = Infinity;
+    this.#secretAt = secretAt;
     if (secretAt <= now) return this.#actor?.send(SECRET_OUTDATED);
 
     const statusAt = StatusWriter.isOutdated(ctx, report)
@@ -333,15 +338,15 @@ export class ActorRunner implements Host {
     }
     this.#statusWrite = undefined;
 
-    const idle = Math.min(secretAt, statusAt, nextIdleReadAt(ctx)) === Infinity &&
+    const idle = Math.min(statusAt, nextIdleReadAt(ctx)) === Infinity &&
       report.ready.status === "True" && report.synced.status === "True" &&
       matchesState("Available.inSync", snapshot.value);
     this.#idleSince = idle ? Math.min(this.#idleSince, now) : Infinity;
     const { operationAt, resyncAt } = deadlinesOf(snapshot, meta);
     const wakeAt = Math.min(operationAt, resyncAt, secretAt, statusAt);
-    // Jitter keeps many resources from waking together.
+    // Jitter keeps many resources from waking together, but must not extend an overlap.
     this.#setTimer(
-      (wakeAt - now) * (1 + this.env.random.next() / 10),
+      Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), secretAt - now),
       wakeAt === operationAt ? "read.due" : "resync",
     );
     this.#releaseSlot();

@@ -11,8 +11,10 @@ import { withClass } from "../statechart/model/class.ts";
 import type { Observation } from "../statechart/model/database.ts";
 import { driftOf } from "../statechart/model/drift.ts";
 import { incarnationOf, isTerminating, isUserChange, reconcileDue } from "../statechart/model/resource.ts";
+import { READ_ONLY, READ_WRITE } from "../statechart/model/secret_kind.ts";
 import { secretName, specProblem } from "../statechart/model/spec.ts";
 import { pendingAttempts } from "../statechart/model/update_attempts.ts";
+import { watchedSecrets } from "../statechart/queries/connection_secret.ts";
 import { Backoff } from "../statechart/stores/backoff.ts";
 import { ExternalStateCache } from "../statechart/stores/external_state_cache.ts";
 import { OperationLog } from "../statechart/stores/operation_log.ts";
@@ -28,7 +30,8 @@ export class ActorStores implements Stores {
   readonly cache: ExternalStateCache;
   readonly log: OperationLog;
   readonly backoff: Backoff;
-  secret: SecretStore = new SecretStore();
+  secret: SecretStore = new SecretStore(READ_WRITE);
+  readOnlySecret: SecretStore = new SecretStore(READ_ONLY);
   /** When this process first received the resource, in monotonic milliseconds. */
   readonly receivedAt: number;
 
@@ -45,13 +48,22 @@ export class ActorStores implements Stores {
     if (reconcileDue(object)) this.cache.invalidate(now);
   }
 
+  /** The stores of both kinds of Secret. */
+  get secrets(): readonly SecretStore[] {
+    return [this.secret, this.readOnlySecret];
+  }
+
   /** Returns the current context. */
   context(): Context {
-    const { resource, cache, log, backoff, secret, host } = this;
+    const { resource, cache, log, backoff, secret, readOnlySecret, host } = this;
     const view = this.env.view(resource.object);
     const object = resource.object = withClass(resource.object, view);
-    secret.observed ??= view.secrets?.find((s) => s.kind === "ours" && s.name === secretName(object));
-    const ctx = { object, view, resource, cache, log, backoff, secret, host };
+    for (const secret of this.secrets) {
+      secret.observed ??= watchedSecrets(view, secret.kind).find((s) =>
+        s.name === secretName(object, secret.kind)
+      );
+    }
+    const ctx = { object, view, resource, cache, log, backoff, secret, readOnlySecret, host };
     return resource.removed ? { ...ctx, object: placeholderFor(ctx) ?? object } : ctx;
   }
 
@@ -79,7 +91,7 @@ export class ActorStores implements Stores {
     if (this.cache.observation !== observation || observation.kind === "absent") return;
     const { id, state, pending } = observation.database;
     if (state !== "Available") return;
-    this.secret.databaseAvailable(id, observation.sentAt);
+    for (const secret of this.secrets) secret.databaseAvailable(id, observation.sentAt);
     const { log, resource: { object } } = this;
     // Reset the attempt count of updates that took effect, so that the same drift can be repaired again
     // later.
@@ -96,14 +108,15 @@ export class ActorStores implements Stores {
 
   /** Stores an event from the Secret informer. */
   putSecretEvent(event: SecretEvent): void {
-    const { secret, backoff } = this;
-    const before = secret.observed;
-    secret.watched(event, secretName(this.resource.object), this.env.clock.monotonic());
-    // The Secret that could not be updated, for example because it was immutable, is gone. Retry the write
-    // now.
-    if (
-      before?.kind === "ours" && secret.observed?.kind === "absent" && isRefusal(backoff.failures.writeSecret)
-    ) backoff.clear("writeSecret");
+    const { backoff } = this;
+    for (const secret of this.secrets) {
+      const { kind, observed: before } = secret;
+      secret.watched(event, secretName(this.resource.object, kind), this.env.clock.monotonic());
+      // The Secret that could not be updated, for example because it was immutable, is gone. Retry the write
+      // now.
+      const gone = before?.kind === "ours" && secret.observed?.kind === "absent";
+      if (gone && isRefusal(backoff.failures[kind.operations.write])) backoff.clear(kind.operations.write);
+    }
   }
 
   /**
@@ -119,7 +132,8 @@ export class ActorStores implements Stores {
       backoff.reset(now);
       resource.crdTerminating = false;
       cache.phaseSince = now;
-      this.secret = new SecretStore(true);
+      this.secret = new SecretStore(READ_WRITE, true);
+      this.readOnlySecret = new SecretStore(READ_ONLY, true);
     }
     resource.discontinuity = resource.foreignWrite = undefined;
     resource.seenSinceNew = false;

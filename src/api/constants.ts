@@ -43,13 +43,20 @@ export const SECRET_ANNOTATION = {
   checksum: "db.my.domain/password-checksum",
   /** Value of the `rotate-password` annotation when the password was generated. */
   rotation: "db.my.domain/password-rotation",
-  /**
-   * The revision, checksum and rotation of a new password that is stored but not yet published to
-   * applications.
-   */
+  /** "alternate" if the password belongs to the second of the Secret's two logins. */
+  login: "db.my.domain/password-login",
+  /** How long the previous login keeps working, if the last rotation switched logins. */
+  overlap: "db.my.domain/password-overlap",
+  /** The start of the overlap and of the rotation interval. */
+  publishedAt: "db.my.domain/password-published-at",
+  /** The same facts about a new password that is stored but not yet published to applications. */
   pendingRevision: "db.my.domain/pending-password-revision",
   pendingChecksum: "db.my.domain/pending-password-checksum",
   pendingRotation: "db.my.domain/pending-password-rotation",
+  pendingLogin: "db.my.domain/pending-password-login",
+  pendingOverlap: "db.my.domain/pending-password-overlap",
+  /** "true" on the Secret that `spec.readOnlySecretRef` requests. */
+  readOnly: "db.my.domain/read-only",
   /** ID of the database that the passwords are for. */
   providerId: "db.my.domain/provider-id",
   /** Lists the optional keys, labels and annotations that the operator wrote. */

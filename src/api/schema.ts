@@ -12,6 +12,31 @@ import { z } from "zod";
 /** Range of `spec.pollInterval` in milliseconds: 10 seconds to 24 hours. */
 export const POLL_INTERVAL_MS = { min: 10_000, max: 86_400_000 } as const;
 
+/** A duration in seconds, minutes and hours. */
+const durationSchema = z.string().max(32).regex(/^([0-9]{1,5}[smh])+$/);
+
+function secretRefSchema(suffix: string) {
+  return z.object({
+    name: z.string().min(1).max(253)
+      .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/).optional()
+      .describe(
+        `Name of the Secret, in the resource's namespace. Default: the resource's name followed by ${suffix}.`,
+      ),
+    labels: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
+      ),
+    annotations: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
+      ),
+    extraKeys: z.record(z.string(), z.string()).optional()
+      .describe(
+        "Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.",
+      ),
+  });
+}
+
 /** Schema of a resource's `spec`. */
 export const specSchema = z.object({
   engine: z.string().min(1).max(63).regex(/^[A-Za-z][A-Za-z0-9-]*$/)
@@ -77,28 +102,22 @@ export const specSchema = z.object({
     .describe(
       "ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.",
     ),
-  connectionSecretRef: z.object({
-    name: z.string().min(1).max(253)
-      .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/).optional()
-      .describe(
-        "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection.",
-      ),
-    labels: z.record(z.string(), z.string()).optional()
-      .describe(
-        "Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
-      ),
-    annotations: z.record(z.string(), z.string()).optional()
-      .describe(
-        "Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
-      ),
-    extraKeys: z.record(z.string(), z.string()).optional()
-      .describe(
-        "Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.",
-      ),
-  }).optional()
+  connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(
       "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, sslmode and ca.crt. With providers that always require a password, the Secret is created even if this field is unset.",
     ),
+  readOnlySecretRef: secretRefSchema("-read-only").optional()
+    .describe(
+      "Requests a second connection Secret, whose login can read all tables and write none. Removing this field revokes the login. Only for the postgres and mysql providers.",
+    ),
+  rotation: z.object({
+    interval: durationSchema.describe(
+      "Time between the publication of a password and the next rotation, such as 720h. At least 1s.",
+    ),
+    overlap: durationSchema.optional().describe(
+      "How long the previous credentials keep working after new ones are published, such as 1h. Two logins then alternate, and no rotation starts during an overlap. Only for the postgres and mysql providers. If unset, the previous password stops working at once.",
+    ),
+  }).optional().describe("Rotates the passwords in the resource's Secrets on a schedule."),
   paused: z.boolean().optional()
     .describe("If true, the operator makes no changes at the provider, even when this resource is deleted."),
 });
@@ -129,6 +148,23 @@ export const updateAttemptSchema = z.object({
     "The desired value, or its checksum if it is long. Changing it resets the count.",
   ),
   lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last update was sent."),
+});
+
+const bindingSchema = z.object({
+  name: z.string().max(253).describe("Name of the Secret."),
+  id: z.string().max(253).optional().describe("ID of the database to which the password was applied."),
+  revision: z.string().max(63).optional().describe(
+    "Opaque ID of the password last applied to the database. The Secret has a matching annotation.",
+  ),
+  rotation: z.string().max(262144).optional().describe(
+    "Last handled value of the db.my.domain/rotate-password annotation.",
+  ),
+  nextRotationTime: z.string().meta({ format: "date-time" }).optional().describe(
+    "When the next rotation starts.",
+  ),
+  overlapEndTime: z.string().meta({ format: "date-time" }).optional().describe(
+    "When the overlap of the last rotation ends, and the previous login is disabled.",
+  ),
 });
 
 /** Schema of a resource's `status`. */
@@ -207,18 +243,10 @@ export const statusSchema = z.object({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["field"],
   }).optional().describe("Updates that were sent to the provider and have not taken effect yet."),
-  binding: z.object({
-    name: z.string().max(253).describe("Name of the Secret."),
-    id: z.string().max(253).optional().describe("ID of the database to which the password was applied."),
-    revision: z.string().max(63).optional().describe(
-      "Opaque ID of the password last applied to the database. The Secret has a matching annotation.",
-    ),
-    rotation: z.string().max(262144).optional().describe(
-      "Last handled value of the db.my.domain/rotate-password annotation.",
-    ),
-  }).optional().describe(
+  binding: bindingSchema.optional().describe(
     "Reference to the connection Secret, following the Service Binding specification (servicebinding.io).",
   ),
+  readOnlyBinding: bindingSchema.optional().describe("Reference to the read-only Secret."),
   lastHandledReconcile: z.string().max(262144).optional().describe(
     "Last handled value of the db.my.domain/reconcile annotation.",
   ),

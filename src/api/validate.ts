@@ -25,7 +25,7 @@ export function validateSpec(value: unknown): SpecValidation {
     const path = issue?.path ?? [];
     return invalid(path.map(String), valueAt(value, path), issue?.message);
   }
-  const { pollInterval, managementPolicy, providerId } = parsed.data;
+  const { pollInterval, managementPolicy, providerId, rotation } = parsed.data;
   if (managementPolicy === "ObserveOnly" && providerId === undefined) {
     return { ok: false, message: "spec.providerId is required when managementPolicy is ObserveOnly" };
   }
@@ -36,11 +36,15 @@ export function validateSpec(value: unknown): SpecValidation {
       "must be a duration from 10s to 24h, such as 30s, 5m or 1h30m",
     );
   }
-  // Check the stored value, because parsing drops a key named __proto__.
-  const entry = templateProblem((value as ExternalDatabaseSpec).connectionSecretRef);
-  if (entry !== undefined) {
+  if (rotation !== undefined && parseDuration(rotation.interval) === 0) {
+    return invalid(["rotation", "interval"], rotation.interval, "must be at least 1s");
+  }
+  for (const ref of ["connectionSecretRef", "readOnlySecretRef"] as const) {
+    // Check the stored value, because parsing drops a key named __proto__.
+    const entry = templateProblem((value as ExternalDatabaseSpec)[ref]);
+    if (entry === undefined) continue;
     const key = escapeUnsafe(JSON.stringify(entry.key.slice(0, 80)));
-    return { ok: false, message: `spec.connectionSecretRef.${entry.field}[${key}] ${entry.problem}` };
+    return { ok: false, message: `spec.${ref}.${entry.field}[${key}] ${entry.problem}` };
   }
   return { ok: true, spec: parsed.data };
 }

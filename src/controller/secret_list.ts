@@ -5,6 +5,7 @@
  */
 import { isOlderVersion } from "../api/resource_version.ts";
 import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
+import { SECRET_KINDS } from "../statechart/model/secret_kind.ts";
 import { equal } from "../util/equal.ts";
 import type { ActorRunner } from "../actor/runner.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
@@ -14,20 +15,21 @@ import type { SecretEvent } from "../statechart/stores/secret_store.ts";
  * both. The list may be stale, so the actor then reads the Secret to confirm.
  */
 export function notifySecretsListed(runner: ActorRunner, listed: readonly ObservedSecret[]): void {
-  const cached = runner.stores.secret.observed;
-  const deliver = (event: SecretEvent) => {
-    runner.stores.putSecretEvent(event);
-    runner.resync();
-  };
-  if (cached?.kind === "ours") {
-    const match = listed.find((s) => s.kind === "ours" && s.uid === cached.uid);
-    if (match?.kind !== "ours") return deliver({ gone: cached.uid });
-    if (isBehind(match, cached)) {
-      return deliver({ secret: match, restored: true });
-    }
-  }
-  const { status } = runner.object;
-  if (status?.binding !== undefined && listed.length === 0) runner.resync();
+  const { stores, object: { status } } = runner;
+  const events = stores.secrets.flatMap(({ observed }) => missedEvent(observed, listed) ?? []);
+  for (const event of events) stores.putSecretEvent(event);
+  const bound = SECRET_KINDS.filter(({ binding }) => status?.[binding] !== undefined);
+  if (events.length > 0 || listed.length < bound.length) runner.resync();
+}
+
+function missedEvent(
+  cached: ObservedSecret | undefined,
+  listed: readonly ObservedSecret[],
+): SecretEvent | undefined {
+  if (cached?.kind !== "ours") return undefined;
+  const match = listed.find((s) => s.kind === "ours" && s.uid === cached.uid);
+  if (match?.kind !== "ours") return { gone: cached.uid };
+  return isBehind(match, cached) ? { secret: match, restored: true } : undefined;
 }
 
 type OurSecret = ObservedSecret & { readonly kind: "ours" };

@@ -18,6 +18,20 @@ export const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", 
 /** One of {@linkcode SSL_MODES}. */
 export type SslMode = typeof SSL_MODES[number];
 
+/** The logins that a database on a SQL server can have. The two of each pair alternate in rotations. */
+export const LOGINS = ["primary", "alternate", "readOnly", "readOnlyAlternate"] as const;
+
+/** One of {@linkcode LOGINS}. `primary` is the user in {@linkcode Database.access}. */
+export type Login = typeof LOGINS[number];
+
+/** The logins of one database. */
+export interface Logins {
+  /** The name that each login has, or gets when its first password is set. */
+  readonly usernames: Readonly<Record<Login, string>>;
+  /** The logins that may have a working password. */
+  readonly enabled: readonly Login[];
+}
+
 /** An external database, as read from its provider. */
 export interface Database {
   /** The opaque ID that the provider assigned. It is never reused for another database. */
@@ -67,6 +81,8 @@ export interface Database {
       readonly sslmode?: SslMode | undefined;
       /** The PEM certificates that verify the server. */
       readonly caCert?: string | undefined;
+      /** Absent if the provider supports only one login. */
+      readonly logins?: Logins | undefined;
     }
     | undefined;
   /**
@@ -149,8 +165,15 @@ export interface ModifyRequest {
   /** The extensions to install if they are missing. Others are kept. */
   readonly extensions?: readonly string[] | undefined;
   readonly tags?: Readonly<Record<string, string | null>> | undefined;
-  /** New password for the user in {@linkcode Database.access}. Setting it again is harmless. Never logged. */
+  /** New password for `login`, which is created and enabled if necessary. Setting it again is harmless. Never logged. */
   readonly password?: string | undefined;
+  /** Only for a database that reports {@linkcode Logins}. @default "primary" */
+  readonly login?: Login | undefined;
+  /**
+   * Logins that must refuse new connections. Their objects keep working. Open sessions end only when the last
+   * read-only login is disabled.
+   */
+  readonly disableLogins?: readonly Login[] | undefined;
   readonly deletionProtection?: boolean | undefined;
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { SecretKind } from "./model/secret_kind.ts";
 import type { Backoff } from "./stores/backoff.ts";
 import type { ExternalStateCache } from "./stores/external_state_cache.ts";
 import type { OperationLog } from "./stores/operation_log.ts";
@@ -21,7 +22,9 @@ export interface Stores {
   readonly cache: ExternalStateCache;
   readonly log: OperationLog;
   readonly backoff: Backoff;
+  /** The Secret that queries refer to: the read-write one, unless {@linkcode forSecret} selected the other. */
   readonly secret: SecretStore;
+  readonly readOnlySecret: SecretStore;
 }
 
 /** The data for one step of the statechart. Times are monotonic milliseconds unless noted. */
@@ -31,6 +34,11 @@ export interface Context extends Stores {
   /** The state that the resource shares with others: the clock, the account and the class. */
   readonly view: View;
   readonly host: Host;
+}
+
+/** Returns the context with `secret` set to the store of the given kind of Secret. */
+export function forSecret(ctx: Context, kind: SecretKind): Context {
+  return kind.readOnly ? { ...ctx, secret: ctx.readOnlySecret } : ctx;
 }
 
 /** The interface through which the statechart gets fresh data and performs I/O. */

@@ -49,7 +49,7 @@ export const EVENTS = {
   "database.notFound": "A read by ID did not find the database.",
   "database.notOwned": "The database lacks the resource's UID tag or this cluster's tag.",
   "database.renamed": "The database was renamed, or another database took over its name.",
-  "secret.outdated": "The connection Secret or its password must be written.",
+  "secret.outdated": "A connection Secret, its password or its logins must be updated.",
 } as const;
 
 /** The name of an event. */

@@ -1,82 +1,127 @@
 /**
- * The child machine that updates the connection Secret. It exists only while it has work.
+ * The child machine that updates one connection Secret and its logins. It exists only while it has work.
  *
  * A new password is stored as pending, applied at the provider and then published, so a crash never loses it.
+ * With `spec.rotation.overlap`, the password goes to a second login, so the published one always works.
  *
  * @module
  */
 import { setup } from "xstate";
-import type { Context, Host } from "./context.ts";
+import { type Context, forSecret, type Host } from "./context.ts";
+import { SECRET_KINDS, type SecretKind, type SecretStep } from "./model/secret_kind.ts";
 import { operationActor } from "./operation_actor.ts";
-import { passwordDueAt, secretWriteDueAt } from "./queries/connection_secret.ts";
-import type { Operation } from "./vocabulary.ts";
+import {
+  isPublicationUnrecorded,
+  passwordDueAt,
+  rotationDueAt,
+  secretWriteDueAt,
+} from "./queries/connection_secret.ts";
+import { disableDueAt } from "./queries/logins.ts";
+
+interface SecretTask {
+  readonly host: Host;
+  readonly kind: SecretKind;
+}
+
+/** When each step is due, ignoring backoff. */
+export const STEP_DUE_AT: Readonly<Record<SecretStep, (ctx: Context) => number>> = {
+  write: secretWriteDueAt,
+  setPassword: passwordDueAt,
+  disableLogin: disableDueAt,
+};
 
 /** Returns when the Secret machine next has work, in monotonic milliseconds. */
 export function secretOutdatedAt(ctx: Context): number {
-  return Math.min(dueAt(ctx, "writeSecret"), dueAt(ctx, "setPassword"));
+  return Math.min(...SECRET_KINDS.map((kind) => nextStepAt(forSecret(ctx, kind))));
 }
 
-function dueAt(ctx: Context, name: "writeSecret" | "setPassword"): number {
-  return Math.max(
-    name === "writeSecret" ? secretWriteDueAt(ctx) : passwordDueAt(ctx),
-    ctx.backoff.retryAt(name, ctx.view),
-  );
+function nextStepAt(ctx: Context): number {
+  return Math.min(dueAt(ctx, "write"), dueAt(ctx, "setPassword"), dueAt(ctx, "disableLogin"));
 }
 
-function isDue(name: "writeSecret" | "setPassword") {
-  return ({ context }: { context: { host: Host } }) => {
-    const ctx = context.host.context();
-    return ctx.view.now >= dueAt(ctx, name);
+function dueAt(ctx: Context, step: SecretStep): number {
+  return Math.max(STEP_DUE_AT[step](ctx), ctx.backoff.retryAt(ctx.secret.kind.operations[step], ctx.view));
+}
+
+/** Returns a guard that passes if the step is due, is not backing off, and `condition` holds. */
+function isDue(step: SecretStep, condition: (ctx: Context) => boolean = () => true) {
+  return ({ context: { host, kind } }: { context: SecretTask }) => {
+    const ctx = forSecret(host.context(), kind);
+    return ctx.view.now >= dueAt(ctx, step) && condition(ctx);
   };
 }
 
-function run(name: Operation) {
+function run(step: SecretStep) {
   return {
     src: "operation",
-    input: ({ context }: { context: { host: Host } }) => ({ ...context, name }),
+    input: ({ context: { host, kind } }: { context: SecretTask }) => ({ host, name: kind.operations[step] }),
     onError: "failed",
   } as const;
 }
 
+/** Selects the first Secret that has work. */
+function nextTask(host: Host): SecretTask {
+  const ctx = host.context();
+  const kind = SECRET_KINDS.find((kind) => ctx.view.now >= nextStepAt(forSecret(ctx, kind)));
+  return { host, kind: kind ?? ctx.secret.kind };
+}
+
 /**
- * Updates the connection Secret. It exits instead of waiting to retry, so it never delays work on the
- * database.
+ * Updates a connection Secret. It exits instead of waiting for a retry or the end of an overlap, so it never
+ * delays work on the database.
  */
 export const secretMachine = setup({
-  types: { context: {} as { host: Host }, input: {} as Host },
+  types: { context: {} as SecretTask, input: {} as Host },
   actors: { operation: operationActor },
   guards: {
+    /** A login is still enabled although its overlap has ended, or the spec no longer requests it. */
+    isLoginExpired: isDue("disableLogin"),
+    /** The interval has passed or a user requested a rotation, and the last overlap has ended. */
+    isRotationDue: isDue("write", (ctx) => ctx.view.now >= rotationDueAt(ctx)),
+    /** The Secret does not record when its password was published, and the schedule needs that time. */
+    isPublicationUnrecorded: isDue("write", isPublicationUnrecorded),
     /** The connection Secret must be written, and the write is not backing off. */
-    isSecretOutdated: isDue("writeSecret"),
+    isSecretOutdated: isDue("write"),
     /** The stored password must be sent to the provider, and the request is not backing off. */
     isPasswordUnapplied: isDue("setPassword"),
   },
 }).createMachine({
   id: "connectionSecret",
   description:
-    "Updates the connection Secret and the password. The syncingSecret states run this child machine.",
-  context: ({ input }) => ({ host: input }),
+    "Updates the connection Secret or the read-only Secret, and rotates its password. The syncingSecret states run this child machine.",
+  context: ({ input }) => nextTask(input),
   initial: "checking",
   states: {
     checking: {
-      description: "Compares the Secret with the resource and its database.",
+      description: "Compares the Secret with the resource, its database and the clock.",
       tags: "choice",
       always: [
+        { guard: "isLoginExpired", target: "disablingLogin" },
+        { guard: "isRotationDue", target: "rotating" },
         { guard: "isSecretOutdated", target: "writing" },
         { guard: "isPasswordUnapplied", target: "settingPassword" },
         { target: "done" },
       ],
     },
-    writing: {
-      description: "Writes the connection details, and stores a new password as pending if one is needed.",
+    rotating: {
+      description:
+        "Stores the next password as pending. With an overlap, the password is for the login that is not in use.",
       tags: "mutating",
       invoke: {
-        ...run("writeSecret"),
+        ...run("write"),
+        onDone: [{ guard: "isPasswordUnapplied", target: "settingPassword" }, { target: "done" }],
+      },
+    },
+    writing: {
+      description: "Writes the connection details, and stores a new password as pending if there is none.",
+      tags: "mutating",
+      invoke: {
+        ...run("write"),
         onDone: [{ guard: "isPasswordUnapplied", target: "settingPassword" }, { target: "done" }],
       },
     },
     settingPassword: {
-      description: "Sends the stored password to the provider.",
+      description: "Sends the stored password to the provider, which enables its login.",
       tags: "mutating",
       invoke: {
         ...run("setPassword"),
@@ -85,9 +130,24 @@ export const secretMachine = setup({
     },
     publishing: {
       description:
-        "Makes the new password the current one in the Secret, now that the provider has applied it.",
+        "Makes the new password and its login the current ones in the Secret, now that the provider has applied them.",
       tags: "mutating",
-      invoke: { ...run("writeSecret"), onDone: "done" },
+      invoke: {
+        ...run("write"),
+        onDone: [{ guard: "isPublicationUnrecorded", target: "startingClock" }, { target: "done" }],
+      },
+    },
+    startingClock: {
+      description:
+        "Records the time in the Secret, which starts the overlap and the interval. A slow publication therefore never shortens the overlap.",
+      tags: "mutating",
+      invoke: { ...run("write"), onDone: "done" },
+    },
+    disablingLogin: {
+      description:
+        "Disables the previous login after the overlap, or a read-only login that is no longer requested.",
+      tags: "mutating",
+      invoke: { ...run("disableLogin"), onDone: "done" },
     },
     failed: {
       description:
@@ -96,7 +156,7 @@ export const secretMachine = setup({
     },
     done: {
       description:
-        "The Secret needs no more work for now. If the provider is still applying a password, the machine runs again later.",
+        "The Secret needs no more work for now. The machine runs again when the provider has applied a password, or an overlap or interval ends.",
       type: "final",
     },
   },

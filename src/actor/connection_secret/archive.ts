@@ -7,25 +7,25 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import type { Context } from "../../statechart/context.ts";
 import { quote } from "../../statechart/model/drift.ts";
-import { secretName } from "../../statechart/model/spec.ts";
-import { needsSecret } from "../../statechart/queries/connection_secret.ts";
+import { SECRET_KINDS } from "../../statechart/model/secret_kind.ts";
+import { secretName, secretRef } from "../../statechart/model/spec.ts";
+import { needsSecret, watchedSecrets } from "../../statechart/queries/connection_secret.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { equal } from "../../util/equal.ts";
 import type { OperationEnv } from "../env.ts";
 import { emit, type ReleaseCause } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
-import { archiveOf, credentialsOf, markOwner, ownerUid } from "./secret.ts";
+import { archiveOf, credentialsOf, kindOf, markOwner, ownerUid } from "./secret.ts";
 
 /**
- * Saves a backup copy of the resource's connection Secret, if it has one. Calling it again makes no second
- * copy.
+ * Saves a backup copy of each of the resource's connection Secrets. Calling it again makes no second copy.
  */
 export async function archiveCredentials(
   env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<void> {
-  if (object.status?.binding === undefined) return;
+  if (!hasBinding(object)) return;
   const client = new SecretClient(env, object.metadata.namespace, signal);
   for (const secret of await ownSecrets(env, client, object)) await archive(env, client, object, secret);
 }
@@ -56,19 +56,30 @@ export async function archive(
   });
 }
 
-/** Reads the Secrets that belong to the resource, except the Secret named `skip`. */
+function hasBinding({ status }: ExternalDatabase): boolean {
+  return SECRET_KINDS.some(({ binding }) => status?.[binding] !== undefined);
+}
+
+/** Reads the Secrets of the given kinds that belong to the resource, except the Secret named `skip`. */
 export async function ownSecrets(
   env: OperationEnv,
   client: SecretClient,
   object: ExternalDatabase,
+  kinds = SECRET_KINDS,
   skip?: string,
 ): Promise<StoredSecret[]> {
   const { uid } = object.metadata;
-  const watched = env.view(uid).secrets?.flatMap((s) => s.kind === "ours" ? [s.name] : []) ?? [];
+  const names = kinds.flatMap((kind) => [
+    object.status?.[kind.binding]?.name,
+    kind.readOnly && !secretRef(object, kind) ? undefined : secretName(object, kind),
+    ...watchedSecrets(env.view(uid), kind).map(({ name }) => name),
+  ]);
   const found: StoredSecret[] = [];
-  for (const name of new Set([object.status?.binding?.name, secretName(object), ...watched])) {
+  for (const name of new Set(names)) {
     const secret = name === undefined || name === skip ? undefined : await client.get(name);
-    if (secret !== undefined && ownerUid(secret) === uid) found.push(secret);
+    if (secret !== undefined && ownerUid(secret) === uid && kinds.includes(kindOf(secret))) {
+      found.push(secret);
+    }
   }
   return found;
 }
@@ -83,7 +94,7 @@ export async function releaseSecrets(
   const { object } = ctx;
   const { namespace, name, uid } = object.metadata;
   const view = env.view(uid);
-  const mayHaveSecret = object.status?.binding !== undefined || needsSecret(ctx) ||
+  const mayHaveSecret = hasBinding(object) || needsSecret(ctx) ||
     view.secrets?.length;
   if (env.secrets === undefined || !mayHaveSecret) return;
   const client = new SecretClient(env, namespace, signal);

@@ -1,74 +1,110 @@
 /**
- * Applies the connection Secret's password to the database.
+ * Applies a connection Secret's password to the database, and disables the logins that the Secret no longer uses.
  *
- * The password is held in memory only during this operation. The actor keeps just its revision, a random ID.
+ * The password is held in memory only during an operation. The actor keeps just its revision, a random ID.
  *
  * @module
  */
-import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Context } from "../../statechart/context.ts";
+import { type Context, forSecret } from "../../statechart/context.ts";
 import { quote } from "../../statechart/model/drift.ts";
+import { loginOf, type SecretKind } from "../../statechart/model/secret_kind.ts";
 import { isManaged, secretName } from "../../statechart/model/spec.ts";
 import {
   intactSecret,
   isSecretInSync,
+  needsSecret,
   restartWindowMs,
   takesPassword,
 } from "../../statechart/queries/connection_secret.ts";
+import { disableDueAt, unusedLogins } from "../../statechart/queries/logins.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
 import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
 import { guardedMutation } from "../guarded_mutation.ts";
 import { emit } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
-import { credentialsOf, ownerUid, type Password, summarizeSecret } from "./secret.ts";
+import { credentialsOf, type Password, summarizeOwn } from "./secret.ts";
 
 /**
- * Reads the newest password from the connection Secret, bypassing the cache. Cancels the operation if there
+ * Reads the newest password from a connection Secret, bypassing the cache. Cancels the operation if there
  * is none.
  */
 export async function readPassword(
   { env, stores, ctx: { object }, signal }: OperationRun,
+  kind: SecretKind,
 ): Promise<Password> {
   const sentAt = env.clock.monotonic();
-  const found = await new SecretClient(env, object.metadata.namespace, signal).get(secretName(object) ?? "");
-  const secret = found && ownerUid(found) === object.metadata.uid ? found : undefined;
-  stores.secret.put(secret ? summarizeSecret(secret) : { kind: "absent" }, sentAt);
-  precondition(secret);
+  const secret = await new SecretClient(env, object.metadata.namespace, signal).get(
+    secretName(object, kind) ?? "",
+  );
+  const summary = summarizeOwn(secret, object, kind);
+  forSecret(stores.context(), kind).secret.put(summary, sentAt);
+  precondition(secret && summary.kind === "ours");
   const { published, pending = published } = credentialsOf(secret);
   precondition(pending);
   return pending;
 }
 
 /** Sends the Secret's password to the recorded database. The operation is idempotent. */
-export function setPassword(run: OperationRun): Promise<void> {
+export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> {
   const { env, stores } = run;
-  const isWanted = (ctx: Context) => isManaged(ctx.object) && takesPassword(ctx);
+  const isWanted = (ctx: Context) => isManaged(ctx.object) && takesPassword(forSecret(ctx, kind));
   return guardedMutation(run, { priority: "urgent", isWanted }, async (mutation) => {
-    const { id, state, unknownState } = await mutation.readOwned();
+    const { id, state, unknownState, access } = await mutation.readOwned();
     precondition(state === "Available" && !unknownState);
-    const { password, revision } = await readPassword(run);
+    const { password, revision, alternate } = await readPassword(run, kind);
     // An outdated Secret may describe another database, so it must be updated first.
-    const ctx = stores.context();
+    const ctx = forSecret(stores.context(), kind);
     precondition(isSecretInSync(ctx));
     const rotates = intactSecret(ctx)?.pending === revision;
-    const updated = await mutation.update(id, { password });
-    stores.secret.accept({
+    const login = loginOf(kind, alternate);
+    // A provider with one login would apply the password to that login.
+    if (login !== "primary" && access?.logins === undefined) {
+      throw new OperationError(
+        "rejected",
+        "The Secret is for a login that the provider does not support. Delete the Secret",
+      );
+    }
+    const updated = await mutation.update(id, login === "primary" ? { password } : { password, login });
+    ctx.secret.accept({
       id,
       revision,
       provisional: restartWindowMs(ctx) > 0,
       pendingSince: updated.state === "Available" ? undefined : env.clock.monotonic(),
     });
-    if (rotates) emitPasswordRotated(env, ctx.object, id, revision);
+    if (rotates) emitPasswordRotated(env, ctx, id, revision);
+  });
+}
+
+/** Disables the logins that the Secret no longer uses. The operation is idempotent. */
+export function disableLogin(run: OperationRun, kind: SecretKind): Promise<void> {
+  const current = () => forSecret(run.stores.context(), kind);
+  const isWanted = (ctx: Context) => isManaged(ctx.object);
+  return guardedMutation(run, { priority: "urgent", isWanted }, async (mutation) => {
+    const { id } = await mutation.readOwned();
+    // A lagging watch could show the Secret from before a rotation, when the login in use was the unused one.
+    if (needsSecret(current())) await readPassword(run, kind);
+    const ctx = current();
+    precondition(ctx.view.now >= disableDueAt(ctx));
+    const disableLogins = unusedLogins(ctx);
+    const { access } = await mutation.update(id, { disableLogins });
+    const names = disableLogins.map((login) => quote(access?.logins?.usernames[login] ?? login));
+    emit(run.env, ctx.object, {
+      type: "Normal",
+      reason: "LoginDisabled",
+      action: "Bind",
+      note: `Disabled login ${names.join(" and ")}.`,
+    });
   });
 }
 
 /** Emits an Event for a rotated password, but not for the initial one. */
 function emitPasswordRotated(
   env: OperationEnv,
-  object: ExternalDatabase,
+  { object, secret }: Context,
   id: string,
   revision: string,
 ): void {
-  const before = object.status?.binding;
+  const before = object.status?.[secret.kind.binding];
   if (before?.id !== id || before.revision === revision) return;
   emit(env, object, {
     type: "Normal",

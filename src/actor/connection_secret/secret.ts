@@ -11,6 +11,7 @@ import {
   SECRET_ANNOTATION,
   SECRET_OWNER_LABEL,
 } from "../../api/constants.ts";
+import { isDuration } from "../../api/duration.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { expand } from "../../api/secret_template.ts";
 import { escapePointer, testUid, testVersion } from "../../kube/patches.ts";
@@ -23,22 +24,24 @@ import {
   type ObservedSecret,
   serializeDetails,
 } from "../../statechart/model/connection_secret.ts";
+import type { RotationRecord } from "../../statechart/model/rotation.ts";
+import { READ_ONLY, READ_WRITE, type SecretKind } from "../../statechart/model/secret_kind.ts";
 import { checksum } from "../../util/checksum.ts";
 import { equal } from "../../util/equal.ts";
 import { recordedExtras, recordExtras, type Sections, storedExtrasVersion } from "./extras.ts";
 import { jdbcUriOf, uriOf } from "./uri.ts";
 
 /** A password and its metadata. */
-export interface Password {
+export interface Password extends RotationRecord {
   readonly password: string;
   /** A random identifier that is safe to store in the status. */
   readonly revision: string;
-  /** Value of the `rotate-password` annotation when the password was generated. */
-  readonly rotation?: string | undefined;
 }
 
 /** The passwords in a Secret. */
 export interface Credentials {
+  /** Whether the passwords are for the read-only logins. */
+  readonly readOnly?: boolean | undefined;
   /** ID of the database that the passwords are for; absent before the database is created. */
   readonly providerId?: string | undefined;
   /** The password that applications use. */
@@ -57,12 +60,16 @@ const SLOTS = {
     revision: SECRET_ANNOTATION.revision,
     checksum: SECRET_ANNOTATION.checksum,
     rotation: SECRET_ANNOTATION.rotation,
+    login: SECRET_ANNOTATION.login,
+    overlap: SECRET_ANNOTATION.overlap,
   },
   pending: {
     key: "pending-password",
     revision: SECRET_ANNOTATION.pendingRevision,
     checksum: SECRET_ANNOTATION.pendingChecksum,
     rotation: SECRET_ANNOTATION.pendingRotation,
+    login: SECRET_ANNOTATION.pendingLogin,
+    overlap: SECRET_ANNOTATION.pendingOverlap,
   },
 } as const;
 
@@ -116,18 +123,41 @@ function controllerOf({ ownerReferences }: StoredSecret["metadata"]): OwnerRefer
  * edited.
  */
 export function passwordOf(
-  { metadata: { annotations = {} }, data }: StoredSecret,
+  secret: StoredSecret,
   slot: Slot = SLOTS.published,
 ): Password | undefined {
+  const { metadata: { annotations = {} }, data } = secret;
   const password = decode(data?.[slot.key]);
   const revision = annotations[slot.revision];
-  if (!password || !revision || annotations[slot.checksum] !== checksum(password)) return undefined;
-  return { password, revision, rotation: annotations[slot.rotation] };
+  if (!password || !revision) return undefined;
+  const { [slot.overlap]: overlap = "", [SECRET_ANNOTATION.publishedAt]: time = "" } = annotations;
+  const stored = {
+    password,
+    revision,
+    rotation: annotations[slot.rotation],
+    ...(annotations[slot.login] === ALTERNATE && { alternate: true }),
+    ...(isDuration(overlap) && { overlap }),
+    ...(slot === SLOTS.published && !Number.isNaN(Date.parse(time)) && { publishedAt: time }),
+  };
+  return annotations[slot.checksum] === checksumOf(stored, kindOf(secret).readOnly) ? stored : undefined;
+}
+
+const ALTERNATE = "alternate";
+
+/** The checksum covers the login, so that an edited annotation cannot pair a password with another login. */
+function checksumOf({ password, alternate }: Password, readOnly: boolean | undefined): string {
+  return checksum(password + (readOnly ? " readOnly" : "") + (alternate ? ` ${ALTERNATE}` : ""));
+}
+
+/** Returns the kind of a connection Secret. */
+export function kindOf({ metadata }: StoredSecret): SecretKind {
+  return metadata.annotations?.[SECRET_ANNOTATION.readOnly] === "true" ? READ_ONLY : READ_WRITE;
 }
 
 /** Returns a Secret's current and pending passwords, omitting any that fails its checksum. */
 export function credentialsOf(secret: StoredSecret): Credentials {
   return {
+    readOnly: kindOf(secret).readOnly,
     providerId: secret.metadata.annotations?.[SECRET_ANNOTATION.providerId],
     published: passwordOf(secret),
     pending: passwordOf(secret, SLOTS.pending),
@@ -173,16 +203,31 @@ export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readon
     withoutParameters(decode(secret.data?.["uri"])) === withoutParameters(uriOf(facts, published.password));
   return {
     kind: "ours",
+    readOnly: kindOf(secret).readOnly,
     name,
     uid,
     resourceVersion,
     providerId,
     pending: pending?.revision,
+    pendingAlternate: pending?.alternate,
     revision: published?.revision,
     rotation: published?.rotation,
+    alternate: (published ?? pending)?.alternate,
+    overlap: published?.overlap,
+    publishedAt: published?.publishedAt,
     facts: marked && intact ? serializeDetails(facts) : "",
     extras: storedExtrasVersion(secret),
   };
+}
+
+/** Summarizes a Secret that was read by name. It counts as absent unless it has this owner and kind. */
+export function summarizeOwn(
+  secret: StoredSecret | undefined,
+  owner: ExternalDatabase,
+  kind: SecretKind,
+): ObservedSecret {
+  const own = secret && ownerUid(secret) === owner.metadata.uid && kindOf(secret) === kind;
+  return own ? summarizeSecret(secret) : { kind: "absent" };
 }
 
 /** Builds a connection Secret. It has no owner reference, so garbage collection cannot delete the password. */
@@ -308,7 +353,8 @@ function merged(
 
 /** Returns all entries that the operator writes. The operator's own entries take precedence over the spec's. */
 function contents(object: ExternalDatabase, facts: ConnectionDetails, credentials: Credentials): Sections {
-  const { labels = {}, annotations = {}, extraKeys = {} } = object.spec.connectionSecretRef ?? {};
+  const kind = credentials.readOnly ? READ_ONLY : READ_WRITE;
+  const { labels = {}, annotations = {}, extraKeys = {} } = object.spec[kind.field] ?? {};
   const { sslmode, caCert, ...details } = facts;
   const { published, pending } = credentials;
   const login = { ...details, password: published?.password };
@@ -328,20 +374,28 @@ function contents(object: ExternalDatabase, facts: ConnectionDetails, credential
     annotations: defined({
       ...annotations,
       ...annotationsOf(credentials, object),
-      [SECRET_ANNOTATION.extras]: recordExtras({ data, labels, annotations }, extrasVersion(object, facts)),
+      [SECRET_ANNOTATION.extras]: recordExtras(
+        { data, labels, annotations },
+        extrasVersion(object, kind, facts),
+      ),
     }),
   };
 }
 
-function annotationsOf({ providerId, published, pending }: Credentials, owner?: ExternalDatabase): Entries {
+function annotationsOf(credentials: Credentials, owner?: ExternalDatabase): Entries {
+  const { readOnly, providerId, published, pending } = credentials;
   const describe = (slot: Slot, value: Password | undefined) => ({
     [slot.revision]: value?.revision,
-    [slot.checksum]: value && checksum(value.password),
+    [slot.checksum]: value && checksumOf(value, readOnly),
     [slot.rotation]: value?.rotation,
+    [slot.login]: value?.alternate ? ALTERNATE : undefined,
+    [slot.overlap]: value?.overlap,
   });
   return {
     [SECRET_ANNOTATION.resource]: owner && `${owner.metadata.name}/${owner.metadata.uid}`,
     [SECRET_ANNOTATION.providerId]: providerId,
+    [SECRET_ANNOTATION.readOnly]: readOnly ? "true" : undefined,
+    [SECRET_ANNOTATION.publishedAt]: published?.publishedAt,
     ...describe(SLOTS.published, published),
     ...describe(SLOTS.pending, pending),
   };

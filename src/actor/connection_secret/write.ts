@@ -3,20 +3,20 @@
  *
  * @module
  */
-import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
-import type { Context } from "../../statechart/context.ts";
-import type { ConnectionDetails } from "../../statechart/model/connection_secret.ts";
+import { type Context, forSecret } from "../../statechart/context.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { isTerminating } from "../../statechart/model/resource.ts";
+import { needsPublicationTime, nextRecord, nextRotation } from "../../statechart/model/rotation.ts";
+import type { SecretKind } from "../../statechart/model/secret_kind.ts";
 import { secretName } from "../../statechart/model/spec.ts";
 import {
   appliedRevision,
   desiredDetails,
-  isRotationDue,
   needsSecret,
+  watchedSecrets,
 } from "../../statechart/queries/connection_secret.ts";
 import { suspensionOf } from "../../statechart/queries/suspension.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
@@ -34,38 +34,39 @@ import {
   credentialsOf,
   describeOwner,
   isForDatabase,
+  kindOf,
   newSecret,
   ownerOf,
   ownerUid,
   type Password,
   secretPatch,
+  summarizeOwn,
   summarizeSecret,
 } from "./secret.ts";
 
-/** Creates, updates or deletes the connection Secret to match the resource. */
-export async function writeSecret(run: OperationRun): Promise<void> {
-  const { env, stores, signal } = run;
+/** Creates, updates or deletes a connection Secret to match the resource. */
+export async function writeSecret(run: OperationRun, kind: SecretKind): Promise<void> {
+  const { env, signal } = run;
   // Read the resource first. If it was deleted and the watch is lagging, no new password must be generated.
   await readResource(run);
-  const ctx = requireUnchanged(run);
+  const ctx = forSecret(requireUnchanged(run), kind);
   const { object } = ctx;
   const needed = needsSecret(ctx);
-  const name = needed ? secretName(object) : undefined;
+  const name = needed ? secretName(object, kind) : undefined;
   precondition(!isTerminating(object) && suspensionOf(ctx) === undefined && (needed === false || name));
 
   const client = new SecretClient(env, object.metadata.namespace, signal);
-  const context = { env, client, ctx, facts: desiredDetails(ctx), signal };
-  const former = await ownSecrets(env, client, object, name);
+  const context = { env, client, ctx, kind, signal };
+  const former = await ownSecrets(env, client, object, [kind], name);
   const secret = name === undefined ? undefined : await write(context, name, former[0]);
   for (const obsolete of former) await discard(context, obsolete, secret);
-  stores.secret.removed =
-    ctx.view.secrets?.flatMap((s) => s.kind === "ours" && s.name !== name ? [s.uid] : []) ?? [];
-  stores.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
+  ctx.secret.removed = watchedSecrets(ctx.view, kind).flatMap((s) => s.name === name ? [] : [s.uid]);
+  ctx.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
   // Without a failure and its backoff, the write would repeat in a tight loop.
   if (secret !== undefined && storedExtrasVersion(secret) === undefined) {
     throw new OperationError(
       "taken",
-      "An admission controller changed entries of the Secret. Remove those entries from spec.connectionSecretRef, or exempt the Secret",
+      `An admission controller changed entries of the Secret. Remove those entries from spec.${kind.field}, or exempt the Secret`,
     );
   }
 }
@@ -74,7 +75,7 @@ interface SecretWrite {
   readonly env: OperationEnv;
   readonly client: SecretClient;
   readonly ctx: Context;
-  readonly facts: ConnectionDetails;
+  readonly kind: SecretKind;
   readonly signal: AbortSignal;
 }
 
@@ -84,19 +85,18 @@ async function write(
   name: string,
   former: StoredSecret | undefined,
 ): Promise<StoredSecret> {
-  const { env, client, ctx: { object }, facts } = context;
+  const { env, client, ctx, kind } = context;
+  const { object } = ctx;
   const existing = await client.get(name);
   // Store what was read, so that Ready is accurate even if the write fails.
-  context.ctx.secret.put(
-    existing && isOwn(object, existing) ? summarizeSecret(existing) : { kind: "absent" },
-    context.ctx.view.now,
-  );
-  if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing);
+  ctx.secret.put(summarizeOwn(existing, object, kind), ctx.view.now);
+  if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing, kind);
   // Prefer the password in the resource's own Secret over one that an earlier resource left behind.
   const sources = existing && isOwn(object, existing) ? [existing, former] : [former, existing];
   const source = sources.find((s) => s && isReusable(context, s)) ??
     await findKept(context);
   const credentials = advance(context, source === undefined ? {} : credentialsOf(source));
+  const facts = desiredDetails(ctx, (credentials.published ?? credentials.pending)?.alternate ?? false);
   const desired = newSecret(object, name, facts, credentials);
   if (existing !== undefined) {
     const operations = secretPatch(existing, object, facts, credentials);
@@ -119,11 +119,10 @@ async function write(
   return created;
 }
 
-/** Returns whether a Secret belongs to this resource, or to a resource that no longer exists. */
-async function mayUse(
-  { env, ctx: { object }, facts, signal }: SecretWrite,
-  secret: StoredSecret,
-): Promise<boolean> {
+/** Returns whether a Secret has the right kind, and belongs to this resource or to one that no longer exists. */
+async function mayUse({ env, ctx, kind, signal }: SecretWrite, secret: StoredSecret): Promise<boolean> {
+  if (kindOf(secret) !== kind) return false;
+  const { object } = ctx;
   const { name, uid } = ownerOf(secret);
   if (uid === object.metadata.uid) return true;
   if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
@@ -131,7 +130,7 @@ async function mayUse(
     // A Secret from an earlier release that was restored from a backup names no owner. Use it if it holds the
     // password of this database.
     return !secret.metadata.ownerReferences?.length && credentialsOf(secret).published !== undefined &&
-      isForDatabase(secret, object.status?.providerId, facts);
+      isForDatabase(secret, object.status?.providerId, desiredDetails(ctx));
   }
   if (name === object.metadata.name) return true;
   // Check for the owner by name rather than UID, because a resource restored from a backup has a new UID.
@@ -143,9 +142,10 @@ async function mayUse(
  * Returns whether to keep using the Secret's passwords. They carry over to a recreated database, but not to a
  * different database that the resource adopts.
  */
-function isReusable({ ctx: { object }, facts }: SecretWrite, secret: StoredSecret): boolean {
+function isReusable({ ctx }: SecretWrite, secret: StoredSecret): boolean {
+  const { object } = ctx;
   const { providerId: id, adopted } = object.status ?? {};
-  return isForDatabase(secret, id, facts) ||
+  return isForDatabase(secret, id, desiredDetails(ctx)) ||
     (isOwn(object, secret) && (!adopted || credentialsOf(secret).providerId === undefined));
 }
 
@@ -153,30 +153,37 @@ function isReusable({ ctx: { object }, facts }: SecretWrite, secret: StoredSecre
  * Finds the password of a newly adopted database in a Secret that its previous owner left behind or archived.
  */
 async function findKept(
-  { client, ctx: { object: { status } } }: SecretWrite,
+  { client, kind, ctx: { object: { status } } }: SecretWrite,
 ): Promise<StoredSecret | undefined> {
-  if (!status?.adopted || status.binding?.id === status.providerId) return undefined;
-  const kept = (await client.list()).filter((s) => credentialsOf(s).providerId === status.providerId);
+  if (!status?.adopted || status[kind.binding]?.id === status.providerId) return undefined;
+  const matches = (s: StoredSecret) =>
+    kindOf(s) === kind && credentialsOf(s).providerId === status.providerId;
+  const kept = (await client.list()).filter(matches);
   // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
   // chosen.
   const listed = kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
   // A stale list can show a Secret from a deleted namespace of the same name, which belonged to another tenant.
   const current = listed && await client.get(listed.metadata.name);
-  return current && credentialsOf(current).providerId === status.providerId ? current : undefined;
+  return current && matches(current) ? current : undefined;
 }
 
 /**
- * Advances a password rotation: makes the pending password current once the provider has applied it, and
- * generates a new pending password if one is needed.
+ * Advances a password rotation: makes the pending password current once the provider has applied it, records the
+ * time in a later write, and generates a new pending password if one is needed.
  */
-function advance({ env, ctx, facts }: SecretWrite, { published, pending }: Credentials): Credentials {
+function advance(context: SecretWrite, { published, pending }: Credentials): Credentials {
+  const { env, ctx, kind: { readOnly } } = context;
+  const { object } = ctx;
+  const now = env.clock.now();
   if (pending !== undefined && pending.revision === appliedRevision(ctx)) {
     [published, pending] = [pending, undefined];
+  } else if (published !== undefined && needsPublicationTime(object, published)) {
+    published = { ...published, publishedAt: new Date(now).toISOString() };
   }
-  if (published === undefined || isRotationDue(ctx.object, published.rotation)) {
-    pending ??= fresh(env, ctx.object, facts.type);
+  if (published === undefined || now >= nextRotation(object, published)) {
+    pending ??= fresh(context, published);
   }
-  return { providerId: ctx.object.status?.providerId, published, pending };
+  return { readOnly, providerId: object.status?.providerId, published, pending };
 }
 
 /** Returns whether replacing a Secret with `next` would drop a password. */
@@ -187,25 +194,26 @@ function losesPassword(secret: StoredSecret, next: Credentials): boolean {
   return [published, pending].some((held) => held !== undefined && !kept.includes(held.password));
 }
 
-function fresh({ entropy }: OperationEnv, object: ExternalDatabase, engine: string): Password {
+function fresh({ env: { entropy }, ctx }: SecretWrite, published: Password | undefined): Password {
   return {
-    password: newPassword(entropy, engine),
+    password: newPassword(entropy, desiredDetails(ctx).type),
     revision: newRevision(entropy),
-    rotation: object.metadata.annotations?.[ANNOTATION.rotatePassword],
+    ...nextRecord(ctx.object, published),
   };
 }
 
 /**
  * Deletes a Secret that is no longer used. Saves a backup first if it has a password that the new Secret
- * lacks.
+ * lacks, unless that password is being revoked.
  */
 async function discard(
-  { env, client, ctx: { object } }: SecretWrite,
+  { env, client, kind, ctx: { object } }: SecretWrite,
   secret: StoredSecret,
   successor: StoredSecret | undefined,
 ): Promise<void> {
   const { name } = secret.metadata;
-  if (losesPassword(secret, successor ? credentialsOf(successor) : {})) {
+  const revoked = kind.readOnly && successor === undefined;
+  if (!revoked && losesPassword(secret, successor ? credentialsOf(successor) : {})) {
     await archive(env, client, object, secret);
   }
   await client.delete(secret);
@@ -221,13 +229,13 @@ function isOwn(object: ExternalDatabase, secret: StoredSecret): boolean {
   return ownerUid(secret) === object.metadata.uid;
 }
 
-function conflict(secret: StoredSecret): OperationError {
+function conflict(secret: StoredSecret, { field }: SecretKind): OperationError {
   const name = quote(secret.metadata.name);
   return new OperationError(
     "taken",
     `Secret ${name} ${
       describeOwner(secret)
-    }. Choose another name in spec.connectionSecretRef.name, or delete that Secret`,
+    }. Choose another name in spec.${field}.name, or delete that Secret`,
   );
 }
 
@@ -241,11 +249,12 @@ function requireMutable(
   operations: readonly JsonPatchOperation[],
 ): void {
   if (secret.immutable !== true || !operations.some(({ path }) => path.startsWith("/data"))) return;
-  if (!isOwn(object, secret)) throw conflict(secret);
+  const kind = kindOf(secret);
+  if (!isOwn(object, secret)) throw conflict(secret, kind);
   throw new OperationError(
     "taken",
     `Secret ${
       quote(secret.metadata.name)
-    } needs an update but is immutable. Delete it to get a new Secret and password, or choose another name in spec.connectionSecretRef.name`,
+    } needs an update but is immutable. Delete it to get a new Secret and password, or choose another name in spec.${kind.field}.name`,
   );
 }

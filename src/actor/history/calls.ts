@@ -7,7 +7,7 @@
 import type { ProviderCall } from "../../account/client.ts";
 import { type Cluster, type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
-import type { CreateRequest } from "../../providers/provider.ts";
+import type { CreateRequest, ModifyRequest } from "../../providers/provider.ts";
 import type { Clock } from "../../util/clock.ts";
 import { errorText, list, valueText } from "./text.ts";
 import type { CallRecord } from "./types.ts";
@@ -76,7 +76,7 @@ const REQUEST_FIELDS = [
 
 /** Summarizes a provider call for display: the values that a write requested, or what a read returned. */
 function summarize(call: ProviderCall): string {
-  const request = call.request as Partial<CreateRequest> | undefined;
+  const request = call.request as Partial<CreateRequest & ModifyRequest> | undefined;
   if (request === undefined) {
     const { providerState, items } = (call.response ?? {}) as { providerState?: string; items?: unknown[] };
     return list([items && `${items.length} found`, providerState && `state ${valueText(providerState)}`]);
@@ -84,6 +84,8 @@ function summarize(call: ProviderCall): string {
   return list([
     ...REQUEST_FIELDS.map((field) => request[field] !== undefined && `${field} ${valueText(request[field])}`),
     request.password !== undefined && "a password",
+    request.login && `login ${request.login}`,
+    request.disableLogins && `disable ${request.disableLogins.join(", ")}`,
     call.verb === "modify" && request.tags && `tags ${Object.keys(request.tags).join(", ")}`,
   ]);
 }

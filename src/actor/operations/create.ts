@@ -8,6 +8,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { clientToken, incarnationOf } from "../../statechart/model/resource.ts";
+import { READ_WRITE } from "../../statechart/model/secret_kind.ts";
 import { isAccountConfirmed, isOtherAccount } from "../../statechart/queries/account.ts";
 import { takesPassword } from "../../statechart/queries/connection_secret.ts";
 import { consistentAt } from "../../statechart/queries/deadlines.ts";
@@ -37,7 +38,7 @@ export async function create(run: OperationRun): Promise<void> {
   await reportIfSlow(
     run,
     guardedMutation(run, options, async (mutation) => {
-      const password = takesPassword(ctx) ? await readPassword(run) : undefined;
+      const password = takesPassword(ctx) ? await readPassword(run, READ_WRITE) : undefined;
       if (!provenNew) await checkEarlierCreates(run);
       const request = createRequestOf(object, env.clusterId(), namespaceUid);
       const earlier = log.sent("create");

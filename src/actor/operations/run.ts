@@ -3,10 +3,11 @@
  *
  * @module
  */
+import { READ_ONLY, READ_WRITE } from "../../statechart/model/secret_kind.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { Operation } from "../../statechart/vocabulary.ts";
 import type { Random } from "../../util/random.ts";
-import { setPassword } from "../connection_secret/password.ts";
+import { disableLogin, setPassword } from "../connection_secret/password.ts";
 import { writeSecret } from "../connection_secret/write.ts";
 import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
 import { StatusWriter } from "../status/status_writer.ts";
@@ -27,6 +28,8 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   confirm,
   create,
   delete: deleteDatabase,
+  disableLogin: (run) => disableLogin(run, READ_WRITE),
+  disableReadOnlyLogin: (run) => disableLogin(run, READ_ONLY),
   discard,
   lookup,
   modify,
@@ -36,8 +39,10 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   removeFinalizer,
   repoint,
   retain,
-  setPassword,
-  writeSecret,
+  setPassword: (run) => setPassword(run, READ_WRITE),
+  setReadOnlyPassword: (run) => setPassword(run, READ_ONLY),
+  writeReadOnlySecret: (run) => writeSecret(run, READ_ONLY),
+  writeSecret: (run) => writeSecret(run, READ_WRITE),
   writeStatus: (run) => new StatusWriter(run).publish(),
 };
 

@@ -8,11 +8,12 @@ import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../../
 import { type ConditionValue, oneLine } from "../../statechart/conditions/condition.ts";
 import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
-import type { Context } from "../../statechart/context.ts";
+import { type Context, forSecret } from "../../statechart/context.ts";
 import { driftOf } from "../../statechart/model/drift.ts";
 import { defaultDeletionPolicy, policiesOf } from "../../statechart/model/policies.ts";
 import { quotaCondition } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
+import { SECRET_KINDS } from "../../statechart/model/secret_kind.ts";
 import { specOf, specProblem } from "../../statechart/model/spec.ts";
 import { pendingAttempts } from "../../statechart/model/update_attempts.ts";
 import { bindingStatus } from "../../statechart/queries/connection_secret.ts";
@@ -103,9 +104,11 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   const named = specOf(object).providerId;
   if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
 
-  const binding = bindingStatus(ctx);
-  if (binding !== undefined) status.binding = binding;
-  else drop(status, "binding");
+  for (const kind of SECRET_KINDS) {
+    const binding = bindingStatus(forSecret(ctx, kind));
+    if (binding !== undefined) status[kind.binding] = binding;
+    else drop(status, kind.binding);
+  }
   const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
 

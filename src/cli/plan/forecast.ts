@@ -30,7 +30,14 @@ import { ActorRunner } from "../../actor/runner.ts";
 import type { ReleaseCause } from "../../actor/status/events.ts";
 import type { Observation } from "../../statechart/model/database.ts";
 import { policiesOf } from "../../statechart/model/policies.ts";
+import { READ_ONLY, READ_WRITE } from "../../statechart/model/secret_kind.ts";
 import { isObserveOnly } from "../../statechart/model/spec.ts";
+import { type Context, forSecret } from "../../statechart/context.ts";
+import {
+  isPublicationUnrecorded,
+  needsSecret,
+  rotationDueAt,
+} from "../../statechart/queries/connection_secret.ts";
 
 /** Options of {@linkcode Forecast}. */
 export interface ForecastOptions {
@@ -254,6 +261,7 @@ function explainer(
   const { metadata, status } = object;
   const edited = status?.observedGeneration !== metadata.generation;
   return (action) => {
+    const kind = Object.values(READ_ONLY.operations).includes(runner.operation!) ? READ_ONLY : READ_WRITE;
     switch (action.action) {
       case "create": {
         const lost = input.status?.providerId;
@@ -277,15 +285,29 @@ function explainer(
           ? "the CustomResourceDefinition is being deleted"
           : "the resource is being deleted, and deletionPolicy is Retain";
       case "secret":
-        return "the connection details are missing or out of date";
+        return secretReason(forSecret(ctx, kind));
       case "removeSecret":
         return "the spec no longer refers to this Secret";
       case "password":
-        return "the connection Secret has a new password";
+        return `the ${kind.readOnly ? "read-only" : "connection"} Secret has a new password`;
+      case "disable":
+        return needsSecret(forSecret(ctx, kind))
+          ? "the overlap has ended"
+          : "spec.readOnlySecretRef is not set";
       case "release":
         return RELEASE_REASONS[releaseCause(ctx)];
     }
   };
+}
+
+function secretReason(ctx: Context): string {
+  if (ctx.view.now >= rotationDueAt(ctx)) return "a password rotation is due";
+  const why = isPublicationUnrecorded(ctx)
+    ? "the schedule starts"
+    : "the connection details are missing or out of date";
+  const { interval, overlap } = ctx.object.spec.rotation ?? {};
+  if (interval === undefined) return why;
+  return `${why}; the password rotates every ${interval}${overlap ? ` with an overlap of ${overlap}` : ""}`;
 }
 
 const RELEASE_REASONS: Readonly<Record<ReleaseCause, string>> = {

@@ -15,6 +15,7 @@ import {
   ProviderError,
   type ProviderInfo,
 } from "../../providers/provider.ts";
+import { enabledAfter } from "../../providers/sql/logins.ts";
 import { changedFields, COMPARED_FIELDS } from "../../statechart/model/drift.ts";
 import { readOnlyProvider } from "./read_only.ts";
 import type { FieldChange, PlannedAction } from "./types.ts";
@@ -125,10 +126,14 @@ export class ForecastProvider implements DatabaseProvider {
       if (value === null) delete tags[key];
       else tags[key] = value;
     }
+    const { access } = before;
+    const logins = access?.logins;
     const takesTime = version !== undefined || sizeGb !== undefined;
     const after: Database = {
       ...before,
       tags,
+      ...(access && logins &&
+        { access: { ...access, logins: { ...logins, enabled: enabledAfter(logins.enabled, request) } } }),
       ...(deletionProtection === undefined ? {} : { deletionProtection }),
       ...(extensions && { extensions }),
       ...(takesTime
@@ -148,6 +153,8 @@ export class ForecastProvider implements DatabaseProvider {
     if (request.tags?.[TAG.retained]) this.#record({ action: "retain", id: databaseId, why: "" });
     if (changes.length > 0) this.#record({ action: "modify", id: databaseId, changes, why: "" });
     if (password !== undefined) this.#record({ action: "password", id: databaseId, why: "" });
+    const usernames = request.disableLogins?.map((login) => logins?.usernames[login] ?? login);
+    if (usernames !== undefined) this.#record({ action: "disable", id: databaseId, usernames, why: "" });
     return after;
   }
 

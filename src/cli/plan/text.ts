@@ -111,6 +111,8 @@ function lineOf(action: PlannedAction): Line {
       return { sign: "-", word: "remove", detail: `connection Secret ${action.name}`, why };
     case "password":
       return { sign: "~", word: "password", detail: `set on database ${id(action.id)}`, why };
+    case "disable":
+      return { sign: "-", word: "disable", detail: `login ${action.usernames.join(", ")}`, why };
     case "release":
       return { sign: "-", word: "release", detail: "remove the finalizer", why };
   }

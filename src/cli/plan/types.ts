@@ -15,8 +15,8 @@ export interface FieldChange {
 /**
  * An action that the operator would take. `id` is `null` for a database that does not exist yet.
  *
- * `secret` writes the connection Secret, `password` sets the database's password, and `release` removes the
- * finalizer.
+ * `secret` writes the connection Secret, `password` sets the database's password, `disable` disables
+ * logins, and `release` removes the finalizer.
  */
 export type PlannedAction =
   | {
@@ -44,6 +44,12 @@ export type PlannedAction =
     readonly why: string;
   }
   | { readonly action: "secret" | "removeSecret"; readonly name: string; readonly why: string }
+  | {
+    readonly action: "disable";
+    readonly id: string | null;
+    readonly usernames: readonly string[];
+    readonly why: string;
+  }
   | { readonly action: "release"; readonly why: string };
 
 /** The plan for one resource. */

@@ -11,15 +11,31 @@
  */
 import { createHash } from "node:crypto";
 import { messageOf } from "../../util/text.ts";
-import type { CreateRequest, Database, ModifyRequest, ProviderErrorClass } from "../provider.ts";
+import {
+  type CreateRequest,
+  type Database,
+  type Login,
+  LOGINS,
+  type ModifyRequest,
+  type ProviderErrorClass,
+} from "../provider.ts";
+import { READERS, recordedAfter, revokesReaders } from "../sql/logins.ts";
 import { type DatabaseId, nameTaken } from "../sql/names.ts";
 import { failure, isError, isStatementError } from "./errors.ts";
 import { hashPassword, PLUGINS } from "./passwords.ts";
-import { type DatabaseRecord, grantPattern, lockName, MARKER_COLLATION, newUser, SCHEMA } from "./record.ts";
+import {
+  type DatabaseRecord,
+  grantPattern,
+  lockName,
+  MARKER_COLLATION,
+  newUser,
+  SCHEMA,
+  userOf,
+} from "./record.ts";
 import { CREATE_INTERRUPTED, type Entry, type Server } from "./server.ts";
 import { identifier, literal, type Session } from "./session.ts";
 
-const account = ({ user }: DatabaseRecord) => `${literal(user)}@'%'`;
+const account = (user: string) => `${literal(user)}@'%'`;
 
 /** The operations on one database within one provider call. */
 export class Lifecycle {
@@ -97,12 +113,13 @@ export class Lifecycle {
     return await this.#result();
   }
 
-  /** Changes the tags, quota or password. Tagging an unmanaged database adopts it. */
-  async modify({ version, sizeGb, tags = {}, password }: ModifyRequest): Promise<Database> {
+  /** Changes the tags, quota or logins. Tagging an unmanaged database adopts it. */
+  async modify(request: ModifyRequest): Promise<Database> {
+    const { version, sizeGb, tags = {}, password, login = "primary", disableLogins } = request;
     const locked = await this.#lock();
     const { database, record: stored } = await this.#read();
     if (!locked) throw this.#busy();
-    if ((version ?? sizeGb ?? password) !== undefined && database.state !== "Available") {
+    if ((version ?? sizeGb ?? password ?? disableLogins) !== undefined && database.state !== "Available") {
       throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
     }
     if (version !== undefined && !this.server.satisfies(version)) {
@@ -116,12 +133,14 @@ export class Lifecycle {
         `cannot shrink from sizeGb ${database.sizeGb} to ${sizeGb}`,
       );
     }
-    if (password !== undefined) {
+    if ((password ?? disableLogins) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
-      if (adopted) await this.#refuseOtherDefiners(stored);
+      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored);
+      // The record is saved after a login is disabled and before one is enabled, so it never omits a working login.
+      await this.#disable(stored, request);
     }
-    const before = stored ??
+    const before: DatabaseRecord = stored ??
       {
         name: database.name,
         sizeGb: database.sizeGb,
@@ -133,13 +152,18 @@ export class Lifecycle {
     const merged = Object.entries({ ...before.tags, ...tags }).filter((tag): tag is [string, string] =>
       tag[1] !== null
     );
-    const record = { ...before, sizeGb: sizeGb ?? before.sizeGb, tags: Object.fromEntries(merged) };
+    const record = {
+      ...before,
+      ...recordedAfter(before.logins, request),
+      sizeGb: sizeGb ?? before.sizeGb,
+      tags: Object.fromEntries(merged),
+    };
     if (JSON.stringify(record) !== JSON.stringify(before)) await this.#save(record);
-    if (password !== undefined) await this.#setLogin(record, this.#hash(password));
+    if (password !== undefined) await this.#setLogin(record, login, this.#hash(password));
     return await this.#result();
   }
 
-  /** Deletes a managed database and its user. */
+  /** Deletes a managed database and its users. */
   async delete(): Promise<void> {
     const locked = await this.#lock();
     const entry = await this.#read();
@@ -174,23 +198,48 @@ export class Lifecycle {
       await this.#save(record = { ...record, marked: false });
       await this.session.mutate(`ALTER DATABASE ${options}`);
     }
-    await this.#setLogin(record, record.passwordHash ?? this.#hash(undefined));
+    await this.#setLogin(record, "primary", record.passwordHash ?? this.#hash(undefined));
     await this.#save({ ...record, passwordHash: undefined, ownsData: true });
   }
 
   /**
-   * Creates the tenant's user if it is missing, and grants it the database. An existing user's password
+   * Creates a login's user if it is missing, and grants it the database. An existing user's password
    * changes last, so that the old password still works if the grant fails.
    */
-  async #setLogin(record: DatabaseRecord, hash: string): Promise<void> {
+  async #setLogin(record: DatabaseRecord, login: Login, hash: string): Promise<void> {
     const { session, id: { name } } = this;
     const { literalGrants } = this.server.info!;
-    const login = this.#login(record, hash);
-    const created = await session.mutate(`CREATE USER ${login}`, "user");
+    const user = userOf(record, login);
+    const definition = `${this.#definition(user, hash)} ACCOUNT UNLOCK`;
+    const created = await session.mutate(`CREATE USER ${definition}`, "user");
+    const privileges = READERS.includes(login) ? "SELECT, SHOW VIEW" : "ALL";
     await session.mutate(
-      `GRANT ALL ON ${identifier(literalGrants ? name : grantPattern(name))}.* TO ${account(record)}`,
+      `GRANT ${privileges} ON ${identifier(literalGrants ? name : grantPattern(name))}.* TO ${account(user)}`,
     );
-    if (!created) await session.mutate(`ALTER USER ${login}`);
+    if (!created) await session.mutate(`ALTER USER ${definition}`);
+  }
+
+  /**
+   * Locks the users of the request's `disableLogins` and discards their passwords. The users keep their
+   * privileges, so that views and other stored code that name them as DEFINER keep working.
+   */
+  async #disable(record: DatabaseRecord, request: ModifyRequest): Promise<void> {
+    for (const login of request.disableLogins ?? []) {
+      const definition = this.#definition(userOf(record, login), this.#hash(undefined));
+      await this.session.mutate(`ALTER USER ${definition} ACCOUNT LOCK`, "user");
+    }
+    if (revokesReaders(record.logins, request)) {
+      await this.#endSessions(READERS.map((login) => userOf(record, login)), false);
+    }
+  }
+
+  /** Ends the sessions of these users, and optionally all other sessions that use the database. */
+  async #endSessions(users: readonly string[], others: boolean): Promise<void> {
+    const sessions = await this.session.query<{ id: number }>(
+      `SELECT id AS id FROM information_schema.processlist WHERE user IN (${users.map(literal)})
+      OR (${others} AND CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
+    );
+    for (const { id } of sessions) await this.session.mutate(`KILL ${Number(id)}`, "cannotKill");
   }
 
   /**
@@ -199,17 +248,18 @@ export class Lifecycle {
    */
   async #refuseOtherDefiners(record: DatabaseRecord): Promise<void> {
     const { user } = record;
+    const own = [user, userOf(record, "alternate")].map((name) => literal(`${name}@%`));
     const queries = [
       "views WHERE security_type = 'DEFINER' AND table_schema",
       "routines WHERE security_type = 'DEFINER' AND routine_schema",
       "triggers WHERE trigger_schema",
       "events WHERE event_schema",
     ].map((source) =>
-      `SELECT 1 FROM information_schema.${source} = ${this.#name} AND definer <> ${literal(`${user}@%`)}`
+      `SELECT 1 FROM information_schema.${source} = ${this.#name} AND definer NOT IN (${own})`
     );
     if ((await this.session.query(`${queries.join(" UNION ALL ")} LIMIT 1`)).length === 0) return;
     // Create the user now, without privileges. MySQL refuses to create it once it is named as a DEFINER.
-    await this.session.mutate(`CREATE USER ${this.#login(record, this.#hash(undefined))}`, "user");
+    await this.session.mutate(`CREATE USER ${this.#definition(user, this.#hash(undefined))}`, "user");
     const text =
       "has views, routines, triggers or events that run as another user, whose privileges a login could gain. " +
       `Recreate them with DEFINER = ${user}, or remove spec.connectionSecretRef`;
@@ -226,15 +276,12 @@ export class Lifecycle {
       throw this.#error("rejected", "DatabaseNotEmpty", text);
     }
     if (record.deleting !== true) await this.#save({ ...record, deleting: true });
-    // Lock the user out and end its sessions, because an open transaction would block the drop.
-    await session.mutate(`ALTER USER ${account(record)} ACCOUNT LOCK`, "user");
+    const users = record.logins === undefined ? [record.user] : LOGINS.map((login) => userOf(record, login));
+    // Lock the users out and end their sessions, because an open transaction would block the drop.
+    for (const user of users) await session.mutate(`ALTER USER ${account(user)} ACCOUNT LOCK`, "user");
     // `exists` is also false if the operator lost its privileges on the database, so try the DROP anyway.
     const drops = exists || (record.ownsData && record.marked !== true);
-    const sessions = await session.query<{ id: number }>(
-      `SELECT id AS id FROM information_schema.processlist WHERE user = ${literal(record.user)}
-      OR (${drops} AND CAST(db AS BINARY) = ${this.#name} AND user <> 'system user')`,
-    );
-    for (const { id } of sessions) await session.mutate(`KILL ${Number(id)}`, "cannotKill");
+    await this.#endSessions(users, drops);
     if (drops) {
       // If a later step fails, a retry must not drop a database that was created or restored under this name.
       const deleting = { ...record, deleting: true, marked: record.derived !== undefined };
@@ -245,9 +292,10 @@ export class Lifecycle {
       await session.mutate(`DROP DATABASE ${identifier(this.id.name)}`, "missing");
       await this.#save({ ...deleting, ownsData: false });
     }
-    if (!await session.mutate(`DROP USER ${account(record)}`, "user")) {
+    for (const user of users) {
+      if (await session.mutate(`DROP USER ${account(user)}`, "user")) continue;
       // A user that remains would keep its grant on the next database with this name.
-      await session.mutate(`REVOKE ALL, GRANT OPTION FROM ${account(record)}`, "cannotRevoke");
+      await session.mutate(`REVOKE ALL, GRANT OPTION FROM ${account(user)}`, "cannotRevoke");
     }
     await this.#forget();
   }
@@ -293,12 +341,12 @@ export class Lifecycle {
     await this.session.mutate(`DELETE FROM ${SCHEMA}.records WHERE name = ${this.#name}`);
   }
 
-  #login(record: DatabaseRecord, hash: string): string {
+  #definition(user: string, hash: string): string {
     const { info, options: { connectionLimit } } = this.server;
     const limit = connectionLimit === undefined
       ? ""
       : ` WITH MAX_USER_CONNECTIONS ${Number(connectionLimit)}`;
-    return `${account(record)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)}${limit}`;
+    return `${account(user)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)}${limit}`;
   }
 
   #hash(password: string | undefined): string {

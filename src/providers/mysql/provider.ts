@@ -71,7 +71,7 @@ export function createMysqlProvider(
         readLagSeconds: 0,
         effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
         passwords: "always",
-        fields: ["databaseName"],
+        fields: ["databaseName", "readOnlySecretRef", "rotation.overlap"],
       })),
     get: (id, options) =>
       servers.perform("get", options, (call) => withDatabase(call, id, (database) => database.get())),

@@ -7,6 +7,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
+import type { Login } from "../provider.ts";
+import { enabledSchema, LOGIN_LABELS } from "../sql/logins.ts";
 import { databaseName, type NameParts } from "../sql/names.ts";
 import { literal } from "./session.ts";
 
@@ -51,6 +53,8 @@ const shape = z.looseObject({
    * Whether the operator may drop the database's content. False until creation finishes, and after the drop.
    */
   ownsData: z.boolean(),
+  /** The enabled logins. If absent, no user but `user` was ever created. */
+  logins: enabledSchema,
   /** A delete has begun. */
   deleting: z.boolean().optional(),
 });
@@ -70,6 +74,11 @@ export function parseRecord(text: string): DatabaseRecord {
 /** Returns a random user name of 32 characters, which is MySQL's limit. */
 export function newUser(): string {
   return `edb_${randomBytes(14).toString("hex")}`;
+}
+
+/** Returns the user name of a login. All logins of a database share the random part. */
+export function userOf({ user }: DatabaseRecord, login: Login): string {
+  return user.replace("edb", LOGIN_LABELS[login] ?? "edb");
 }
 
 /** Returns a random 20-digit ID for a server. */

@@ -11,6 +11,7 @@ import { printable } from "../classify.ts";
 import type { Database, ListOptions, UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
+import { loginsOf } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import type { ServerAddress, UrlFormat } from "../sql/servers_file.ts";
@@ -25,6 +26,7 @@ import {
   parseRecord,
   SCHEMA,
   schemaStatements,
+  userOf,
 } from "./record.ts";
 import { literal, type PoolOptions, ServerPool, type Session } from "./session.ts";
 
@@ -251,6 +253,7 @@ export class Server extends SqlServer<ServerInfo> {
             type: "mysql",
             database: name,
             username: record.user,
+            logins: loginsOf(record.logins, (login) => userOf(record, login)),
             ...this.clientTls(this.pool.encrypted === true),
           },
         }

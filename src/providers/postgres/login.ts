@@ -1,15 +1,27 @@
 /**
- * Gives an adopted database its own login role, which acts as the database's owner. The owner role keeps its
- * password, so existing clients are not locked out.
+ * Manages the login roles of a database.
+ *
+ * The primary login of a created database is its owner role. An adopted database gets a separate one, so that the
+ * owner keeps its password and existing clients are not locked out. Every other read-write login acts as the owner,
+ * so all objects belong to the owner.
  *
  * @module
  */
 import { ACTIONS, printable } from "../classify.ts";
-import { ProviderError } from "../provider.ts";
-import { loginName } from "../sql/names.ts";
+import { type Login, LOGINS, type ModifyRequest, ProviderError } from "../provider.ts";
+import { READERS, revokesReaders } from "../sql/logins.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
-import { actAsOwner, createRole, setPassword } from "./statements.ts";
+import {
+  actAsOwner,
+  createRole,
+  defaultToReadOnly,
+  disableLogin,
+  endSessions,
+  grantConnect,
+  grantRead,
+  setPassword,
+} from "./statements.ts";
 import { versionOf } from "./versions.ts";
 
 /** The SQL comment that marks a login role as created by the operator. Tenants cannot comment on roles. */
@@ -23,46 +35,98 @@ WHERE d.datname = $1 AND o.rolname = $2 AND o.oid >= 16384
   AND NOT EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = o.oid
     AND dbid <> d.oid AND (dbid <> 0 OR (classid = 'pg_database'::regclass AND objid <> d.oid)))`;
 
-/** Returns the roles that a database's login role belongs to, or `undefined` if the operator has not created it. */
-export async function loginMemberships(session: Session, database: string): Promise<string[] | undefined> {
-  const [row] = await session.query<{ roles: string[] }>(
-    `SELECT array(SELECT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid) AS roles
-    FROM pg_roles r WHERE rolname = $1 AND shobj_description(oid, 'pg_authid') = $2`,
-    [loginName(database), COMMENT],
+/** Selects a schema in which every role can create objects, such as `public` before PostgreSQL 15. */
+const OPEN_SCHEMA = `SELECT nspname FROM pg_namespace
+WHERE nspname !~ '^pg_' AND has_schema_privilege('public', oid, 'CREATE') LIMIT 1`;
+
+/** A login role that the operator created. */
+interface LoginRole {
+  readonly name: string;
+  /** The roles that it belongs to. */
+  readonly memberships: readonly string[];
+}
+
+/** Returns the name of a managed database's login. */
+export function usernameOf({ database }: CatalogEntry, login: Login): string {
+  return database.access!.logins!.usernames[login];
+}
+
+/** Returns the roles that the operator has created for these logins. The owner role is not among them. */
+export function loginRoles(
+  session: Session,
+  found: CatalogEntry,
+  logins: readonly Login[] = LOGINS,
+): Promise<LoginRole[]> {
+  return session.query<LoginRole>(
+    `SELECT rolname::text AS name,
+      array(SELECT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid) AS memberships
+    FROM pg_roles r WHERE rolname = ANY($1) AND shobj_description(oid, 'pg_authid') = $2 ORDER BY 1`,
+    [logins.map((login) => usernameOf(found, login)), COMMENT],
   );
-  return row?.roles;
 }
 
 /**
- * Returns the SQL that creates an adopted database's login role or changes its password. The SQL fails if
- * someone else created a role with that name.
+ * Returns the SQL that enables a login with a new password. A read-only login first gets its privileges. Fails if
+ * someone else created a role with the login's name.
  */
-export async function loginSql(
+export async function prepareLogin(
   session: Session,
-  { name, row }: CatalogEntry,
+  found: CatalogEntry,
+  login: Login,
   verifier: string,
 ): Promise<string> {
-  const login = loginName(name);
-  const owner = row.owner!;
-  if ((await session.query(CONFINED_OWNER, [name, owner])).length === 0) {
+  const { name, owner, row } = found;
+  const user = usernameOf(found, login);
+  if (row.role === true && login === "primary") return setPassword(user, verifier);
+  const reads = READERS.includes(login);
+  if (row.role !== true && (await session.query(CONFINED_OWNER, [name, owner])).length === 0) {
     throw unsafe(
       `the owner role "${
         printable(owner)
       }" has privileges outside this database, which a login would share. ` +
-        "Give the database a dedicated owner, or remove spec.connectionSecretRef",
+        `Give the database a dedicated owner, or remove spec.${
+          reads ? "readOnlySecretRef" : "connectionSecretRef"
+        }`,
     );
   }
-  const memberships = await loginMemberships(session, name);
+  const [role] = await loginRoles(session, found, [login]);
   // The login role may be left over from an earlier database with the same name.
-  if (memberships?.some((role) => role !== owner)) {
-    throw unsafe(
-      `the role "${login}" belongs to a role other than the database's owner. Revoke that membership`,
-    );
+  const foreign = role?.memberships.find((other) => reads || other !== owner);
+  if (foreign !== undefined) {
+    throw unsafe(`the role "${user}" belongs to the role "${printable(foreign)}". Revoke that membership`);
   }
-  const role = memberships === undefined
-    ? createRole(login, COMMENT, versionOf(row.version).major, verifier)
-    : setPassword(login, verifier);
-  return `${role}; ${actAsOwner(login, owner, name)}`;
+  const create = role === undefined
+    ? [createRole(user, COMMENT, versionOf(row.version).major, undefined), disableLogin(user)]
+    : [];
+  if (!reads) return [...create, setPassword(user, verifier), actAsOwner(user, owner, name)].join("; ");
+
+  await session.mutate([...create, defaultToReadOnly(user), grantConnect(user, owner, name)].join("; "));
+  await session.inDatabase(name, async (inner) => {
+    const [open] = await inner.query<{ nspname: string }>(OPEN_SCHEMA);
+    if (open !== undefined) {
+      const schema = printable(open.nspname, 63);
+      throw unsafe(
+        `a read-only login could create objects in schema "${schema}". As the schema's owner, ` +
+          `grant CREATE on it to "${printable(owner)}" and revoke CREATE from PUBLIC`,
+      );
+    }
+    await inner.mutate(grantRead(user, owner));
+  });
+  return setPassword(user, verifier);
+}
+
+/** Disables the request's `disableLogins`. The roles remain, because objects can depend on them. */
+export async function disableLogins(
+  session: Session,
+  found: CatalogEntry,
+  request: ModifyRequest,
+): Promise<void> {
+  const { disableLogins: logins = [] } = request;
+  const names = (await loginRoles(session, found, logins)).map(({ name }) => name);
+  if (found.row.role === true && logins.includes("primary")) names.push(found.owner);
+  if (names.length > 0) await session.mutate(names.map(disableLogin).join("; "));
+  if (!revokesReaders(found.record?.logins, request)) return;
+  for (const login of READERS) await session.mutate(endSessions(usernameOf(found, login), "usename"));
 }
 
 function unsafe(why: string): ProviderError {

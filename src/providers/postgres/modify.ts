@@ -1,5 +1,5 @@
 /**
- * Updates a database's tags, size quota, extensions and password. The version belongs to the server and
+ * Updates a database's tags, size quota, extensions and logins. The version belongs to the server and
  * cannot be changed.
  *
  * @module
@@ -9,13 +9,14 @@ import type { Database, ModifyRequest } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { installExtensions } from "./extensions.ts";
-import { loginSql } from "./login.ts";
+import { disableLogins, prepareLogin, usernameOf } from "./login.ts";
+import { recordedAfter } from "../sql/logins.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
-import { commentOnDatabase, commentOnRole, limitConnections, setPassword } from "./statements.ts";
+import { commentOnDatabase, commentOnRole, limitConnections } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.modify;
@@ -27,7 +28,7 @@ export async function modify(
   request: ModifyRequest,
   call: Call,
 ): Promise<Database> {
-  const { password } = request;
+  const { password, login = "primary" } = request;
   if (password !== undefined && !isUsablePassword(password)) {
     throw new ProviderError("rejected", `${ACTION}: ${UNUSABLE_PASSWORD}`, { code: "InvalidParameter" });
   }
@@ -46,6 +47,7 @@ export async function modify(
       const extensions = await installExtensions(call, session, found, request.extensions);
       record = { ...record ?? found.record!, extensions };
     }
+    if (request.disableLogins !== undefined) await disableLogins(session, found, request);
     const owned = found.row.role === true;
     const statements: string[] = [];
     if (record !== undefined) {
@@ -56,8 +58,8 @@ export async function modify(
     }
     if (verifier !== undefined) {
       statements.push(
-        owned ? setPassword(found.owner, verifier) : await loginSql(session, found, verifier),
-        ...limitConnections(found.database.access!.username, server.parameters.connectionLimit),
+        await prepareLogin(session, found, login, verifier),
+        ...limitConnections(usernameOf(found, login), server.parameters.connectionLimit),
       );
     }
     if (statements.length === 0) return found.database;
@@ -75,14 +77,14 @@ function applyChange(
   maintenance: string,
 ): DatabaseRecord | undefined {
   const { database, row } = found;
-  const { version, sizeGb, tags = {}, password, extensions } = request;
-  const onlyTags = (version ?? sizeGb ?? password ?? extensions) === undefined;
+  const { version, sizeGb, tags = {}, password, disableLogins, extensions } = request;
+  const onlyTags = (version ?? sizeGb ?? password ?? disableLogins ?? extensions) === undefined;
   if (!onlyTags && database.state !== "Available") {
     throw new ProviderError("busy", `${ACTION}: the database is in state ${database.providerState}`, {
       code: "InvalidState",
     });
   }
-  if ((password ?? extensions) !== undefined && database.access === undefined) {
+  if ((password ?? disableLogins ?? extensions) !== undefined && database.access === undefined) {
     throw new ProviderError(
       "rejected",
       `${ACTION}: cannot change a database that has not been adopted`,
@@ -112,7 +114,12 @@ function applyChange(
     if (value === null) next.delete(key);
     else next.set(key, value);
   }
-  const after = { ...record, sizeGb: sizeGb ?? record.sizeGb, tags: Object.fromEntries(next) };
+  const after = {
+    ...record,
+    ...recordedAfter(record.logins, request),
+    sizeGb: sizeGb ?? record.sizeGb,
+    tags: Object.fromEntries(next),
+  };
   return JSON.stringify(after) === JSON.stringify(record) ? undefined : after;
 }
 

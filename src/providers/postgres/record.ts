@@ -8,6 +8,7 @@
  * @module
  */
 import { z } from "zod";
+import { enabledSchema } from "../sql/logins.ts";
 
 /** The prefix of a SQL comment that holds the operator's JSON metadata. */
 export const MARKER = "externaldatabase/1 ";
@@ -41,6 +42,8 @@ const shape = z.object({
   pendingExtensions: z.array(z.string()).readonly().optional(),
   /** The OIDs of the database's extensions by name, when the operator last looked. */
   extensions: z.record(z.string(), z.number()).optional(),
+  /** The enabled logins. */
+  logins: enabledSchema,
   /** A delete has begun. */
   deleting: z.boolean().optional(),
   /** The database's comment before it was adopted. */

@@ -8,8 +8,8 @@ import { ACTIONS } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { sqlState } from "./errors.ts";
-import { loginMemberships } from "./login.ts";
-import { type DatabaseId, loginName } from "../sql/names.ts";
+import { loginRoles } from "./login.ts";
+import type { DatabaseId } from "../sql/names.ts";
 import { NOT_EMPTY } from "./rows.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
@@ -37,7 +37,8 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
         code: "InvalidState",
       });
     }
-    const { name, owner, row, record, database } = await read();
+    const found = await read();
+    const { name, owner, row, record, database } = found;
     if (record === undefined) {
       throw new ProviderError("rejected", `${ACTION}: the database is not managed by this operator`, {
         code: "NotManaged",
@@ -58,17 +59,17 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
       const close = row.database === true && row.limit !== -2;
       await session.mutate(close ? `${comment}; ${closeDatabase(name, owner)}` : comment);
     }
-    let role = owned ? owner : undefined;
-    // Remove an adopted database's login role first. Dropping the database also drops the operator's
-    // metadata, so a retry after that point would leave the role behind.
-    if (!owned && await loginMemberships(session, name) !== undefined) {
-      const login = loginName(name);
-      await session.mutate(`${disableLogin(login)}; ${endSessions(name)}`);
-      if (!await tryDropRole(session, login)) role = login;
-    }
+    const logins = (await loginRoles(session, found)).map((role) => role.name);
+    if (logins.length > 0) await session.mutate([...logins.map(disableLogin), endSessions(name)].join("; "));
+    // Remove the login roles first where possible. Dropping an adopted database also drops the operator's
+    // metadata, so a retry after that point would leave them behind.
+    const remaining: string[] = [];
+    for (const login of logins) if (!await tryDropRole(session, login)) remaining.push(login);
     if (row.database === true) await drop(session, name, owner);
-    // If another database, such as a clone, depends on the role, keep the role and stop managing it.
-    if (role !== undefined && !await tryDropRole(session, role)) await session.mutate(releaseRole(role));
+    // If another database, such as a clone, depends on a role, keep the role and stop managing it.
+    for (const role of owned ? [...remaining, owner] : remaining) {
+      if (!await tryDropRole(session, role)) await session.mutate(releaseRole(role));
+    }
   });
 }
 

@@ -6,6 +6,7 @@
 import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
+import { loginsOf } from "../sql/logins.ts";
 import { databaseName, formatId, loginName } from "../sql/names.ts";
 import { EXTENSION_OIDS, installedExtensions } from "./extensions.ts";
 import { CHOSEN_NAME_MARKER, type DatabaseRecord, MARKER, parseRecord } from "./record.ts";
@@ -176,7 +177,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   const record = stored && (row.role === true ? stored : { ...stored, ...adopted });
   const name = record?.databaseName ?? row.name;
   const owner = row.owner ?? row.name;
-  const username = row.role === true ? owner : loginName(name);
+  const logins = loginsOf(
+    record?.logins,
+    (login) => row.role === true && login === "primary" ? owner : loginName(row.name!, login),
+  );
   const provisioned = record === undefined || record.ready;
   return {
     name,
@@ -198,9 +202,15 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       // Report the endpoint even if the database fails later. The operator assumes that a failed database
       // without an endpoint never held data, and may replace it.
       ...(provisioned ? { endpoint: origin.endpoint } : {}),
-      ...(record === undefined
-        ? {}
-        : { access: { type: "postgresql", database: name, username, ...origin.tls } }),
+      ...(record === undefined ? {} : {
+        access: {
+          type: "postgresql",
+          database: name,
+          username: logins.usernames.primary,
+          logins,
+          ...origin.tls,
+        },
+      }),
       tags: record?.tags ?? {},
       // PostgreSQL stores no creation time, so a database that the operator did not create counts as the
       // oldest.

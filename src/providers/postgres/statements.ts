@@ -51,6 +51,38 @@ export function actAsOwner(login: string, owner: string, database: string): stri
     `ALTER ROLE ${role} IN DATABASE ${identifier(database)} SET role = ${literal(owner)}`;
 }
 
+/** Lets a role and the operator connect to a database. */
+export function grantConnect(login: string, owner: string, database: string): string {
+  return asRole(
+    owner,
+    `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(login)}, SESSION_USER`,
+  );
+}
+
+/**
+ * Lets a role read everything that the owner has or later creates in the current database. It runs no code that a
+ * tenant can define. OIDs below 16384 belong to the system catalogs.
+ */
+export function grantRead(login: string, owner: string): string {
+  const defaults = ["USAGE ON SCHEMAS", "SELECT ON TABLES", "SELECT ON SEQUENCES"]
+    .map((what) => `ALTER DEFAULT PRIVILEGES GRANT ${what} TO ${identifier(login)}`);
+  const existing = `DECLARE what text; BEGIN
+    FOR what IN SELECT format('USAGE ON SCHEMA %I', nspname) FROM pg_namespace
+        WHERE nspname !~ '^pg_' AND has_schema_privilege(oid, 'USAGE WITH GRANT OPTION')
+      UNION ALL SELECT format('SELECT ON %s', oid::regclass) FROM pg_class
+        WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relpersistence <> 't'
+        AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, 'SELECT WITH GRANT OPTION')
+        AND NOT has_table_privilege(${literal(login)}, oid, 'SELECT')
+    LOOP EXECUTE format('GRANT %s TO %I', what, ${literal(login)}); END LOOP;
+  END`;
+  return asRole(owner, `SET LOCAL lock_timeout = '2s'; ${defaults.join("; ")}; DO ${literal(existing)}`);
+}
+
+/** Makes a role's transactions read-only by default, so that it does not write by accident through a function. */
+export function defaultToReadOnly(login: string): string {
+  return `ALTER ROLE ${identifier(login)} SET default_transaction_read_only = on`;
+}
+
 /** Prevents a role from logging in. */
 export function disableLogin(name: string): string {
   return `ALTER ROLE ${identifier(name)} NOLOGIN PASSWORD NULL`;
@@ -116,13 +148,13 @@ export function dropDatabase(name: string): string {
 }
 
 /**
- * Terminates a database's sessions where permitted. For each session, it tries as the operator, as the
+ * Terminates the sessions of a database or user where permitted. For each session, it tries as the operator, as the
  * session's user and as `pg_signal_backend`.
  */
-export function endSessions(name: string): string {
+export function endSessions(name: string, column: "datname" | "usename" = "datname"): string {
   const body = `DECLARE s record; BEGIN
     FOR s IN SELECT pid, unnest(ARRAY[current_user, usename, 'pg_signal_backend']) AS actor
-      FROM pg_stat_activity WHERE datname = ${
+      FROM pg_stat_activity WHERE ${column} = ${
     literal(name)
   } AND pid <> pg_backend_pid() AND usename IS NOT NULL
     LOOP BEGIN

@@ -12,7 +12,8 @@
  */
 import { createHash } from "node:crypto";
 import { ACTIONS, printable } from "../classify.ts";
-import { ProviderError } from "../provider.ts";
+import { type Login, ProviderError } from "../provider.ts";
+import { LOGIN_LABELS } from "./logins.ts";
 
 /** Maximum length of a PostgreSQL identifier (`NAMEDATALEN` - 1). */
 export const MAX_NAME_BYTES = 63;
@@ -78,9 +79,10 @@ export function nameTaken(name: string, why = "is taken on the server"): Provide
   );
 }
 
-/** Returns the name of the login role of an adopted database. */
-export function loginName(database: string): string {
-  return databaseName({ namespace: undefined, name: database, clientToken: `login/${database}` });
+/** Returns the name of a login role, given the name of the managed owner role or of the adopted database. */
+export function loginName(name: string, login: Login = "primary"): string {
+  const label = LOGIN_LABELS[login];
+  return databaseName({ namespace: label, name, clientToken: `${label ?? "login"}/${name}` });
 }
 
 /** 100 bits of SHA-256 in 20 characters of base 32. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { truncateText } from "../../util/text.ts";
+import { stepOf } from "../model/secret_kind.ts";
 import { type Failure, LAST_STEP, longestDelayMs } from "../stores/backoff.ts";
 import type { Operation, Reason } from "../vocabulary.ts";
 import { type ConditionValue, MAX_LINE, no, normalize, oneLine, transient, unknown } from "./condition.ts";
@@ -20,6 +21,10 @@ const OPERATION_LABELS = {
   modify: "Updating the database",
   writeSecret: "Writing the connection Secret",
   setPassword: "Setting the password",
+  disableLogin: "Disabling the previous login",
+  writeReadOnlySecret: "Writing the read-only Secret",
+  setReadOnlyPassword: "Setting the read-only password",
+  disableReadOnlyLogin: "Disabling the read-only login",
   discard: "Deleting the failed database",
   clearId: "Preparing to recreate the database",
   recordIntent: "Recording the deletion",
@@ -45,12 +50,13 @@ export function failureReason(failure: Failure): Reason {
   }
   switch (failure.errorClass) {
     case "taken":
-      return failure.operation === "writeSecret" ? "SecretConflict" : "Conflict";
+      return stepOf(failure.operation) === "write" ? "SecretConflict" : "Conflict";
     case "throttled":
       return "Throttled";
     case "unauthorized":
       return "Unauthorized";
   }
+  if (stepOf(failure.operation) !== undefined) return "SecretPending";
   const busy = failure.errorClass === "busy"; // A busy database only delays the operation.
   const cluster = failure.errorClass === "kubernetes" || failure.errorClass === "conflict";
   switch (failure.operation) {
@@ -60,9 +66,6 @@ export function failureReason(failure: Failure): Reason {
       return busy || cluster ? "Pending" : "CreateFailed";
     case "recordId":
       return "Creating";
-    case "writeSecret":
-    case "setPassword":
-      return "SecretPending";
     case "modify":
       return busy || cluster ? "Updating" : "UpdateFailed";
     case "discard":
@@ -104,7 +107,9 @@ export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unkn
 /** Returns the condition for a failed operation: the error, advice and the backoff step. */
 export function failureCondition(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
-  if (isRefusal(failure) && failure.operation !== "writeSecret") return no(reason, oneLine(failure.message));
+  if (isRefusal(failure) && stepOf(failure.operation) !== "write") {
+    return no(reason, oneLine(failure.message));
+  }
   const what = OPERATION_LABELS[failure.operation];
   // Keep ownership errors as they are. `normalize` would strip UIDs that the user needs.
   const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);

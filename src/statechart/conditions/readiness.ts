@@ -3,21 +3,18 @@
  *
  * @module
  */
-import type { Context } from "../context.ts";
+import { type Context, forSecret } from "../context.ts";
 import type { ExternalState } from "../model/database.ts";
 import { repointTarget } from "../model/ownership.ts";
+import { READ_ONLY, SECRET_KINDS, type SecretKind, type SecretStep } from "../model/secret_kind.ts";
 import { isObserveOnly, secretName } from "../model/spec.ts";
 import { isOtherAccount } from "../queries/account.ts";
-import {
-  needsSecret,
-  passwordDueAt,
-  passwordSupport,
-  secretProblem,
-  secretWriteDueAt,
-} from "../queries/connection_secret.ts";
+import { needsSecret, passwordSupport, secretProblem } from "../queries/connection_secret.ts";
 import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
+import { STEP_DUE_AT } from "../secret_machine.ts";
+import type { Failure } from "../stores/backoff.ts";
 import { type ConditionValue, no, providerError, storedCondition, unknown } from "./condition.ts";
 import { failureCondition } from "./failure.ts";
 
@@ -27,11 +24,13 @@ export const UNREAD = unknown(
   "The provider has not responded for three poll intervals. The status shows the last known endpoint.",
 );
 
-/** The condition of a resource whose name is too long for the default Secret name. */
-export const SECRET_NAME_TOO_LONG: ConditionValue = no(
-  "InvalidSpec",
-  "The default connection Secret name is longer than 253 characters. Set spec.connectionSecretRef.name.",
-);
+/** Returns the condition of a resource whose name is too long for the default Secret name. */
+export function secretNameTooLong({ field }: SecretKind): ConditionValue {
+  return no(
+    "InvalidSpec",
+    `The default connection Secret name is longer than 253 characters. Set spec.${field}.name.`,
+  );
+}
 
 /** The condition of an available database that has no endpoint yet. */
 export const NO_ENDPOINT: ConditionValue = no("Creating", "Waiting for the provider to report an endpoint.");
@@ -41,7 +40,8 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
   const ready = databaseReadiness(ctx);
   if (ready === undefined) return otherwise;
   if (ctx.view.now >= unreadAt(ctx, periodMs)) return UNREAD;
-  return ready.status === "True" ? secretCondition(ctx, otherwise) ?? ready : ready;
+  if (ready.status !== "True") return ready;
+  return secretCondition(ctx, otherwise) ?? secretCondition(forSecret(ctx, READ_ONLY), otherwise) ?? ready;
 }
 
 /**
@@ -94,13 +94,13 @@ function isServing(database: ExternalState): boolean {
 
 /** Returns why clients cannot log in with the connection Secret, if they cannot. */
 function secretCondition(ctx: Context, otherwise: ConditionValue): ConditionValue | undefined {
-  const { object, view } = ctx;
+  const { object, view, secret: { kind }, backoff: { failures } } = ctx;
   const wasReady = storedCondition(object, "Ready")?.status === "True";
   const needed = needsSecret(ctx);
   const undetermined = needed === undefined && view.provider === undefined;
   if (undetermined && object.status?.binding === undefined) return wasReady ? undefined : otherwise;
   if (!needed && !undetermined) return undefined;
-  if (secretName(object) === undefined) return SECRET_NAME_TOO_LONG;
+  if (secretName(object, kind) === undefined) return secretNameTooLong(kind);
   if (
     view.provider !== undefined && presentDatabase(ctx) !== undefined && passwordSupport(ctx) === undefined
   ) {
@@ -111,7 +111,7 @@ function secretCondition(ctx: Context, otherwise: ConditionValue): ConditionValu
   }
   const problem = secretProblem(ctx, wasReady);
   if (problem === undefined) return undefined;
-  const failure = ctx.backoff.failures.writeSecret ?? ctx.backoff.failures.setPassword;
+  const failure = failures[kind.operations.write] ?? failures[kind.operations.setPassword];
   return failure === undefined
     ? no("SecretPending", problem)
     : { ...failureCondition(failure), status: "False" };
@@ -133,7 +133,7 @@ export function pollFailure(ctx: Context): ConditionValue | undefined {
 
 /** Returns `Synced` for a database that matched its spec when it was last read. */
 export function inSyncCondition(ctx: Context): ConditionValue {
-  const { object, backoff: { failures }, view } = ctx;
+  const { object, view } = ctx;
   const unreachable = pollFailure(ctx) ?? (view.now >= unreadAt(ctx) ? UNREAD : undefined);
   if (unreachable !== undefined) return unreachable;
   const full = storageFull(presentDatabase(ctx));
@@ -145,19 +145,39 @@ export function inSyncCondition(ctx: Context): ConditionValue {
         "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
       );
   }
-  const failure = failures.writeSecret && secretWriteDueAt(ctx) < Infinity
-    ? failures.writeSecret
-    : failures.setPassword && passwordDueAt(ctx) < Infinity
-    ? failures.setPassword
-    : undefined;
+  const failure = secretFailure(ctx);
   const emulated = object.spec.deletionProtection === true &&
     presentDatabase(ctx)?.deletionProtection === undefined;
-  return classLimit(ctx) ?? (failure && failureCondition(failure)) ?? full ??
+  return classLimit(ctx) ?? (failure && failureCondition(failure)) ?? full ?? nothingToRotate(ctx) ??
     synced(
       emulated
         ? " Only the operator enforces deletion protection, because the provider does not support it."
         : "",
     );
+}
+
+/** Returns the failure of a step of the Secret machine that is still needed. */
+function secretFailure(ctx: Context): Failure | undefined {
+  // A retry waits for at most the effect bound. A later deadline belongs to the next rotation.
+  const horizon = ctx.view.now + (ctx.view.provider?.effectBoundMs ?? 0);
+  for (const kind of SECRET_KINDS) {
+    for (const [step, operation] of Object.entries(kind.operations)) {
+      const failure = ctx.backoff.failures[operation];
+      if (failure && STEP_DUE_AT[step as SecretStep](forSecret(ctx, kind)) <= horizon) return failure;
+    }
+  }
+  return undefined;
+}
+
+function nothingToRotate(ctx: Context): ConditionValue | undefined {
+  const { rotation, readOnlySecretRef } = ctx.object.spec;
+  if (rotation === undefined || readOnlySecretRef !== undefined || needsSecret(ctx) !== false) {
+    return undefined;
+  }
+  return no(
+    "InvalidSpec",
+    "spec.rotation has no effect without a connection Secret. Set spec.connectionSecretRef, or remove spec.rotation.",
+  );
 }
 
 function synced(note: string): ConditionValue {

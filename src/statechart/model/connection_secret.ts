@@ -6,8 +6,11 @@
 import { LRUCache } from "lru-cache";
 import { uriSchemeOf } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Login } from "../../providers/provider.ts";
 import { checksum } from "../../util/checksum.ts";
 import type { ExternalState } from "./database.ts";
+import type { RotationRecord } from "./rotation.ts";
+import type { SecretKind } from "./secret_kind.ts";
 import { specOf } from "./spec.ts";
 
 /**
@@ -28,10 +31,11 @@ export interface ConnectionDetails {
   readonly caCert?: string | undefined;
 }
 
-/** The last observed state of a connection Secret. */
+/** The last observed state of a connection Secret. The rotation record describes the published password. */
 export type ObservedSecret =
-  | {
+  | RotationRecord & {
     readonly kind: "ours";
+    readonly readOnly: boolean;
     readonly name: string;
     readonly uid: string;
     readonly resourceVersion: string;
@@ -39,10 +43,10 @@ export type ObservedSecret =
     readonly providerId?: string | undefined;
     /** Random ID of a new password that is stored in the Secret but not yet offered to applications. */
     readonly pending?: string | undefined;
+    /** Whether the pending password is for the alternate login. */
+    readonly pendingAlternate?: boolean | undefined;
     /** Random ID of the password that applications use. Absent if that password was edited or removed. */
     readonly revision?: string | undefined;
-    /** Value of the `rotate-password` annotation when the password was generated. */
-    readonly rotation?: string | undefined;
     /**
      * The serialized connection details. Empty if the Secret's URI or labels are wrong, which forces a
      * rewrite.
@@ -71,6 +75,7 @@ export function connectionDetails(
   provider: string,
   engine: string,
   database: Pick<ExternalState, "access" | "endpoint"> = {},
+  login: Login = "primary",
 ): ConnectionDetails {
   const { access, endpoint } = database;
   const where = endpoint === undefined ? undefined : splitEndpoint(endpoint);
@@ -82,7 +87,7 @@ export function connectionDetails(
     host: where?.host,
     port: where?.port,
     database: access?.database,
-    username: access?.username,
+    username: login === "primary" ? access?.username : access?.logins?.usernames[login],
     sslmode: access?.sslmode,
     caCert: access?.caCert,
   };
@@ -105,8 +110,12 @@ export function serializeDetails(
 const caChecksums = new LRUCache<string, string>({ max: 64, memoMethod: (pem) => checksum(pem) });
 
 /** Returns a value that changes with the TLS settings and with the entries that the spec adds to the Secret. */
-export function extrasVersion(object: ExternalDatabase, { sslmode, caCert }: ConnectionDetails): string {
-  const { labels, annotations, extraKeys } = specOf(object).connectionSecretRef ?? {};
+export function extrasVersion(
+  object: ExternalDatabase,
+  kind: SecretKind,
+  { sslmode, caCert }: ConnectionDetails,
+): string {
+  const { labels, annotations, extraKeys } = specOf(object)[kind.field] ?? {};
   return checksum(
     JSON.stringify([sslmode, caCert && caChecksums.memo(caCert), labels, annotations, extraKeys]),
   );

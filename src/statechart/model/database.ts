@@ -5,6 +5,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Logins } from "../../providers/provider.ts";
 
 /** A database. Structurally the same as the provider interface's `Database`. */
 export interface ExternalState {
@@ -42,6 +43,7 @@ export interface ExternalState {
       readonly username: string;
       readonly sslmode?: string | undefined;
       readonly caCert?: string | undefined;
+      readonly logins?: Logins | undefined;
     }
     | undefined;
   /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */

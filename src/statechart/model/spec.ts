@@ -5,6 +5,7 @@
  */
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
 import { validateSpec } from "../../api/validate.ts";
+import { READ_WRITE, type SecretKind } from "./secret_kind.ts";
 
 /** Returns the stored spec. Any field can be missing, because an older CRD schema may have accepted it. */
 export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> {
@@ -17,9 +18,12 @@ export function requestedClass(object: ExternalDatabase): string | undefined {
   return typeof className === "string" && className !== "" ? className : undefined;
 }
 
-/** Returns `spec.connectionSecretRef` if it is an object. */
-export function secretRef(object: ExternalDatabase): { readonly name?: string | undefined } | undefined {
-  const ref: unknown = specOf(object).connectionSecretRef;
+/** Returns the spec field that requests a kind of Secret, if it is an object. */
+export function secretRef(
+  object: ExternalDatabase,
+  kind: SecretKind,
+): { readonly name?: string | undefined } | undefined {
+  const ref: unknown = specOf(object)[kind.field];
   if (typeof ref !== "object" || ref === null) return undefined;
   const { name } = ref as { readonly name?: unknown };
   return typeof name === "string" ? { name } : {};
@@ -60,9 +64,9 @@ export function observedId(object: ExternalDatabase): string | undefined {
 /** Maximum length of a Kubernetes object name. */
 const MAX_NAME = 253;
 
-/** Returns the name of the connection Secret, or `undefined` if the name is too long. */
-export function secretName(object: ExternalDatabase): string | undefined {
-  const name = secretRef(object)?.name ?? `${object.metadata.name}-connection`;
+/** Returns the name of a connection Secret, or `undefined` if the name is too long. */
+export function secretName(object: ExternalDatabase, kind: SecretKind = READ_WRITE): string | undefined {
+  const name = secretRef(object, kind)?.name ?? object.metadata.name + kind.suffix;
   return name.length > MAX_NAME ? undefined : name;
 }
 

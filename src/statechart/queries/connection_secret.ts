@@ -1,10 +1,11 @@
 /**
- * Determines whether a resource needs a connection Secret, and whether that Secret is up to date.
+ * Determines whether a resource needs a connection Secret, and whether that Secret is up to date. Each query
+ * refers to the kind of Secret in `ctx.secret`.
  *
  * @module
  */
-import { ANNOTATION, TAG } from "../../api/constants.ts";
-import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { storedCondition } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
 import {
@@ -18,9 +19,11 @@ import {
 import type { ExternalState } from "../model/database.ts";
 import { ownership } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
+import { isRotationRequested, needsPublicationTime, nextRotation, overlapEnd } from "../model/rotation.ts";
+import { loginOf, type SecretKind } from "../model/secret_kind.ts";
 import { isObserveOnly, secretName, secretRef, specOf } from "../model/spec.ts";
 import type { View } from "../view.ts";
-import { updateSettlesAt } from "./deadlines.ts";
+import { fromWallTime, updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
 /** Returns whether the operator can or must set this database's password. Undefined if it cannot. */
@@ -32,9 +35,10 @@ export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["pa
 
 /** Returns whether the resource needs a connection Secret. If that is unknown, existing Secrets are left unchanged. */
 export function needsSecret(ctx: Context): boolean | undefined {
-  const { object } = ctx;
+  const { object, secret: { kind } } = ctx;
   if (isObserveOnly(object)) return false;
-  if (secretRef(object) !== undefined) return true;
+  if (secretRef(object, kind) !== undefined) return true;
+  if (kind.readOnly) return false;
   const database = presentDatabase(ctx);
   const binding = object.status?.binding;
   // Resetting the password of a database that was created by hand would lock out its clients.
@@ -43,12 +47,14 @@ export function needsSecret(ctx: Context): boolean | undefined {
   const passwords = passwordSupport(ctx);
   if (passwords === undefined && binding !== undefined && !database?.managedPassword) return undefined;
   if (passwords !== "unknown") return passwords === "always";
-  const name = secretName(object);
-  return ctx.view.secrets?.some((s) => s.kind === "ours" && s.name === name) || undefined;
+  return watchedSecrets(ctx.view, kind).some(({ name }) => name === secretName(object, kind)) || undefined;
 }
 
-/** Returns the desired connection details. Keeps the last known endpoint if the provider reports none. */
-export function desiredDetails(ctx: Context): ConnectionDetails {
+/**
+ * Returns the desired connection details, by default for the login that the Secret uses. Keeps the last known
+ * endpoint if the provider reports none.
+ */
+export function desiredDetails(ctx: Context, alternate = intactSecret(ctx)?.alternate): ConnectionDetails {
   const database = presentDatabase(ctx);
   const { status } = ctx.object;
   const engine = specOf(ctx.object).engine ?? "";
@@ -56,23 +62,28 @@ export function desiredDetails(ctx: Context): ConnectionDetails {
   // Do not put the endpoint of a database that the resource does not own into its Secret.
   if (database?.tags[TAG.uid] !== ctx.object.metadata.uid) return connectionDetails(provider, engine);
   const lastEndpoint = status?.providerId === database.id ? status.endpoint : undefined;
-  return connectionDetails(provider, engine, {
-    access: database.access,
-    endpoint: database.endpoint ?? lastEndpoint,
-  });
+  const { access, endpoint = lastEndpoint } = database;
+  return connectionDetails(provider, engine, { access, endpoint }, loginOf(ctx.secret.kind, alternate));
 }
 
 /** Returns the Secret if the resource owns it, it has the desired name and its password is intact. */
 export function intactSecret(ctx: Context): ObservedSecret & { readonly kind: "ours" } | undefined {
   const secret = ctx.secret.observed;
   if (secret?.kind !== "ours" || (secret.pending ?? secret.revision) === undefined) return undefined;
-  return secret.name === secretName(ctx.object) ? secret : undefined;
+  return secret.name === secretName(ctx.object, ctx.secret.kind) ? secret : undefined;
 }
 
-/** Returns whether the user requested a password rotation that the Secret does not reflect yet. */
-export function isRotationDue(object: ExternalDatabase, rotation: string | undefined): boolean {
-  const asked = object.metadata.annotations?.[ANNOTATION.rotatePassword];
-  return asked !== undefined && asked !== rotation;
+/** Returns when the next rotation starts. None starts while another is in progress. */
+export function rotationDueAt(ctx: Context): number {
+  const secret = intactSecret(ctx);
+  if (secret === undefined || secret.pending !== undefined) return Infinity;
+  return fromWallTime(ctx, nextRotation(ctx.object, secret));
+}
+
+/** Returns whether the time at which the password was published must be recorded in the Secret. */
+export function isPublicationUnrecorded(ctx: Context): boolean {
+  const secret = intactSecret(ctx);
+  return secret !== undefined && secret.pending === undefined && needsPublicationTime(ctx.object, secret);
 }
 
 /** Returns the revision of the password that the database should have. */
@@ -81,19 +92,17 @@ export function desiredRevision(ctx: Context): string | undefined {
   return secret?.pending ?? secret?.revision;
 }
 
-/**
- * Returns whether the connection Secret is up to date. A rotation request is ignored while another is in
- * progress.
- */
+/** Returns whether the connection Secret is up to date. */
 export function isSecretInSync(ctx: Context): boolean {
   const secret = intactSecret(ctx);
   if (ctx.view.provider === undefined || secret === undefined) return false;
   const due = secret.pending === undefined
-    ? isRotationDue(ctx.object, secret.rotation)
+    ? ctx.view.now >= rotationDueAt(ctx) || isPublicationUnrecorded(ctx)
     : secret.pending === appliedRevision(ctx);
   const facts = desiredDetails(ctx);
   return !due && secret.providerId === ctx.object.status?.providerId &&
-    secret.facts === serializeDetails(facts) && secret.extras === extrasVersion(ctx.object, facts);
+    secret.facts === serializeDetails(facts) &&
+    secret.extras === extrasVersion(ctx.object, ctx.secret.kind, facts);
 }
 
 /** Returns how long a request from the previous operator process can still take effect, in milliseconds. */
@@ -103,24 +112,43 @@ export function restartWindowMs(ctx: Context): number {
     : ctx.view.leaderSince + (ctx.view.provider?.effectBoundMs ?? 0) - ctx.view.now;
 }
 
-/** Returns the Secrets that the resource owns but no longer needs. */
-export function obsoleteSecrets(
-  ctx: Context,
+/** Returns the resource's Secrets of one kind in the informer cache. */
+export function watchedSecrets(
+  view: View,
+  kind: SecretKind,
 ): readonly (ObservedSecret & { readonly kind: "ours" })[] {
-  const wanted = needsSecret(ctx) ? secretName(ctx.object) : undefined;
-  return (ctx.view.secrets ?? []).flatMap((s) =>
-    s.kind === "ours" && s.name !== wanted && !ctx.secret.removed.includes(s.uid) ? [s] : []
-  );
+  return view.secrets?.flatMap((s) => s.kind === "ours" && s.readOnly === kind.readOnly ? [s] : []) ?? [];
 }
 
-/** The revision of the password that the recorded database is known to have. */
+/** Returns whether the resource owns a Secret that it no longer needs. */
+function hasObsoleteSecret(ctx: Context): boolean {
+  const { kind, removed } = ctx.secret;
+  const wanted = needsSecret(ctx) ? secretName(ctx.object, kind) : undefined;
+  return watchedSecrets(ctx.view, kind).some(({ name, uid }) => name !== wanted && !removed.includes(uid));
+}
+
+/** The revision of the password that the recorded database is known to accept. */
 export function appliedRevision(ctx: Context): string | undefined {
+  const revision = acceptedRevision(ctx);
+  const secret = intactSecret(ctx);
+  const logins = presentDatabase(ctx)?.access?.logins;
+  if (secret === undefined || logins === undefined) return revision;
+  // After a failover or a restore, the server and the Secret can disagree about which login is in use.
+  const login = loginOf(
+    ctx.secret.kind,
+    revision === secret.pending ? secret.pendingAlternate : secret.alternate,
+  );
+  return logins.enabled.includes(login) ? revision : undefined;
+}
+
+function acceptedRevision(ctx: Context): string | undefined {
   const { status } = ctx.object;
   const id = status?.providerId;
   if (id === undefined) return undefined;
   const set = ctx.secret.password;
   if (set?.id === id) return set.pendingSince === undefined ? set.revision : undefined;
-  return status?.binding?.id === id && !ctx.secret.restored ? status.binding.revision : undefined;
+  const binding = status?.[ctx.secret.kind.binding];
+  return binding?.id === id && !ctx.secret.restored ? binding.revision : undefined;
 }
 
 /** Returns whether the provider accepted the Secret's password and is still applying it. */
@@ -134,20 +162,26 @@ export function isPasswordPending(ctx: Context): boolean {
 export function secretProblem(ctx: Context, wasReady: boolean): string | undefined {
   // After a restart, a ready resource stays ready until the Secret and the provider have both been read.
   if (wasReady && (ctx.secret.observed === undefined || ctx.view.provider === undefined)) return undefined;
-  const name = secretName(ctx.object) ?? "";
+  const { object, secret: { kind, restored } } = ctx;
+  const name = secretName(object, kind) ?? "";
   const secret = intactSecret(ctx);
   if (secret === undefined) return `Writing connection Secret "${name}".`;
   const facts = desiredDetails(ctx);
   if (presentDatabase(ctx) !== undefined && !isComplete(facts)) {
     return `Waiting for the provider to report the endpoint and username for connection Secret "${name}".`;
   }
+  const replacesPassword = isRotationRequested(object, secret) && ctx.view.now >= rotationDueAt(ctx) &&
+    specOf(object).rotation?.overlap === undefined;
   const outdated = ctx.view.provider === undefined || secret.facts !== serializeDetails(facts) ||
-    (secret.pending === undefined && isRotationDue(ctx.object, secret.rotation));
+    replacesPassword;
   if (presentDatabase(ctx) !== undefined && outdated) {
     return `Updating connection Secret "${name}".`;
   }
+  // A password for the other login does not affect the published one.
+  const switchesLogin = secret.pending !== undefined && secret.pendingAlternate !== secret.alternate;
+  if (wasReady && !restored && switchesLogin) return undefined;
   // If the resource was Ready, assume that its password still works while the same password is sent again.
-  const assumed = wasReady && !ctx.secret.restored && ctx.backoff.failures.setPassword === undefined
+  const assumed = wasReady && !restored && ctx.backoff.failures[kind.operations.setPassword] === undefined
     ? secret.revision
     : undefined;
   return secret.pending === undefined && (appliedRevision(ctx) ?? assumed) === secret.revision
@@ -155,10 +189,11 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
     : `Applying the password in connection Secret "${name}" to the database.`;
 }
 
-/** Returns the new `status.binding`. Keeps the previous values if the Secret has not been read. */
+/** Returns the status field that describes the Secret. Keeps the previous values if the Secret has not been read. */
 export function bindingStatus(ctx: Context): ExternalDatabaseStatus["binding"] {
-  const { secret: { observed: secret }, object: { status } } = ctx;
-  const before = status?.binding;
+  const { secret: { observed: secret, kind }, object } = ctx;
+  const { status } = object;
+  const before = status?.[kind.binding];
   if (secret?.kind === "unasked") return undefined;
   const ours = secret?.kind === "ours" ? secret : undefined;
   const name = ours?.name ?? before?.name;
@@ -168,6 +203,8 @@ export function bindingStatus(ctx: Context): ExternalDatabaseStatus["binding"] {
     ? ours.rotation
     : before?.rotation;
   const id = revision === undefined ? before?.id : status?.providerId;
+  const nextRotationTime = ours ? timestamp(nextRotation(object, ours)) : before?.nextRotationTime;
+  const overlapEndTime = ours ? timestamp(overlapEnd(object, ours)) : before?.overlapEndTime;
   return {
     name,
     ...(id === undefined ? {} : { id }),
@@ -175,7 +212,14 @@ export function bindingStatus(ctx: Context): ExternalDatabaseStatus["binding"] {
     // again.
     ...(revision === undefined || ctx.secret.password?.provisional ? {} : { revision }),
     ...(rotation === undefined ? {} : { rotation }),
+    ...(nextRotationTime === undefined ? {} : { nextRotationTime }),
+    ...(overlapEndTime === undefined ? {} : { overlapEndTime }),
   };
+}
+
+/** Formats a time in RFC 3339. Returns `undefined` if it is infinite or, after an edit of the Secret, out of range. */
+function timestamp(time: number): string | undefined {
+  return time >= 0 && time < Date.UTC(10_000) ? new Date(time).toISOString() : undefined;
 }
 
 /** How long to wait for the Secret informer after a restart before reading Secrets one by one, in milliseconds. */
@@ -188,11 +232,12 @@ export function secretWriteDueAt(ctx: Context): number {
   // Wait until the database has been read, because its settings can determine whether a Secret is needed.
   if (object.status?.providerId !== undefined && presentDatabase(ctx) === undefined) return Infinity;
   if (needsSecret(ctx) === false) {
-    const published = object.status?.binding !== undefined && secret.observed?.kind !== "unasked";
-    return published || obsoleteSecrets(ctx).length > 0 ? -Infinity : Infinity;
+    const published = object.status?.[secret.kind.binding] !== undefined &&
+      secret.observed?.kind !== "unasked";
+    return published || hasObsoleteSecret(ctx) ? -Infinity : Infinity;
   }
   if (boundDatabase(ctx) === undefined) return Infinity;
-  if (isSecretInSync(ctx)) return obsoleteSecrets(ctx).length > 0 ? -Infinity : Infinity;
+  if (isSecretInSync(ctx)) return hasObsoleteSecret(ctx) ? -Infinity : rotationDueAt(ctx);
   const known = secret.observed !== undefined || view.secretsListed || resource.seenSinceNew;
   return known || storedCondition(object, "Ready")?.status !== "True"
     ? -Infinity
@@ -203,14 +248,12 @@ export function secretWriteDueAt(ctx: Context): number {
 export function passwordDueAt(ctx: Context): number {
   const database = boundDatabase(ctx);
   if (database?.state !== "Available" || database.unknownState) return Infinity;
-  const provisional = ctx.secret.password?.provisional;
-  if (isPasswordPending(ctx) || (appliedRevision(ctx) === desiredRevision(ctx) && !provisional)) {
-    return Infinity;
-  }
+  const applied = appliedRevision(ctx) === desiredRevision(ctx);
+  if (isPasswordPending(ctx) || (applied && !ctx.secret.password?.provisional)) return Infinity;
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
   // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after a
   // restart, the password is sent at once (`provisional`) and again after that wait.
-  return Math.max(updateSettlesAt(ctx), provisional ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
+  return Math.max(updateSettlesAt(ctx), applied ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
 }
 
 /** Returns whether the operator generates the password of the resource's database. */
@@ -218,11 +261,18 @@ export function takesPassword(ctx: Context): boolean {
   return needsSecret(ctx) === true && passwordSupport(ctx) !== undefined;
 }
 
-/** Returns the recorded database if the resource owns it and its Secret can be maintained. */
-function boundDatabase(ctx: Context): ExternalState | undefined {
+/** Returns the recorded database if the resource owns it and it is neither failed nor being deleted. */
+export function ownedDatabase(ctx: Context): ExternalState | undefined {
   const database = presentDatabase(ctx);
   if (database === undefined || database.id !== ctx.object.status?.providerId) return undefined;
   const usable = database.state !== "Deleting" && database.state !== "Failed" &&
     ownership(ctx, database) === "ours";
-  return usable && takesPassword(ctx) && secretName(ctx.object) !== undefined ? database : undefined;
+  return usable ? database : undefined;
+}
+
+/** Returns the owned database if its Secret can be maintained. */
+function boundDatabase(ctx: Context): ExternalState | undefined {
+  return takesPassword(ctx) && secretName(ctx.object, ctx.secret.kind) !== undefined
+    ? ownedDatabase(ctx)
+    : undefined;
 }

@@ -28,6 +28,11 @@ export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
 }
 
+/** Converts a wall-clock time in milliseconds since the epoch to a deadline. */
+export function fromWallTime({ view }: Context, time: number): number {
+  return view.now + (time - view.wallNow);
+}
+
 /**
  * Returns `spec.pollInterval` clamped to between 10 s and 24 h, or the operator's default, in milliseconds.
  */

@@ -65,10 +65,13 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
 }
 
 function unsupportedSpec({ object, view: { provider } }: Context): ConditionValue | undefined {
-  const field = provider && unsupportedField(object.spec, provider.fields);
+  if (provider === undefined) return undefined;
+  // The operator rotates passwords itself, so the provider only has to set them.
+  const { fields = [], passwords } = provider;
+  const field = unsupportedField(object.spec, passwords === undefined ? fields : [...fields, "rotation"]);
   return field && no(
     "InvalidSpec",
-    `spec.${field} is not supported by provider ${quote(provider?.name ?? "")}. Remove the field.`,
+    `spec.${field} is not supported by provider ${quote(provider.name ?? "")}. Remove the field.`,
   );
 }
 

@@ -5,10 +5,11 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
-import { NO_ENDPOINT, SECRET_NAME_TOO_LONG } from "../conditions/readiness.ts";
+import { NO_ENDPOINT, secretNameTooLong } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import type { ExternalState } from "../model/database.ts";
 import { quote } from "../model/drift.ts";
+import { READ_WRITE } from "../model/secret_kind.ts";
 import { secretName } from "../model/spec.ts";
 import { discoveredDatabase } from "../queries/discovery.ts";
 import { databaseOf, quotedId } from "../queries/observation.ts";
@@ -99,7 +100,7 @@ export const Creating: StateConfig = {
       dueAt: ({ object }) => secretName(object) === undefined ? Infinity : -Infinity,
       synced: ({ object }) =>
         secretName(object) === undefined
-          ? SECRET_NAME_TOO_LONG
+          ? secretNameTooLong(READ_WRITE)
           : unknown("Creating", "Storing the password."),
       next: "#Creating.requesting",
     }),

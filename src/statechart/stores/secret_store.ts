@@ -5,6 +5,7 @@
  */
 import { isOlderVersion } from "../../api/resource_version.ts";
 import type { ObservedSecret } from "../model/connection_secret.ts";
+import type { SecretKind } from "../model/secret_kind.ts";
 
 /** A change that the Secret informer reports. */
 export interface SecretEvent {
@@ -40,7 +41,7 @@ export class SecretStore {
   #gone: { readonly uid: string; readonly at: number } | undefined;
 
   /** `restored` means that the Secret may come from a backup, so its password must be set again. */
-  constructor(public restored = false) {}
+  constructor(readonly kind: SecretKind, public restored = false) {}
 
   /** Applies a watch event. `name` is the name that the resource's Secret should have. */
   watched({ secret, restored, gone }: SecretEvent, name: string | undefined, now: number): void {
@@ -55,7 +56,7 @@ export class SecretStore {
         (restored || !isOlderVersion(secret.resourceVersion, known.resourceVersion))
       : secret.name === name;
     if (!applies) return;
-    this.observed = secret;
+    this.observed = secret.readOnly === this.kind.readOnly ? secret : { kind: "absent" };
     this.#watchedAt = now;
   }
 

@@ -3,5 +3,6 @@ import "./contract.ts";
 import "./faults.ts";
 import "./isolation.ts";
 import "./names.ts";
+import "./logins.ts";
 import "./servers.ts";
 import "./operator.ts";

@@ -4,7 +4,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { Child, mapFlags } from "../../unit/cli/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
-import { applyAll, parseManifests, renderChart, ROOT } from "../support/helm.ts";
+import { applyAll, type Manifest, parseManifests, renderChart, ROOT } from "../support/helm.ts";
 import { startKube } from "../support/kube.ts";
 import { connect, OPERATOR_PASSWORD } from "../support/mysql.ts";
 import { Namespace } from "../support/namespace.ts";
@@ -67,9 +67,31 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   await write(kube.dir, second);
   await assertRejects(() => write(kube.dir, first));
 
+  // The examples' Secrets must pass the chart's admission policy.
+  for (const example of ["rotation", "read-only"]) {
+    const [{ spec }] = parseManifests(await Deno.readTextFile(`${ROOT}examples/${example}.yaml`)) as [
+      Manifest,
+    ];
+    await ns.patch("shop", { spec: { ...spec, engine: "mysql", version: "9" } });
+  }
+  await ns.waitFor("shop", ({ status }) => status?.readOnlyBinding?.nextRotationTime !== undefined);
+  await ns.annotate("shop", ANNOTATION.rotatePassword, "2");
+  await ns.waitFor("shop", ({ status }) => status?.readOnlyBinding?.overlapEndTime !== undefined);
+  const reader = (await ns.secret("orders-reporting"))!;
+  for (const secret of [second, (await ns.secret("shop-connection"))!]) await write(kube.dir, secret);
+  await assertRejects(() => write(kube.dir, reader), Error, "ER_TABLEACCESS_DENIED_ERROR");
+
+  await using preview = new Child(["plan", "--file=examples/mysql.yaml", `--kubeconfig=${kube.kubeconfig}`], [
+    "-ENR",
+  ]);
+  await preview.code();
+  assertMatch(preview.out + preview.err, new RegExp(`- disable +default/shop +login .*${reader.username}`));
+
   const output = await ns.kubectl("get events,edb,edbclass -o json") + operator.out + operator.err;
   assertEquals(
-    [OPERATOR_PASSWORD, first.password!, second.password!].filter((text) => output.includes(text)),
+    [OPERATOR_PASSWORD, first.password!, second.password!, reader.password!].filter((text) =>
+      output.includes(text)
+    ),
     [],
   );
   await ns.deleteAll();

@@ -219,6 +219,12 @@ Deno.test("A provider error is reported, and plan exits with 1", async () => {
   ]);
 });
 
+Deno.test("A rotation schedule is shown", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.put("a", { spec: { connectionSecretRef: {}, rotation: { interval: "720h" } } });
+  assertMatch((await fixture.plan()).text, /^~ write +default\/a .*720h/m);
+});
+
 Deno.test("Secret and password changes are planned without revealing credentials", async () => {
   await using fixture = await Fixture.open();
   await fixture.put("a", { spec: { connectionSecretRef: {} } });

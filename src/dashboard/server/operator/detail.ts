@@ -12,7 +12,8 @@ import { COMPARED_FIELDS, driftOf, formatValue, type Observed } from "../../../s
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
 import { policiesOf } from "../../../statechart/model/policies.ts";
-import { specOf, specProblem } from "../../../statechart/model/spec.ts";
+import { READ_ONLY } from "../../../statechart/model/secret_kind.ts";
+import { secretName, specOf, specProblem } from "../../../statechart/model/spec.ts";
 import { presentDatabase } from "../../../statechart/queries/observation.ts";
 
 /** Returns a resource's state, conditions, policies, failures and history. */
@@ -96,7 +97,21 @@ function effectivePolicies({ object }: RunnerView): Record<string, string> {
     ...(spec.paused === true ? { paused: "true" } : {}),
     ...(spec.deletionProtection === undefined ? {} : { deletionProtection: String(spec.deletionProtection) }),
     ...(typeof poll === "string" && isDuration(poll) ? { pollInterval: poll } : {}),
+    ...texts({
+      "rotation.interval": spec.rotation?.interval,
+      "rotation.overlap": spec.rotation?.overlap,
+      nextRotationTime: object.status?.binding?.nextRotationTime,
+      overlapEndTime: object.status?.binding?.overlapEndTime,
+      readOnlySecretRef: spec.readOnlySecretRef && secretName(object, READ_ONLY),
+    }),
   };
+}
+
+/** Returns the entries that are strings. A stored resource can have values of any type. */
+function texts(entries: Record<string, unknown>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(entries).filter((e): e is [string, string] => typeof e[1] === "string"),
+  );
 }
 
 /** Compares the spec with the observed database, or with `status.observed` before the first read. */

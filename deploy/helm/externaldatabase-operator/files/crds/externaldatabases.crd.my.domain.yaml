@@ -183,6 +183,47 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
+                readOnlySecretRef:
+                  description: Requests a second connection Secret, whose login can read all tables and write none. Removing this field revokes the login. Only for the postgres and mysql providers.
+                  type: object
+                  properties:
+                    name:
+                      description: "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -read-only."
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    labels:
+                      description: Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    annotations:
+                      description: Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    extraKeys:
+                      description: Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.
+                      type: object
+                      additionalProperties:
+                        type: string
+                rotation:
+                  description: Rotates the passwords in the resource's Secrets on a schedule.
+                  type: object
+                  properties:
+                    interval:
+                      type: string
+                      maxLength: 32
+                      pattern: ^([0-9]{1,5}[smh])+$
+                      description: Time between the publication of a password and the next rotation, such as 720h. At least 1s.
+                    overlap:
+                      description: How long the previous credentials keep working after new ones are published, such as 1h. Two logins then alternate, and no rotation starts during an overlap. Only for the postgres and mysql providers. If unset, the previous password stops working at once.
+                      type: string
+                      maxLength: 32
+                      pattern: ^([0-9]{1,5}[smh])+$
+                  required:
+                    - interval
                 paused:
                   description: If true, the operator makes no changes at the provider, even when this resource is deleted.
                   type: boolean
@@ -381,6 +422,44 @@ spec:
                       description: Last handled value of the db.my.domain/rotate-password annotation.
                       type: string
                       maxLength: 262144
+                    nextRotationTime:
+                      description: When the next rotation starts.
+                      type: string
+                      format: date-time
+                    overlapEndTime:
+                      description: When the overlap of the last rotation ends, and the previous login is disabled.
+                      type: string
+                      format: date-time
+                  required:
+                    - name
+                readOnlyBinding:
+                  description: Reference to the read-only Secret.
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 253
+                      description: Name of the Secret.
+                    id:
+                      description: ID of the database to which the password was applied.
+                      type: string
+                      maxLength: 253
+                    revision:
+                      description: Opaque ID of the password last applied to the database. The Secret has a matching annotation.
+                      type: string
+                      maxLength: 63
+                    rotation:
+                      description: Last handled value of the db.my.domain/rotate-password annotation.
+                      type: string
+                      maxLength: 262144
+                    nextRotationTime:
+                      description: When the next rotation starts.
+                      type: string
+                      format: date-time
+                    overlapEndTime:
+                      description: When the overlap of the last rotation ends, and the previous login is disabled.
+                      type: string
+                      format: date-time
                   required:
                     - name
                 lastHandledReconcile:

@@ -1,0 +1,12 @@
+# Rotates the password every 30 days. Applications have one hour to load the new credentials.
+apiVersion: crd.my.domain/v1
+kind: ExternalDatabase
+metadata:
+  name: orders
+spec:
+  engine: postgres
+  version: "16"
+  sizeGb: 20
+  rotation:
+    interval: 720h
+    overlap: 1h

@@ -1,0 +1,67 @@
+/**
+ * Computes when a password is rotated. Times are wall-clock milliseconds since the epoch.
+ *
+ * The inputs come only from the resource's spec and its Secret, so a restart or an erased status changes nothing.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { isDuration, parseDuration } from "../../api/duration.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { specOf } from "./spec.ts";
+
+/** What a Secret records about the rotation that produced a password. */
+export interface RotationRecord {
+  /** Value of the `rotate-password` annotation when the password was generated. */
+  readonly rotation?: string | undefined;
+  /** Set if the password belongs to the second of the Secret's two logins. */
+  readonly alternate?: boolean | undefined;
+  /** The value of `spec.rotation.overlap`, if the rotation switched logins. */
+  readonly overlap?: string | undefined;
+  /** A time just after the password was published, in RFC 3339 format. Recorded only if a schedule needs it. */
+  readonly publishedAt?: string | undefined;
+}
+
+/** Returns whether the `rotate-password` annotation has changed since the password was generated. */
+export function isRotationRequested(object: ExternalDatabase, { rotation }: RotationRecord): boolean {
+  const asked = object.metadata.annotations?.[ANNOTATION.rotatePassword];
+  return asked !== undefined && asked !== rotation;
+}
+
+/** Returns whether an interval or an overlap depends on a publication time that is not recorded yet. */
+export function needsPublicationTime(object: ExternalDatabase, record: RotationRecord): boolean {
+  return record.publishedAt === undefined && (specOf(object).rotation ?? record.overlap) !== undefined;
+}
+
+/**
+ * Returns when the previous login must stop working, or -Infinity if there is none. The spec can shorten or
+ * extend a running overlap, but removing it from the spec does not end it.
+ */
+export function overlapEnd(object: ExternalDatabase, record: RotationRecord): number {
+  if (record.overlap === undefined) return -Infinity;
+  return afterPublication(record, specOf(object).rotation?.overlap ?? record.overlap);
+}
+
+/** Returns when the next rotation starts: -Infinity for now, and Infinity for never. */
+export function nextRotation(object: ExternalDatabase, record: RotationRecord): number {
+  const due = isRotationRequested(object, record)
+    ? -Infinity
+    : afterPublication(record, specOf(object).rotation?.interval);
+  return Math.max(due, overlapEnd(object, record));
+}
+
+/** Returns the record of a new password. With an overlap, it is for the login that is not in use. */
+export function nextRecord(object: ExternalDatabase, published: RotationRecord | undefined): RotationRecord {
+  const overlap = published && specOf(object).rotation?.overlap;
+  return {
+    rotation: object.metadata.annotations?.[ANNOTATION.rotatePassword],
+    alternate: overlap === undefined ? published?.alternate : !published?.alternate,
+    overlap,
+  };
+}
+
+function afterPublication({ publishedAt }: RotationRecord, duration: unknown): number {
+  // Spec validation reports a malformed duration. It must not crash the actor here.
+  if (publishedAt === undefined || typeof duration !== "string" || !isDuration(duration)) return Infinity;
+  return Date.parse(publishedAt) + parseDuration(duration);
+}

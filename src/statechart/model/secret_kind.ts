@@ -1,0 +1,63 @@
+/**
+ * The two kinds of connection Secret that a resource can have. The same code maintains both.
+ *
+ * @module
+ */
+import type { Login } from "../../providers/provider.ts";
+import type { Operation } from "../vocabulary.ts";
+
+/** What distinguishes one kind of Secret from the other. */
+export interface SecretKind {
+  readonly readOnly: boolean;
+  /** The spec field that requests the Secret. */
+  readonly field: "connectionSecretRef" | "readOnlySecretRef";
+  /** The status field that describes the Secret. */
+  readonly binding: "binding" | "readOnlyBinding";
+  /** Follows the resource's name in the Secret's default name. */
+  readonly suffix: string;
+  /** The login that the Secret starts with, and the one that it alternates with. */
+  readonly logins: readonly [Login, Login];
+  /** Each kind has its own operations, so that a failure of one Secret never delays the other. */
+  readonly operations: Readonly<Record<SecretStep, Operation>>;
+}
+
+/** The things that the Secret machine does. */
+export type SecretStep = "write" | "setPassword" | "disableLogin";
+
+/** The Secret whose login owns the data. */
+export const READ_WRITE: SecretKind = {
+  readOnly: false,
+  field: "connectionSecretRef",
+  binding: "binding",
+  suffix: "-connection",
+  logins: ["primary", "alternate"],
+  operations: { write: "writeSecret", setPassword: "setPassword", disableLogin: "disableLogin" },
+};
+
+/** The Secret whose login can only read. */
+export const READ_ONLY: SecretKind = {
+  readOnly: true,
+  field: "readOnlySecretRef",
+  binding: "readOnlyBinding",
+  suffix: "-read-only",
+  logins: ["readOnly", "readOnlyAlternate"],
+  operations: {
+    write: "writeReadOnlySecret",
+    setPassword: "setReadOnlyPassword",
+    disableLogin: "disableReadOnlyLogin",
+  },
+};
+
+/** Both kinds, in the order in which they are updated. */
+export const SECRET_KINDS: readonly SecretKind[] = [READ_WRITE, READ_ONLY];
+
+/** Returns the first or the alternate login of a kind of Secret. */
+export function loginOf({ logins }: SecretKind, alternate: boolean | undefined): Login {
+  return logins[alternate ? 1 : 0];
+}
+
+/** Returns the step that an operation performs, or `undefined` if it is not an operation of the Secret machine. */
+export function stepOf(operation: Operation): SecretStep | undefined {
+  const steps = SECRET_KINDS.flatMap(({ operations }) => Object.entries(operations));
+  return steps.find(([, name]) => name === operation)?.[0] as SecretStep | undefined;
+}

@@ -1,0 +1,238 @@
+/** Tests of alternating and read-only logins that every SQL engine must pass. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { delay } from "@std/async";
+import {
+  type Database,
+  type DatabaseProvider,
+  type Login,
+  type ModifyRequest,
+} from "../../../src/providers/provider.ts";
+import type { FaultProxy } from "../../support/fault_proxy.ts";
+import { CALL, classOf, retryUntil } from "../../support/provider_calls.ts";
+import { TestCluster } from "./cluster.ts";
+
+/** The keys of a connection Secret that a client needs. */
+export type Credentials = Readonly<Record<"username" | "password" | "database", string>>;
+
+/** A connection as a tenant. */
+export interface Client extends Disposable {
+  sql(text: string): Promise<Record<string, unknown>[]>;
+}
+
+/** A server without databases, and a provider that reaches it through `proxy`. */
+export interface SqlFixture {
+  readonly provider: DatabaseProvider;
+  readonly proxy: FaultProxy<string>;
+  /** The engine and version. */
+  readonly spec: { readonly engine: string; readonly version: string };
+  /** The operator's URL, through the proxy. */
+  readonly url: string;
+  create(): Promise<Database>;
+  /** Logs in. Returns `null` if the server refuses the credentials. */
+  connect(credentials: Credentials): Promise<Client | null>;
+  /** Lists the databases and users that tests have left on the server. */
+  leftovers(): Promise<string[]>;
+}
+
+/** Returns the request that gives a login a new password, and the credentials that result. */
+function renewal({ access }: Database, login: Login) {
+  const password = crypto.randomUUID();
+  return {
+    request: { login, password },
+    credentials: { username: access!.logins!.usernames[login], database: access!.database!, password },
+  };
+}
+
+/** Enables a login and connects with it. */
+export async function logIn(f: SqlFixture, database: Database, login: Login): Promise<Client & Credentials> {
+  const { request, credentials } = renewal(database, login);
+  await f.provider.modify(database.id, request, CALL);
+  return { ...(await f.connect(credentials))!, ...credentials };
+}
+
+async function works(f: SqlFixture, credentials: Credentials): Promise<boolean> {
+  using client = await f.connect(credentials);
+  return await client?.sql("SELECT * FROM t") !== undefined;
+}
+
+async function assertDeletes(f: SqlFixture, { id }: Database): Promise<void> {
+  await f.provider.delete(id, CALL);
+  assertEquals(await f.leftovers(), []);
+}
+
+/** Tests of a provider, by name. */
+export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void>>> = {
+  async "each login can use and change the objects of the other, even after that one is disabled"(f) {
+    const database = await f.create();
+    const body = f.spec.engine === "postgres" ? "LANGUAGE sql SECURITY DEFINER" : "READS SQL DATA";
+    for (const [creator, user] of [["primary", "alternate"], ["alternate", "primary"]] as const) {
+      using first = await logIn(f, database, creator);
+      await first.sql("CREATE TABLE t (n INT)");
+      await first.sql("CREATE VIEW v AS SELECT n FROM t");
+      await first.sql(`CREATE FUNCTION total() RETURNS INT ${body} RETURN (SELECT SUM(n) FROM t)`);
+      using second = await logIn(f, database, user);
+      const { access } = await f.provider.modify(database.id, { disableLogins: [creator] }, CALL);
+      assertEquals([access?.logins?.enabled, await works(f, first)], [[user], false]);
+      await first.sql("INSERT INTO t VALUES (1)"); // Open sessions continue.
+
+      await second.sql("ALTER TABLE t ADD COLUMN m INT");
+      assertEquals(await second.sql("SELECT n, total() AS total FROM v"), [{ n: 1, total: 1 }]);
+      await second.sql("CREATE OR REPLACE VIEW v AS SELECT n, m FROM t");
+      for (const object of ["FUNCTION total", "VIEW v", "TABLE t"]) await second.sql(`DROP ${object}`);
+    }
+    using _open = await logIn(f, database, "alternate");
+    await assertDeletes(f, database);
+  },
+
+  async "a read-only login reads existing and later tables, writes nothing, and is revoked with its sessions"(
+    f,
+  ) {
+    const [database, other] = [await f.create(), await f.create()];
+    using primary = await logIn(f, database, "primary");
+    using alternate = await logIn(f, database, "alternate");
+    const tables: string[] = [];
+    const createTables = async (client: Client, name: string) => {
+      const schemas = f.spec.engine === "postgres" ? [`"${name} 's"`] : [];
+      for (const schema of schemas) await client.sql(`CREATE SCHEMA ${schema}`);
+      for (const table of [name, ...schemas.map((schema) => `${schema}.t`)]) {
+        await client.sql(`CREATE TABLE ${table} (n SERIAL)`);
+        await client.sql(`INSERT INTO ${table} VALUES (1)`);
+        tables.push(table);
+      }
+    };
+    await createTables(primary, "t");
+    using previous = await logIn(f, database, "readOnly");
+    using reader = await logIn(f, database, "readOnlyAlternate");
+    await createTables(primary, "later");
+    await createTables(alternate, "latest");
+
+    await reader.sql(
+      "SET SESSION " + (f.spec.engine === "postgres" ? "CHARACTERISTICS AS " : "") + "TRANSACTION READ WRITE",
+    );
+    for (const table of tables) {
+      assertEquals((await reader.sql(`SELECT * FROM ${table}`)).length, 1);
+      for (
+        const write of [
+          `INSERT INTO ${table} VALUES (2)`,
+          `UPDATE ${table} SET n = 2`,
+          `DELETE FROM ${table}`,
+          `TRUNCATE ${table}`,
+          `DROP TABLE ${table}`,
+          `CREATE TABLE ${table}2 (n INT)`,
+          "CREATE TEMPORARY TABLE scratch (n INT)",
+          "CREATE SCHEMA db_more",
+        ]
+      ) {
+        const { code } = await assertRejects(() => reader.sql(write), write) as { code: string };
+        assert(code === "42501" || code.endsWith("ACCESS_DENIED_ERROR"), `${write}: ${code}`);
+      }
+    }
+    await assertRejects(() => f.connect({ ...reader, database: other.access!.database! }));
+    await f.provider.delete(other.id, CALL);
+
+    await f.provider.modify(database.id, { disableLogins: ["readOnly"] }, CALL);
+    await previous.sql("SELECT * FROM t");
+    await f.provider.modify(database.id, { disableLogins: ["readOnlyAlternate"] }, CALL);
+    for (const client of [previous, reader]) {
+      await assertRejects(() => client.sql("SELECT * FROM t"));
+      assert(!await works(f, client));
+    }
+    await primary.sql("SELECT * FROM t");
+    await assertDeletes(f, database);
+  },
+
+  async "the published login works while a rotation is interrupted after any statement"(f) {
+    for (let n = 0, reached = true; reached; n++) {
+      // Use a new database each time, so that the statements that create a login are interrupted too.
+      const database = await f.create();
+      using owner = await logIn(f, database, "primary");
+      await owner.sql("CREATE TABLE t (n INT)");
+      reached = false;
+      const interrupted = async (request: ModifyRequest, published: Credentials) => {
+        const send = () => f.provider.modify(database.id, request, CALL);
+        let sent = 0;
+        f.proxy.cut = () => sent++ === n ? "after" : "pass";
+        await classOf(send());
+        f.proxy.cut = () => "pass";
+        reached ||= sent > n;
+        assert(await works(f, published), `statement ${n}`);
+        return (await retryUntil(send, () => true))?.access?.logins?.enabled;
+      };
+      for (const pair of [["primary", "alternate"], ["readOnly", "readOnlyAlternate"]] as const) {
+        using old = await logIn(f, database, pair[0]);
+        const { request, credentials } = renewal(database, pair[1]);
+        await interrupted(request, old);
+        assert(await works(f, old));
+        const enabled = await interrupted({ disableLogins: [pair[0]] }, credentials);
+        assertEquals(pair.map((login) => enabled?.includes(login)), [false, true]);
+        assertEquals([await works(f, old), await works(f, credentials)], [false, true]);
+      }
+      await assertDeletes(f, database);
+      assert(reached || n > 5);
+    }
+  },
+};
+
+const OVERLAP_MS = 2_000;
+
+/**
+ * Runs the operator as a process and kills it at random through five rotations. Meanwhile, a client logs in
+ * continuously with credentials that it read half an overlap earlier.
+ */
+export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
+  await using cluster = await TestCluster.open();
+  const { name: provider } = f.provider;
+  await Deno.writeTextFile(`${cluster.dir}/servers`, f.url);
+  cluster.launch.flags = [`--provider=${provider}`, `--${provider}-url-file=${cluster.dir}/servers`];
+  await cluster.restart();
+  await cluster.create("orders", f.spec);
+  const read = async () => ({
+    at: performance.now(),
+    credentials: await cluster.secret("orders") as Credentials,
+  });
+  const reads = [await read()];
+  using first = await f.connect(reads[0]!.credentials);
+  await first!.sql("CREATE TABLE t (n INT)");
+  const passwords = () => [...new Set(reads.map(({ credentials }) => credentials.password))];
+
+  const failed: Credentials[] = [];
+  let [running, outdatedLogins] = [true, 0];
+  const client = (async () => {
+    for (; running; await delay(50)) {
+      const latest = await read();
+      reads.push(latest);
+      const { at, credentials } = reads.find(({ at }) => at >= latest.at - OVERLAP_MS / 2)!;
+      const worked = await works(f, credentials);
+      // On a busy machine, the client itself can be later than the overlap allows.
+      if (!worked && performance.now() - at < OVERLAP_MS) failed.push(credentials);
+      if (worked && credentials.password !== latest.credentials.password) outdatedLogins++;
+    }
+  })();
+  const kills = (async () => {
+    await cluster.edit("orders", { rotation: { interval: "3s", overlap: `${OVERLAP_MS / 1_000}s` } });
+    for (let rotations = 1; rotations <= 5; rotations++) {
+      // Most random times fall between rotations, so most kills are tied to a random statement.
+      if (Math.random() < 0.3) await delay(Math.random() * 3_000).then(() => cluster.restart());
+      else {await cluster.killAt(f.proxy, () =>
+          Math.random() < 0.15, Math.random() < 0.5 ? "before" : "after");}
+      const seen = passwords().length;
+      await cluster.until(`rotation ${rotations}`, () => passwords().length > seen);
+    }
+    await cluster.edit("orders", { rotation: null });
+    await cluster.until("the previous login to be disabled", async () => {
+      const { password } = (await read()).credentials;
+      return !await works(
+        f,
+        reads.findLast(({ credentials }) => credentials.password !== password)!.credentials,
+      );
+    });
+  })().finally(() => running = false);
+  await Promise.all([client, kills]);
+
+  assertEquals(failed, []);
+  assert(outdatedLogins >= 5, `only ${outdatedLogins} logins with the previous credentials`);
+  assertEquals(new Set(reads.map(({ credentials }) => credentials.username)).size, 2);
+  await cluster.delete("orders");
+  assertEquals(await f.leftovers(), []);
+  await cluster.stop(passwords());
+}

@@ -1,0 +1,383 @@
+/**
+ * Scheduled rotation, alternating logins and the read-only Secret, in virtual time.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { detailOf } from "../../../src/dashboard/server/operator/detail.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import {
+  type Database,
+  type DatabaseProvider,
+  LOGINS,
+  type ModifyRequest,
+  ProviderError,
+} from "../../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { loginsOf } from "../../../src/providers/sql/logins.ts";
+import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
+import { inWorld, type Process, type World } from "../../support/world.ts";
+
+const HOUR = 60 * MINUTE;
+const [MAIN, READER] = ["orders-connection", "orders-read-only"];
+const ROTATION = { interval: "6h", overlap: "1h" };
+
+type Secret = Record<string, string>;
+
+/** An operator whose provider adds the logins of a SQL server to the simulated cloud's only database. */
+class Rig {
+  /** The password of each enabled login. */
+  readonly passwords = new Map<string, string>();
+  readonly requests: ModifyRequest[] = [];
+  refuses: (request: ModifyRequest) => boolean = () => false;
+  process: Process;
+
+  constructor(readonly world: World) {
+    this.process = this.#start();
+  }
+
+  restart(): void {
+    this.process.crash();
+    this.process = this.#start();
+  }
+
+  secret(name = MAIN): Secret {
+    return this.world.secrets.read(name) ?? {};
+  }
+
+  works({ username = "", password = "" }: Secret): boolean {
+    return this.passwords.get(username) === password;
+  }
+
+  edit(spec: Partial<ExternalDatabaseSpec>): void {
+    this.world.cluster.edit("default", "orders", spec);
+  }
+
+  request(value: string): void {
+    this.world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: value });
+  }
+
+  /** Waits for new credentials and returns the previous ones. */
+  async rotated(limitMs = 7 * HOUR): Promise<Secret> {
+    const before = this.secret();
+    await this.world.waitFor(
+      () => this.secret().password !== before.password,
+      limitMs,
+      Math.min(limitMs / 10, MINUTE),
+    );
+    return before;
+  }
+
+  #start(): Process {
+    const cloud = createSimulatedProvider(this.world.cloud, { clock: this.world.clock });
+    const withLogins = (database: Database): Database => {
+      const logins = loginsOf(LOGINS.filter((login) => this.passwords.has(login)), (login) => login);
+      return { ...database, access: { type: "postgresql", username: "primary", logins } };
+    };
+    const provider: DatabaseProvider = {
+      ...cloud,
+      info: async (call) => ({
+        ...await cloud.info(call),
+        fields: ["readOnlySecretRef", "rotation.overlap"],
+      }),
+      get: (id, call) => cloud.get(id, call).then(withLogins),
+      list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(withLogins) })),
+      create: (request, call) => {
+        this.passwords.clear();
+        this.passwords.set("primary", request.password!);
+        return cloud.create(request, call).then(withLogins);
+      },
+      modify: async (id, request, call) => {
+        const { password, login = "primary", disableLogins = [] } = request;
+        if (request.tags) return withLogins(await cloud.modify(id, request, call));
+        call.beforeSend?.();
+        this.requests.push(request);
+        if (this.refuses(request)) throw new ProviderError("retryable", "refused");
+        if (password !== undefined) this.passwords.set(login, password);
+        for (const each of disableLogins) this.passwords.delete(each);
+        return withLogins(await cloud.get(id, call));
+      },
+    };
+    return this.world.start({ provider, allowAdoption: true });
+  }
+}
+
+function test(
+  name: string,
+  spec: Partial<ExternalDatabaseSpec>,
+  body: (rig: Rig, world: World) => Promise<void>,
+) {
+  Deno.test(name, () =>
+    inWorld({ passwords: "always" }, async (world) => {
+      const rig = new Rig(world);
+      await provision(world, "orders", spec);
+      await body(rig, world);
+    }));
+}
+
+test(
+  "logins alternate on time, with no work in between, while the actor hibernates",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    const binding = () => world.get("orders")!.status!.binding!;
+    const runUntil = (time: string | undefined, offsetMs: number) =>
+      world.run(Date.parse(time!) + offsetMs - world.clock.now());
+    const [runner] = rig.process.operator.supervisor.runners;
+    for (const username of ["alternate", "primary", "alternate"]) {
+      const previous = rig.secret();
+      const calls = () => [
+        rig.requests.length,
+        world.secrets.calls.filter((call) => call !== "list *").length,
+      ];
+      const before = calls();
+      await assertQuiet(world, 4 * HOUR);
+      await runUntil(binding().nextRotationTime, -1_000);
+      assertEquals([runner!.hibernating, rig.secret(), calls()], [true, previous, before]);
+      await world.run(3_000);
+      assertEquals(rig.secret().username, username);
+      assertStringIncludes(rig.secret().uri!, `//${username}:${rig.secret().password}@`);
+
+      await runUntil(binding().overlapEndTime, -1_000);
+      assertEquals([runner!.hibernating, rig.works(previous)], [true, true]);
+      await world.run(3_000);
+      assertEquals([rig.works(previous), rig.works(rig.secret())], [false, true]);
+    }
+    assertEquals(rig.requests.length, 6);
+    const { policies } = detailOf(
+      runner!,
+      { ...world.get("orders")!.metadata, dropped: 0, entries: [] },
+      world.clock,
+    );
+    assertEquals([policies["rotation.overlap"], policies.nextRotationTime], [
+      "1h",
+      binding().nextRotationTime,
+    ]);
+  },
+);
+
+test(
+  "restarts and an erased status change neither the overlap nor the interval",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    const previous = await rig.rotated();
+    const current = rig.secret();
+    const disrupt = async (ms: number) => {
+      world.cluster.setStatus("default", "orders", {});
+      rig.restart();
+      await world.run(ms);
+    };
+    await disrupt(30 * MINUTE);
+    await disrupt(28 * MINUTE);
+    assert(rig.works(previous));
+    await disrupt(3 * MINUTE);
+    assert(!rig.works(previous));
+    await disrupt(4 * HOUR + 57 * MINUTE);
+    assertEquals([rig.secret(), rig.works(current)], [current, true]);
+    await rig.rotated(3 * MINUTE);
+  },
+);
+
+test(
+  "no rotation starts during an overlap",
+  { rotation: { interval: "1m", overlap: "1h" } },
+  async (rig, world) => {
+    const previous = await rig.rotated(2 * MINUTE);
+    const current = rig.secret();
+    rig.request("1");
+    await world.run(59 * MINUTE);
+    assertEquals([rig.secret(), rig.works(previous)], [current, true]);
+    await world.available("orders");
+    await rig.rotated(2 * MINUTE);
+    assertEquals([rig.works(previous), rig.works(current)], [false, true]);
+    await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
+  },
+);
+
+test("the overlap starts only when the new credentials are published", {
+  rotation: { interval: "6h", overlap: "10s" },
+}, async (rig, world) => {
+  const previous = rig.secret();
+  let failures = 0;
+  world.secrets.fault = async ({ verb, phase }) => {
+    if (verb !== "patch" || phase !== "before" || !rig.passwords.has("alternate")) return;
+    if (failures++ < 5) throw new KubeError("unavailable", "service unavailable");
+    if (failures === 6) await new Promise<void>((resolve) => world.clock.setTimeout(resolve, 8_000));
+  };
+  rig.request("1");
+  await world.waitFor(() => rig.secret().username === "alternate");
+  await world.run(9_500);
+  assert(rig.works(previous));
+  await world.run(2_000);
+  assert(!rig.works(previous));
+});
+
+test(
+  "a resource stays Ready while its rotation fails or is paused",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    const { username, password } = rig.secret();
+    rig.edit({ paused: true });
+    await world.run(7 * HOUR);
+    assertEquals([world.condition("orders", "Ready"), rig.requests], ["True/Available", []]);
+    rig.refuses = () => true;
+    rig.edit({ paused: false });
+    await world.run(10 * MINUTE);
+    assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertEquals(world.condition("orders", "Synced"), "False/SecretPending");
+    assertEquals([rig.secret().username, rig.secret().password], [username, password]);
+    rig.refuses = ({ disableLogins }) => disableLogins !== undefined;
+    const previous = await rig.rotated(2 * MINUTE);
+    await world.available("orders");
+    await world.run(HOUR + MINUTE);
+    assertEquals(world.condition("orders", "Synced"), "False/SecretPending");
+    rig.refuses = () => false;
+    await world.available("orders");
+    assert(!rig.works(previous));
+  },
+);
+
+test(
+  "removing spec.rotation finishes the overlap and keeps the current login",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    const previous = await rig.rotated();
+    const current = rig.secret();
+    rig.edit({ rotation: undefined });
+    await world.run(58 * MINUTE);
+    assert(rig.works(previous));
+    await world.run(12 * HOUR);
+    assertEquals([rig.works(previous), rig.secret()], [false, current]);
+    rig.request("1");
+    await rig.rotated(MINUTE);
+    assertEquals([rig.secret().username, rig.works(rig.secret()), rig.works(current)], [
+      "alternate",
+      true,
+      false,
+    ]);
+  },
+);
+
+test("a retained database is adopted again with its schedule and logins", {
+  rotation: ROTATION,
+  readOnlySecretRef: {},
+  deletionPolicy: "Retain",
+}, async (rig, world) => {
+  const previous = await rig.rotated();
+  await world.run(MINUTE);
+  const [current, reader, providerId] = [rig.secret(), rig.secret(READER), databaseOf(world, "orders").id];
+  await world.delete("orders");
+  await provision(world, "orders", {
+    rotation: ROTATION,
+    readOnlySecretRef: { name: "reports" },
+    providerId,
+  });
+  assertEquals([rig.secret(), rig.secret("reports")], [current, reader]);
+  assertEquals([previous, current, reader].map((secret) => rig.works(secret)), [true, true, true]);
+  await world.run(HOUR);
+  assertEquals([...rig.passwords.keys()].sort(), ["alternate", "readOnlyAlternate"]);
+});
+
+test("deleting the Secret ends the overlap at once", { rotation: ROTATION }, async (rig, world) => {
+  const leaked = [await rig.rotated(), rig.secret()];
+  world.secrets.store.delete({ namespace: "default", name: MAIN }, undefined, "user");
+  await world.run(10_000);
+  assertEquals([...leaked, rig.secret()].map((secret) => rig.works(secret)), [false, false, true]);
+});
+
+test("the published login is repaired after a failover loses a rotation, or the database is recreated", {
+  rotation: ROTATION,
+}, async (rig, world) => {
+  await rig.rotated();
+  const current = rig.secret();
+  rig.passwords.delete("alternate");
+  await world.waitFor(() => rig.works(current), 6 * MINUTE, 1_000);
+  const { id } = databaseOf(world, "orders");
+  world.cloud.remove(id);
+  await world.waitFor(() => (world.get("orders")?.status?.providerId ?? id) !== id, HOUR, 10_000);
+  await world.available("orders");
+  assertEquals([rig.secret().username, rig.works(rig.secret())], ["alternate", true]);
+});
+
+test("the read-only Secret has its own login and entries, and removing the field revokes it", {
+  readOnlySecretRef: { extraKeys: { USER: "$(username)" } },
+}, async (rig, world) => {
+  const [main, reader] = [rig.secret(), rig.secret(READER)];
+  assertEquals([reader.USER, main.USER, rig.works(reader)], ["readOnly", undefined, true]);
+  assertNotEquals(reader.password, main.password);
+  assertEquals(world.get("orders")?.status?.readOnlyBinding?.name, READER);
+  rig.restart();
+  await assertQuiet(world, HOUR);
+
+  // The login is revoked even if the operator is down when the field, the status and the Secret are removed.
+  for (const offline of [false, true]) {
+    rig.edit({ readOnlySecretRef: {} });
+    await world.waitFor(() => rig.works(rig.secret(READER)));
+    if (offline) {
+      rig.restart();
+      world.cluster.setStatus("default", "orders", {});
+      world.secrets.store.delete({ namespace: "default", name: READER }, undefined, "user");
+    }
+    rig.edit({ readOnlySecretRef: undefined });
+    await world.run(2 * MINUTE);
+    assertEquals([[...rig.passwords.keys()], rig.secret()], [["primary"], main]);
+    assertEquals(world.secrets.store.all().map(({ metadata }) => metadata.name), [MAIN]);
+    assertEquals(world.get("orders")?.status?.readOnlyBinding, undefined);
+  }
+});
+
+test("the read-only Secret never takes over the connection Secret or delays its rotation", {
+  rotation: ROTATION,
+}, async (rig, world) => {
+  const main = rig.secret();
+  rig.edit({ readOnlySecretRef: { name: MAIN } });
+  await world.reaches("orders", "Synced", "False/SecretConflict");
+  assertStringIncludes(message(world, "orders"), "spec.readOnlySecretRef.name");
+  assertEquals(rig.secret(), main);
+  await rig.rotated();
+  const current = rig.secret();
+
+  rig.edit({ connectionSecretRef: { name: "renamed" } });
+  await world.available("orders");
+  assertEquals([rig.secret("renamed"), rig.secret().username], [current, "readOnly"]);
+  assertNotEquals(rig.secret().password, current.password);
+  await world.delete("orders");
+  assertEquals(world.secrets.store.all(), []);
+});
+
+Deno.test("a provider with one login rotates it in place", () =>
+  inWorld({ passwords: "always", modifyMs: 2_000 }, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = databaseOf(world, "orders");
+    const first = world.secrets.read(MAIN)!;
+    world.cluster.edit("default", "orders", { rotation: { interval: "1h" } });
+    await world.run(MINUTE);
+    await assertQuiet(world, 58 * MINUTE);
+    await world.run(2 * MINUTE);
+    const second = world.secrets.read(MAIN)!;
+    assertEquals(second.username, first.username);
+    assertEquals([first, second].map(({ password }) => world.cloud.loginWorks(id, password!)), [false, true]);
+    await assertQuiet(world, 58 * MINUTE);
+  }));
+
+for (
+  const [passwords, field, spec] of [
+    ["always", "rotation.overlap", { rotation: ROTATION }],
+    ["always", "readOnlySecretRef", { readOnlySecretRef: {} }],
+    ["always", "rotation.interval", { rotation: { interval: "0s" } }],
+    ["asked", "rotation", { rotation: { interval: "1h" } }],
+    ["never", "rotation", { rotation: { interval: "1h" } }],
+  ] as const
+) {
+  Deno.test(`an unusable spec.${field} is reported if passwords are "${passwords}"`, () =>
+    inWorld({ passwords }, async (world) => {
+      world.start();
+      await provision(world);
+      world.cluster.edit("default", "orders", spec);
+      await world.reaches("orders", "Synced", "False/InvalidSpec");
+      assertStringIncludes(message(world, "orders"), `spec.${field} `);
+      await assertQuiet(world, 2 * HOUR);
+    }));
+}
