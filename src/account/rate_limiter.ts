@@ -361,7 +361,7 @@ export class RateLimiter {
 
 /** A FIFO queue that skips canceled jobs. It uses a head index because shifting a large array is slow. */
 class Queue {
-  #jobs: Job[] = [];
+  #jobs: (Job | undefined)[] = [];
   #head = 0;
   /** Number of canceled jobs that are still in the array. */
   #canceled = 0;
@@ -386,14 +386,16 @@ class Queue {
   noteCanceled(): void {
     this.#canceled++;
     if (this.#canceled < 1_024 || this.#canceled * 2 < this.size) return;
-    this.#jobs = this.#jobs.slice(this.#head).filter((job) => !job.canceled);
+    this.#jobs = this.#jobs.slice(this.#head).filter((job) => !job?.canceled);
     this.#head = 0;
     this.#canceled = 0;
   }
 
   shift(): Job | undefined {
     while (this.#head < this.#jobs.length) {
-      const job = this.#jobs[this.#head++];
+      const job = this.#jobs[this.#head];
+      // A job holds its result, which can be a whole page of databases.
+      this.#jobs[this.#head++] = undefined;
       if (this.#head > 1_024 && this.#head * 2 > this.#jobs.length) {
         this.#jobs = this.#jobs.slice(this.#head);
         this.#head = 0;

@@ -14,7 +14,7 @@ import { classifyDatabase, classifyResource } from "../statechart/events.ts";
 import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
 import type { ExternalState } from "../statechart/model/database.ts";
 import { hasFinalizer, isEdited, isTerminating, isUserChange } from "../statechart/model/resource.ts";
-import { nextIdleReadAt } from "../statechart/queries/deadlines.ts";
+import { nextIdleReadAt, unreadAt } from "../statechart/queries/deadlines.ts";
 import { secretOutdatedAt } from "../statechart/secret_machine.ts";
 import type { StateMeta } from "../statechart/setup.ts";
 import {
@@ -122,6 +122,10 @@ export class ActorRunner implements Host {
   /** When the Secret machine next has work, such as a rotation. It also wakes a hibernating actor. */
   #secretAt = Infinity;
   #startedAt = 0;
+  /** When a hibernating actor next checks that polls still read its database, in monotonic milliseconds. */
+  #unreadAt = Infinity;
+  /** Whether the next step is the first of an actor that does not continue a hibernating one. */
+  #firstStep = true;
   #crashes = 0;
   /** Where the runner is registered. The account of its resource can change during a wait. */
   #demand: PollDemand | undefined;
@@ -199,6 +203,7 @@ export class ActorRunner implements Host {
   #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
+    this.#firstStep = !this.hibernating || this.stores.resource.discontinuity !== undefined;
     if (this.stores.resource.discontinuity) this.stores.recover();
     this.hibernating = false;
     this.#startedAt = clock.monotonic();
@@ -268,14 +273,17 @@ export class ActorRunner implements Host {
     if (resource.discontinuity || isRelevantChange(before, this.object)) {
       this.resync(urgent ? "resource.specChanged" : "resync");
     }
-    if (cache.observation?.kind === "present" && this.snapshot?.hasTag("waiting")) this.env.onCacheHit();
+    const waiting = this.hibernating || this.snapshot?.hasTag("waiting");
+    if (cache.observation?.kind === "present" && waiting) this.env.onCacheHit();
   }
 
   /** Delivers a poll result. A hibernating actor wakes only if the result changed. */
   listed(database: ExternalState, sentAt: number, copies: readonly string[]): void {
     const { cache } = this.stores;
-    const unchanged = this.hibernating && cache.observation?.kind === "present" &&
-      equal(cache.observation.database, database) && equal(cache.copies, copies);
+    const known = cache.observation?.kind === "present" ? cache.observation.database : undefined;
+    // Keep the cached copy, which the history shares, so that the polled copy can be freed.
+    if (equal(known, database)) database = known!;
+    const unchanged = this.hibernating && database === known && equal(cache.copies, copies);
     this.stores.putObservation({ kind: "present", database, sentAt });
     cache.copies = copies;
     cache.error = undefined;
@@ -289,6 +297,16 @@ export class ActorRunner implements Host {
     this.#stopActor();
     this.#setTimer(this.#secretAt - now);
     return this.hibernating = true;
+  }
+
+  /**
+   * Wakes a hibernating actor whose conditions are outdated because polls have stalled. Calling this periodically
+   * takes less memory than a timer for each resource.
+   */
+  wakeIfUnread(now: number): void {
+    if (now < this.#unreadAt) return;
+    this.#unreadAt = unreadAt(this.context());
+    if (now >= this.#unreadAt) this.resync();
   }
 
   /** Stops the actor for good. */
@@ -305,7 +323,8 @@ export class ActorRunner implements Host {
     const meta = metaOf(snapshot);
     const report = { state: topStateOf(snapshot), ...conditionsOf(snapshot, meta) };
     const waiting = snapshot.hasTag("waiting");
-    this.env.history?.step(snapshot, report, this.#lastSnapshot === undefined);
+    this.env.history?.step(snapshot, report, this.#firstStep);
+    this.#firstStep = false;
     this.#lastSnapshot = snapshot;
     this.#setTimer(Infinity);
     this.#setReport(report, ctx);
@@ -343,6 +362,7 @@ export class ActorRunner implements Host {
       matchesState("Available.inSync", snapshot.value);
     this.#idleSince = idle ? Math.min(this.#idleSince, now) : Infinity;
     const { operationAt, resyncAt } = deadlinesOf(snapshot, meta);
+    this.#unreadAt = resyncAt;
     const wakeAt = Math.min(operationAt, resyncAt, secretAt, statusAt);
     // Jitter keeps many resources from waking together, but must not extend an overlap.
     this.#setTimer(

@@ -54,7 +54,7 @@ export interface OperatorDeps {
   readonly clusterId?: string | undefined;
   /** Throws if this process is not the leader. */
   readonly fence?: (() => void) | undefined;
-  /** Idle time after which an actor is stopped until something changes. @default 600_000 */
+  /** Idle time after which an actor is stopped until something changes. @default 5_000 */
   readonly hibernateAfterMs?: number;
   readonly onTransition?: (transition: Transition) => void;
   readonly inspect?: RunnerEnv["inspect"];

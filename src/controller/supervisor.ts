@@ -57,13 +57,13 @@ export interface SupervisorOptions extends
   /** Links transition logs to reconcile spans. @default no tracing */
   readonly tracer?: Pick<ReconcileTracer, "within" | "end"> | undefined;
   /** Records resource updates, actor crashes and deletions. */
-  readonly history?: Pick<History, "step" | "touch" | "stopped" | "retire"> | undefined;
-  /** Idle time after which an actor hibernates, in milliseconds. @default 600_000 */
+  readonly history?: Pick<History, "step" | "received" | "crashed" | "retire"> | undefined;
+  /** Idle time after which an actor hibernates, in milliseconds. @default 5_000 */
   readonly hibernateAfterMs?: number;
 }
 
 /** Interval between checks for idle actors, in milliseconds. */
-const SWEEP_MS = 60_000;
+const SWEEP_MS = 5_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
 
@@ -111,7 +111,7 @@ export class Supervisor {
       history: options.history,
       onCrash: (runner, error, crashes) => {
         options.metrics.crash();
-        options.history?.stopped(runner.object.metadata.uid, "actor.crashed", error);
+        options.history?.crashed(runner.object.metadata.uid, error);
         reportCrash(options, runner.object, error, crashes, this.#stopped.signal);
         options.tracer?.end(runner.object.metadata.uid);
       },
@@ -247,17 +247,16 @@ export class Supervisor {
     }
   }
 
-  /** Hibernates idle actors periodically until the signal aborts. */
+  /** Periodically hibernates idle actors, and wakes those that polls no longer reach, until the signal aborts. */
   async sweep(signal: AbortSignal): Promise<void> {
-    const { clock, history, hibernateAfterMs = 600_000 } = this.#o;
+    const { clock, hibernateAfterMs = SWEEP_MS } = this.#o;
     while (!signal.aborted) {
       await sleep(clock, SWEEP_MS, signal).catch(() => {});
-      if (!signal.aborted) {
-        for (const [uid, runner] of this.#runners) {
-          if (runner.hibernate(hibernateAfterMs)) {
-            history?.stopped(uid, "actor.hibernated", "the actor was idle");
-          }
-        }
+      if (signal.aborted) return;
+      const now = clock.monotonic();
+      for (const runner of this.#runners.values()) {
+        if (runner.hibernating) runner.wakeIfUnread(now);
+        else runner.hibernate(hibernateAfterMs);
       }
     }
   }
@@ -301,7 +300,7 @@ export class Supervisor {
     const known = this.#runners.get(uid);
     if (known !== undefined) {
       known.upsert(object, lost);
-      this.#o.history?.touch(uid);
+      this.#o.history?.received(known.object);
       return;
     }
     const runner = new ActorRunner(this.#env, object, this.#tombstones.delete(uid) || lost !== undefined);

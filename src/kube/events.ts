@@ -24,6 +24,8 @@ import type { Transport } from "./transport/transport.ts";
 export const REPORTING_CONTROLLER = `my.domain/${OPERATOR_NAME}`;
 /** Maximum gap between occurrences in a series, in milliseconds. This matches client-go. */
 const SERIES_MS = 360_000;
+/** Maximum number of written Events that are remembered in order to count repetitions. */
+const MAX_SERIES = 2_000;
 /** The API server's limit on a note, in UTF-8 bytes. */
 const MAX_NOTE = 1_024;
 
@@ -234,10 +236,11 @@ class Recorder implements FlushableEventRecorder {
     series.written = 1;
   }
 
-  /** Forgets the Events that have not repeated for six minutes. */
+  /** Forgets the Events that have not repeated for six minutes, and the oldest ones beyond the limit. */
   #forget(now: number): void {
+    const limit = MAX_SERIES + this.#queues.Warning.length + this.#queues.Normal.length;
     for (const [key, series] of this.#series) {
-      if (now - series.lastAt < SERIES_MS) return;
+      if (now - series.lastAt < SERIES_MS && this.#series.size < limit) return;
       if (!series.queued) this.#series.delete(key);
     }
   }

@@ -32,6 +32,10 @@ export function rfc3339(ms: number): string {
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
-  setTimeout: (fn, ms) => setTimeout(fn, Math.min(Math.max(0, ms), MAX_TIMER_MS)),
+  setTimeout(fn, ms) {
+    // Deno keeps a list for each distinct delay until it has passed, even if the timer is canceled.
+    const rounded = ms > 60_000 ? Math.ceil(ms / 1_000) * 1_000 : ms;
+    return setTimeout(fn, Math.min(Math.max(0, rounded), MAX_TIMER_MS));
+  },
   clearTimeout: (id) => clearTimeout(id as ReturnType<typeof setTimeout>),
 };

@@ -5,8 +5,10 @@
  *
  * @module
  */
+import { LRUCache } from "lru-cache";
 import type { InspectionEvent } from "xstate";
 import type { ProviderCall } from "../../account/client.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Conditions } from "../../statechart/conditions/condition.ts";
 import type { Context } from "../../statechart/context.ts";
 import { EVENTS } from "../../statechart/events.ts";
@@ -25,9 +27,7 @@ import { databaseChanges, errorText, list, resourceChanges } from "./text.ts";
 export const MAX_GONE = 100;
 /** Maximum number of steps per resource. */
 export const MAX_STEPS = 64;
-/**
- * Each resource can keep at least this many steps, even if that exceeds the limit for all resources combined.
- */
+/** If the total limit leaves fewer steps per resource, only the most recently active resources keep any. */
 const MIN_STEPS = 8;
 
 /** The events that the history shows. It omits those that only make the actor reevaluate its state. */
@@ -48,6 +48,8 @@ export class History {
   readonly calls: CallRecorder;
   readonly #live = new Map<string, ResourceHistory>();
   readonly #gone = new Map<string, ResourceHistory>();
+  /** The live histories that may have steps. */
+  readonly #active: LRUCache<string, ResourceHistory>;
   readonly #transitions: Counts;
   readonly #tallies = new Map<string, { calls: Counts; failures: Counts }>();
   readonly #listeners = new Set<HistoryListener>();
@@ -60,9 +62,13 @@ export class History {
   #microsteps: Microstep[] = [];
   #limit = MAX_STEPS;
 
-  /** `maxTotalSteps` limits the steps of all resources combined. `onFailure` handles recording errors. */
-  constructor(private readonly clock: Clock, { maxTotalSteps = 320_000, onFailure = rethrow } = {}) {
+  /** `maxTotalSteps` limits the steps of all live resources combined. `onFailure` handles recording errors. */
+  constructor(private readonly clock: Clock, { maxTotalSteps = 40_000, onFailure = rethrow } = {}) {
     this.#maxTotalSteps = maxTotalSteps;
+    this.#active = new LRUCache({
+      max: Math.ceil(maxTotalSteps / MIN_STEPS),
+      dispose: (history, _, reason) => void (reason === "evict" && history.trim(0)),
+    });
     this.#onFailure = onFailure;
     this.#transitions = new Counts(clock);
     this.calls = new CallRecorder(clock, (record) => this.#guarded(record));
@@ -116,6 +122,14 @@ export class History {
     for (const listener of this.#listeners) this.#guarded(() => listener.changed(uid));
   }
 
+  /** Notifies listeners that the watch delivered a resource, and shares that copy of it to save memory. */
+  received(object: ExternalDatabase): void {
+    const { uid, resourceVersion } = object.metadata;
+    const history = this.#live.get(uid);
+    if (history?.object.metadata.resourceVersion === resourceVersion) history.object = object;
+    this.touch(uid);
+  }
+
   /** The XState inspector to pass to each actor. */
   readonly inspect = (inspection: InspectionEvent): void => {
     if (inspection.type === "@xstate.microstep" && DOMAIN_EVENTS.has(inspection.event.type)) {
@@ -123,7 +137,7 @@ export class History {
     }
   };
 
-  /** Records that an actor has handled an event. `first` marks the first step of a new actor. */
+  /** Records that an actor has handled an event. `first` marks a start other than from hibernation. */
   step({ context, value }: DatabaseSnapshot, { ready, synced }: Conditions, first: boolean): void {
     this.#guarded(() => {
       const { object, resource: { restores }, cache: { observation } } = context;
@@ -164,7 +178,7 @@ export class History {
         // Use concat and slice to save memory: push would allocate spare capacity in each of these many
         // arrays.
         step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
-        if (step === history.current) history.append(this.#limit);
+        if (step === history.current) this.#append(history);
         this.touch(object.metadata.uid);
       });
   }
@@ -179,14 +193,15 @@ export class History {
     });
   }
 
-  /** Records that an actor stopped before it finished. `reason` is a message or an error. */
-  stopped(uid: string, event: "actor.crashed" | "actor.hibernated", reason: unknown): void {
+  /** Records that an actor crashed. */
+  crashed(uid: string, error: unknown): void {
     this.#microsteps = [];
     this.#guarded(() => {
       const history = this.#live.get(uid);
       if (history?.current === undefined) return this.touch(uid);
       const { route } = history.current;
-      this.#advance(history, { ...route, event, guards: [], from: route.to, via: [] }, errorText(reason));
+      const crash = { ...route, event: "actor.crashed", guards: [], from: route.to, via: [] };
+      this.#advance(history, crash, errorText(error));
     });
   }
 
@@ -196,6 +211,7 @@ export class History {
     if (history !== undefined) {
       history.goneAt = this.clock.now();
       this.#live.delete(uid);
+      this.#active.delete(uid);
       this.#gone.set(uid, history);
       if (this.#gone.size > MAX_GONE) this.#gone.delete(this.#gone.keys().next().value!);
       this.#updateLimit();
@@ -238,8 +254,13 @@ export class History {
       generation,
     );
     if (route.from !== route.to) history.enteredAt = now;
-    if (route.from !== route.to || cause !== "") history.append(this.#limit);
+    if (route.from !== route.to || cause !== "") this.#append(history);
     this.touch(uid);
+  }
+
+  #append(history: ResourceHistory): void {
+    history.append(this.#limit);
+    if (history.goneAt === undefined) this.#active.set(history.object.metadata.uid, history);
   }
 
   #open({ object }: Context): ResourceHistory {
@@ -255,7 +276,7 @@ export class History {
   #updateLimit(): void {
     const limit = Math.max(MIN_STEPS, Math.min(MAX_STEPS, Math.floor(this.#maxTotalSteps / this.#live.size)));
     // Trimming every history is slow but rare: the limit is a small integer, so it seldom changes.
-    if (limit < this.#limit) this.#live.forEach((history) => history.trim(limit));
+    if (limit < this.#limit) this.#active.forEach((history) => history.trim(limit));
     this.#limit = limit;
   }
 

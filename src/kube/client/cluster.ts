@@ -168,11 +168,18 @@ function named(key: ObjectKey): string {
   return `${KIND} ${key.namespace}/${key.name}`;
 }
 
-/** Decodes a resource. Drops `managedFields`, which can be larger than the rest of the object. */
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
+
+/** Decodes a resource. Drops `managedFields` and kubectl's copy of the manifest, which are large and unused. */
 function toObject(value: unknown, call: Call): ExternalDatabase {
   const { generation } = toMetadata(value, call);
   const object = value as Partial<ExternalDatabase>;
   const { managedFields: _, ...kept } = object.metadata as ObjectMeta & { managedFields?: unknown };
+  // Keep the map even if it becomes empty, because patches depend on whether it exists.
+  if (kept.annotations?.[LAST_APPLIED] !== undefined) {
+    const { [LAST_APPLIED]: _, ...annotations } = kept.annotations;
+    kept.annotations = annotations;
+  }
   return {
     apiVersion: object.apiVersion ?? API_VERSION,
     kind: object.kind ?? KIND,

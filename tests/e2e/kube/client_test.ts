@@ -50,6 +50,15 @@ Deno.test("random request sequences have the same results on the fake cluster an
   );
 });
 
+Deno.test("kubectl's copy of the manifest is dropped, and annotating keeps it on the server", async () => {
+  const lastApplied = { "kubectl.kubernetes.io/last-applied-configuration": "{}" };
+  const { metadata: key } = await ns.apply("applied", {}, { annotations: lastApplied });
+  const { metadata } = await cluster.get(key, options);
+  assertEquals(metadata.annotations, {});
+  await cluster.patch(key, annotate(metadata, "a", "b"), options);
+  assertEquals((await ns.get("applied"))?.metadata.annotations, { ...lastApplied, a: "b" });
+});
+
 Deno.test("the finalizer is added once and removed without affecting other finalizers", async () => {
   const created = await create("finalizers");
   const key = created.metadata;

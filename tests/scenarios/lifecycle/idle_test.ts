@@ -103,7 +103,7 @@ async function hibernated(world: World, spec: Partial<ExternalDatabaseSpec> = {}
   const { operator } = world.start({ missingGraceMs: 0 });
   await provision(world, "orders", spec);
   const runner = runnerOf(operator, "orders");
-  await world.waitFor(() => runner.hibernating, 20 * MINUTE, 1_000);
+  await world.waitFor(() => runner.hibernating, 15_000, 1_000);
   return { operator, runner };
 }
 
@@ -232,9 +232,10 @@ for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
       const { operator } = world.start();
       await provision(world);
       inject(world);
+      await world.run(1.2 * POLL_INTERVAL); // Only a poll reveals an outage.
       for (let n = 0; n < 60; n++) {
         await world.run(MINUTE);
-        assert(!runnerOf(operator, "orders").hibernating || n < 3, `asleep after ${n} minutes`);
+        assert(!runnerOf(operator, "orders").hibernating, `asleep after ${n} minutes`);
       }
     }));
 }
@@ -279,6 +280,18 @@ Deno.test("deleting a hibernating resource finishes promptly despite read lag", 
     await hibernated(world);
     await world.delete("orders", 30_000);
     assertEquals(world.cloud.databases(), []);
+  }));
+
+Deno.test("a hibernating actor reports that polls have stalled", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start({ pollIntervalMs: MINUTE / 2 });
+    await provision(world);
+    await world.run(5 * MINUTE);
+    assert(runnerOf(operator, "orders").hibernating);
+    // One 429 pauses all provider calls for five minutes, so no second poll fails.
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
+    await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 2 * MINUTE);
+    await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
   }));
 
 Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =>

@@ -132,19 +132,24 @@ Deno.test("history records a crash and continues after the restart", () =>
     assert(callsOf(entries).some((c) => c.verb === "modify" && c.outcome === "ok"));
   }));
 
-Deno.test("history survives hibernation and records the change that woke the actor", () =>
+Deno.test("history and the transition counts continue across hibernation", () =>
   inWorld({}, async (world) => {
-    const { of, process } = withHistory(world, { hibernateAfterMs: MINUTE });
+    const { of, history, process } = withHistory(world);
     await provision(world);
-    await world.run(5 * MINUTE);
+    const before = of("orders");
+    await world.run(MINUTE);
     assertEquals([...process.operator.supervisor.runners][0]?.hibernating, true);
-    assertEquals(of("orders").at(-1)?.event, "actor.hibernated");
+    assertEquals(history.configurations(), { "Available.inSync": 1 });
     world.cluster.edit("default", "orders", { sizeGb: 40 });
     await world.run(MINUTE);
     const after = of("orders");
-    const woken = after[after.findIndex((e) => e.event === "actor.hibernated") + 1];
-    assertEquals([after[0]?.n, woken?.from, woken?.to], [1, "", "Drifted.spec.updating"]);
+    const woken = after[before.length];
+    assertEquals([after[0]?.n, woken?.from, woken?.to], [1, "Available.inSync", "Drifted.spec.updating"]);
     assertMatch(woken?.cause ?? "", /^spec\.sizeGb 20 → 40$/);
+    assertEquals(
+      history.flow().map(({ from, to, total }) => `${from}>${to} ${total}`),
+      ["Pending>Creating 1", "Creating>Available 1", "Available>Drifted 1", "Drifted>Available 1"],
+    );
   }));
 
 Deno.test("history limits the steps per resource and counts evictions", () =>
@@ -199,11 +204,23 @@ Deno.test("the total step limit also trims the history of idle resources", () =>
     const { history, of } = withHistory(world, {}, { maxTotalSteps: 40 });
     await provision(world);
     const { uid } = world.get("orders")!.metadata;
-    for (let n = 0; n < 70; n++) history.stopped(uid, "actor.crashed", new Error(`crash ${n}`));
+    for (let n = 0; n < 70; n++) history.crashed(uid, new Error(`crash ${n}`));
     assertEquals(of("orders").length, 40);
     for (const name of ["a", "b", "c"]) world.cluster.create("default", name, {});
     await world.run(1_000);
     assertEquals(of("orders").length, 10);
+  }));
+
+Deno.test("in a large fleet, only the most recently active resources keep their steps", () =>
+  inWorld({}, async (world) => {
+    const { of } = withHistory(world, {}, { maxTotalSteps: 16 });
+    const names = ["a", "b", "c", "d"];
+    for (const name of names) await provision(world, name);
+    assertEquals(names.filter((name) => of(name).length > 0), ["c", "d"]);
+    world.cluster.edit("default", "a", { sizeGb: 40 });
+    await world.run(MINUTE);
+    assertEquals(names.filter((name) => of(name).length > 0), ["a", "d"]);
+    assert(names.flatMap(of).length <= 16);
   }));
 
 Deno.test("listeners are notified about a resource whose actor crashes on startup", () =>
@@ -217,7 +234,7 @@ Deno.test("listeners are notified about a resource whose actor crashes on startu
     history.listen({ changed: (of) => void changed.add(of), gone: (of) => void gone.add(of) });
     world.start({ history });
     await world.until("crashed", () => world.lines.some((l) => l.fields.code === "ActorCrashed"));
-    history.stopped("without-steps", "actor.crashed", new Error("crash"));
+    history.crashed("without-steps", new Error("crash"));
     assertEquals([...changed], [uid, "without-steps"]);
     world.cluster.vanish("default", "orders");
     await world.until("the listener is notified", () => gone.has(uid), MINUTE);

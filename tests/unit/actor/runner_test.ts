@@ -4,7 +4,7 @@ import { inWorld } from "../../support/world.ts";
 
 Deno.test("an actor hibernates after the idle timeout, unless it has something to poll or report", () =>
   inWorld({}, async (world) => {
-    const { supervisor } = world.start({ pollIntervalMs: MINUTE }).operator;
+    const { supervisor } = world.start({ pollIntervalMs: MINUTE, hibernateAfterMs: Infinity }).operator;
     await provision(world, "idle");
     await provision(world, "polling", { pollInterval: "30s" });
     await provision(world, "drifted", { driftPolicy: "Report" });

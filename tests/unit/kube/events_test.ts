@@ -104,6 +104,15 @@ Deno.test("an Event that repeats within six minutes becomes a series", async () 
   assertEquals(clock.pending, 0);
 });
 
+Deno.test("the oldest series are forgotten once there are too many", async () => {
+  const { clock, created, recorder } = setUp({ queue: 3_000 });
+  for (let n = 0; n < 3_000; n++) recorder.record(event("A", `${n}`));
+  await clock.advance(180_000);
+  for (const note of ["0", "2999"]) recorder.record(event("A", note));
+  await clock.advance(1_000);
+  assertEquals(created.slice(3_000).map(({ event }) => event.note), ["0"]);
+});
+
 Deno.test("repeats of a queued Event are counted in one request", async () => {
   const { clock, created, counted, recorder } = setUp();
   for (let i = 0; i < 50; i++) recorder.record(event("A"));

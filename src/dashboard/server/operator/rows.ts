@@ -52,7 +52,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     detail: runner.queued && !snapshot
       ? "queued"
       : hibernating
-      ? "suspended"
+      ? "Available.inSync"
       : snapshot && pathOf(snapshot.value),
     className: optionalText(spec?.className) ?? optionalText(status?.className),
     ...(attention ? { attention } : {}),
