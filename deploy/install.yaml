@@ -435,6 +435,8 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+      selectableFields:
+        - jsonPath: .status.providerId
       schema:
         openAPIV3Schema:
           type: object

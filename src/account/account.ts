@@ -65,6 +65,8 @@ export interface ProviderAccountOptions extends AccountSettings {
   readonly clusterId: () => string;
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
+  /** Throws unless this shard has held the account's Leases since `readAt`. Omit without shards. */
+  readonly checkLeases?: ((account: ProviderAccount, readAt: number) => void) | undefined;
   readonly resources: AccountResources;
   /** Called after each provider call. @default nothing is kept */
   readonly onCall?: ((call: ProviderCall) => void) | undefined;
@@ -236,6 +238,7 @@ export class ProviderAccount {
   }
 
   #assertMutable(readAt = Number.POSITIVE_INFINITY): void {
+    this.#o.checkLeases?.(this, readAt);
     if (this.blockedReason !== undefined) {
       throw new Error(`Changes at the provider are blocked: ${this.blockedReason}`);
     }

@@ -20,6 +20,8 @@ const MAX_CHECKS = 20;
 export class OrphanDetector {
   /** IDs of the databases that had no resource in the previous poll. */
   #suspects = new Set<string>();
+  /** Suspects whose resource exists, for example in another shard. They wait until the others are checked. */
+  readonly #owned = new Set<string>();
   readonly #orphans = new Map<string, Database>();
 
   constructor(
@@ -47,10 +49,10 @@ export class OrphanDetector {
     for (const [id] of this.#orphans) if (!byId.has(id) && !unreadable.has(id)) this.#orphans.delete(id);
     if (!synced()) return;
     const ownerless = [...list.byId.values()].map((l) => l.database).filter((d) => this.#lacksResource(d));
-    const repeated = ownerless.filter((d) => this.#suspects.has(d.id) && !this.#orphans.has(d.id)).slice(
-      0,
-      MAX_CHECKS,
-    );
+    const repeated = ownerless.filter(({ id }) =>
+      this.#suspects.has(id) && !this.#orphans.has(id) && !this.#owned.has(id)
+    ).slice(0, MAX_CHECKS);
+    if (repeated.length === 0) this.#owned.clear();
     const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // a database that cannot be parsed may still be an orphan
     this.#suspects = new Set([...ownerless.map((d) => d.id), ...unread]);
     for (const [id] of this.#orphans) if (!this.#suspects.has(id)) this.#orphans.delete(id);
@@ -70,7 +72,7 @@ export class OrphanDetector {
     const name = database.tags[TAG.crName] ?? "";
     try {
       const found = await cluster.get({ namespace, name }, { signal });
-      if (found.metadata.uid === database.tags[TAG.uid]) return;
+      if (found.metadata.uid === database.tags[TAG.uid]) return void this.#owned.add(database.id);
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof KubeError) || error.kind !== "notFound") {

@@ -42,8 +42,8 @@ export interface AccountEnv {
   readonly notePresent: (uid: string) => void;
   /** Removes a deleted database from the account's index without waiting for the next poll. */
   readonly noteDeleted: (id: string) => void;
-  /** Returns the resources that manage the database `id` in this account, according to the watch cache. */
-  readonly recordedBy: (id: string) => readonly ExternalDatabase[];
+  /** Returns the resources that manage the database `id` in this account. Rejects with a `KubeError`. */
+  readonly recordedBy: (id: string, signal: AbortSignal) => Promise<readonly ExternalDatabase[]>;
 }
 
 /** All dependencies of an operation. */

@@ -86,12 +86,16 @@ interface Definition {
   readonly shortName: string;
   readonly scope: "Namespaced" | "Cluster";
   readonly columns: readonly Json[];
+  /** JSON paths of the fields that a field selector can use. */
+  readonly selectable?: readonly string[];
   readonly description: string;
   readonly properties: Json;
   readonly rules?: unknown;
 }
 
-function definition({ kind, plural, shortName, scope, columns, description, ...schema }: Definition): Json {
+function definition(
+  { kind, plural, shortName, scope, columns, selectable, description, ...schema }: Definition,
+): Json {
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
@@ -113,6 +117,7 @@ function definition({ kind, plural, shortName, scope, columns, description, ...s
         storage: true,
         subresources: { status: {} },
         additionalPrinterColumns: columns,
+        ...(selectable && { selectableFields: selectable.map((jsonPath) => ({ jsonPath })) }),
         schema: {
           openAPIV3Schema: {
             type: "object",
@@ -133,6 +138,7 @@ export function customResourceDefinition(): Json {
     plural: PLURAL,
     shortName: "edb",
     scope: "Namespaced",
+    selectable: [".status.providerId"],
     columns: [
       column("Engine", ".spec.engine"),
       column("Version", ".spec.version"),

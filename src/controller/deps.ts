@@ -14,6 +14,7 @@ import type { ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
 import type { ClassesDeps } from "./classes/registry.ts";
+import type { ShardDeps } from "./shards/shard.ts";
 import type { History } from "../actor/history/history.ts";
 import type { RunnerEnv, Transition } from "../actor/runner.ts";
 
@@ -31,6 +32,8 @@ export interface OperatorDeps {
   readonly entropy?: Entropy | undefined;
   /** If omitted, classes are disabled. */
   readonly classes?: ClassesDeps | undefined;
+  /** If omitted, the operator serves all classes and holds no Leases for them. */
+  readonly shard?: ShardDeps | undefined;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly random: Random;

@@ -5,6 +5,7 @@
  */
 import { messageOf } from "../util/text.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
+import type { LeasePort } from "../kube/client/lease.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 
 /**
@@ -59,6 +60,25 @@ export function fencedSecrets(
     delete: async (key, uid, options) => {
       check();
       return secrets.delete(key, uid, options);
+    },
+  };
+}
+
+/** Wraps a Lease client like {@linkcode fencedCluster}. */
+export function fencedLease(lease: LeasePort, fence: (() => void) | undefined): LeasePort {
+  if (fence === undefined) return lease;
+  const check = checking(fence);
+  return {
+    get: (signal) => lease.get(signal),
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
+    create: async (write, signal) => {
+      check();
+      return lease.create(write, signal);
+    },
+    // deno-lint-ignore require-await -- a failed check must reject, not throw
+    update: async (resourceVersion, write, signal) => {
+      check();
+      return lease.update(resourceVersion, write, signal);
     },
   };
 }

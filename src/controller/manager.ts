@@ -9,6 +9,7 @@
 import { systemEntropy } from "../util/passwords.ts";
 import { aborted } from "../util/wait.ts";
 import type { ReflectorTimes } from "../kube/reflector/options.ts";
+import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
@@ -24,6 +25,9 @@ import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
 import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { type AccountResources, type AccountSettings, ProviderAccount } from "../account/account.ts";
 import { Supervisor } from "./supervisor.ts";
+import { listByProviderId } from "./shards/recorded_by.ts";
+import { Shard } from "./shards/shard.ts";
+import { isClassUnrecorded } from "../statechart/model/class.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
 import type { AccountEnv, OperationEnv } from "../actor/env.ts";
 
@@ -40,6 +44,8 @@ export class Operator {
   /** The account configured by flags. */
   readonly flagAccount: ProviderAccount;
   readonly classes: ClassRegistry;
+  /** Undefined if the operator serves all classes. */
+  readonly shard: Shard | undefined;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
   readonly #identity: ClusterIdentity;
@@ -65,6 +71,17 @@ export class Operator {
     };
     const callTimeoutMs = deps.callTimeoutMs ?? 30_000;
     const resources = this.#accountResources();
+    const shard = this.shard = deps.shard && new Shard({
+      ...deps.shard,
+      clock,
+      random,
+      log,
+      fence: deps.fence,
+      classes: () => this.classes.list(),
+      accountOf: (name) => this.classes.accountNamed(name),
+      onReassigned: () => this.#reassign(),
+      onStanding: (account) => this.supervisor.onAccountChanged(account, true),
+    });
     const createAccount = (name: string, provider: DatabaseProvider): ProviderAccount =>
       new ProviderAccount({
         ...settings,
@@ -78,6 +95,7 @@ export class Operator {
         callTimeoutMs,
         clusterId: () => this.clusterId,
         fence: () => this.#fence(),
+        checkLeases: shard && ((account, readAt) => shard.checkAccount(account, readAt)),
         resources,
         stopped: this.#stop.signal,
         onCall: history && ((call) => history.cloudCall(name, call)),
@@ -86,6 +104,7 @@ export class Operator {
     this.flagAccount = createAccount("", deps.provider);
     this.classes = new ClassRegistry({
       classes: deps.classes,
+      shard,
       flagAccount: this.flagAccount,
       createAccount,
       settings,
@@ -117,7 +136,13 @@ export class Operator {
     const envs = new WeakMap<ProviderAccount, OperationEnv>();
     const operationEnv = (object: ExternalDatabase) => {
       const account = this.accountOf(object);
-      const env = envs.get(account) ?? { ...common, ...this.#accountEnv(account) };
+      const fence = shard && (() => shard.checkClass(account.name));
+      const env = envs.get(account) ?? {
+        ...common,
+        ...this.#accountEnv(account, cluster),
+        cluster: fencedCluster(cluster, fence),
+        secrets: fencedSecrets(common.secrets, fence),
+      };
       envs.set(account, env);
       return env;
     };
@@ -148,6 +173,7 @@ export class Operator {
       log,
       metrics,
       namespaces: deps.namespaces,
+      wants: shard && ((uid) => resources.isKnown(uid)),
       onChange: (owner, event) => this.supervisor.onSecretChanged(owner, event),
       onListed: (namespace) =>
         this.supervisor.onSecretsListed((owner) => this.secretInformer.of(owner), namespace),
@@ -164,11 +190,18 @@ export class Operator {
       predatesFinalization: (object) => this.supervisor.predatesFinalization(object),
       handler: {
         onUpsert: (object, lost) => {
+          if (this.#releaseIfForeign(object)) return;
           if (usesSecret(object)) this.secretInformer.enable();
           this.supervisor.onUpsert(object, lost);
         },
-        onGone: (object) => this.supervisor.onGone(object),
-        onListed: () => this.supervisor.onListed((uid) => this.reflector.get(uid) !== undefined),
+        onGone: (object) => {
+          if (!this.#releaseIfForeign(object)) this.supervisor.onGone(object);
+          else this.classes.forget(object.metadata.uid);
+        },
+        onListed: () => {
+          this.supervisor.onListed((uid) => this.reflector.get(uid) !== undefined);
+          if (shard !== undefined) this.secretInformer.refilter();
+        },
         onSynced: () =>
           log.log("info", "Synced the ExternalDatabase cache", {
             code: "ResourcesListed",
@@ -237,11 +270,14 @@ export class Operator {
   #viewOf(uid: string, object: ExternalDatabase | undefined, account: ProviderAccount): View {
     const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
+    const standing = this.shard?.standing(account);
+    // A shard finds the Secrets of newly assigned resources by listing the resources and then the Secrets.
+    const reassigning = this.shard !== undefined && (this.reflector.listing || this.secretInformer.listing);
     return {
       ...account.view(uid),
       now: clock.monotonic(),
       wallNow: clock.now(),
-      leaderSince: this.#leaderSince,
+      leaderSince: standing?.kind === "held" ? standing.since : this.#leaderSince,
       clusterId: this.clusterId,
       cacheTtlMs,
       missingGraceMs,
@@ -250,12 +286,34 @@ export class Operator {
         ? account.inventory.predecessors(object.metadata)
         : undefined,
       secrets: object === undefined ? [] : this.secretInformer.of(object.metadata),
-      secretsListed: this.secretInformer.listed,
+      secretsListed: this.secretInformer.listed && !reassigning,
       ...(of === undefined ? {} : { class: of }),
     };
   }
 
-  #accountEnv(account: ProviderAccount): AccountEnv {
+  /** Drops a resource if it belongs to another shard. Returns whether it does. */
+  #releaseIfForeign(object: ExternalDatabase): boolean {
+    if (this.shard === undefined || this.shard.serves(this.classes.nameOf(object))) return false;
+    const { uid } = object.metadata;
+    this.supervisor.release(uid);
+    // Remember the class until the status names it. Otherwise, a user could edit the annotation and get a
+    // second database from this shard.
+    if (!isClassUnrecorded(object)) {
+      this.reflector.forget(uid);
+      this.classes.forget(uid);
+    }
+    return true;
+  }
+
+  /** Drops the resources that left this shard, and lists again to find those that joined it. */
+  #reassign(): void {
+    for (const object of this.reflector.values()) this.#releaseIfForeign(object);
+    for (const { object } of this.supervisor.runners) this.#releaseIfForeign(object);
+    this.classes.reassign();
+    this.reflector.relist();
+  }
+
+  #accountEnv(account: ProviderAccount, cluster: Cluster): AccountEnv {
     return {
       client: account.client,
       view: (uid) => this.#viewOf(uid, this.supervisor.latest(uid), account),
@@ -265,10 +323,12 @@ export class Operator {
       noteAbsent: (uid) => account.breaker.recordMissing(uid),
       notePresent: (uid) => account.breaker.recordPresent(uid),
       noteDeleted: (id) => account.inventory.update(id, undefined, this.#deps.clock.monotonic()),
-      recordedBy: (id) =>
-        [...this.supervisor.runners].map((runner) => runner.object).filter((object) =>
-          hasRecorded(object, id, account.identity.info?.account)
-        ),
+      recordedBy: async (id, signal) => {
+        const candidates = this.shard === undefined
+          ? [...this.supervisor.runners].map((runner) => runner.object)
+          : await listByProviderId(cluster, this.#deps.namespaces ?? [], id, signal);
+        return candidates.filter((object) => hasRecorded(object, id, account.identity.info?.account));
+      },
     };
   }
 
@@ -281,6 +341,7 @@ export class Operator {
       onUnreadable: (error, account, once) => this.supervisor.onUnreadable(error, account, once),
       onAccountChanged: (account, all) => {
         if (account.identity.info?.passwords === "always") this.secretInformer.enable();
+        this.shard?.requestUpdate();
         this.supervisor.onAccountChanged(account, all);
       },
       get synced() {
@@ -300,13 +361,14 @@ export class Operator {
     this.#leaderSince = clock.monotonic();
     const running = AbortSignal.any([signal, this.#stop.signal]);
     if (!(await this.#identity.read(running))) return;
-    const hasAccount = this.flagAccount.client.name !== NO_PROVIDER;
+    const hasAccount = this.flagAccount.client.name !== NO_PROVIDER && (this.#deps.shard?.isDefault ?? true);
     const parts = [
       ...(hasAccount ? [this.flagAccount.identity.run(running)] : []),
       this.reflector.run(running),
       this.secretInformer.run(running),
       ...(hasAccount ? [this.flagAccount.poller.run(running)] : []),
       ...(this.#deps.classes === undefined ? [] : [this.classes.run(running)]),
+      ...(this.shard === undefined ? [] : [this.shard.run(running, this.#stop.signal)]),
       this.supervisor.sweep(running),
     ];
     this.#background = Promise.allSettled(parts);

@@ -32,6 +32,8 @@ export interface SecretInformerOptions
   extends Omit<ReflectorOptions<Summary>, "cluster" | "handler" | "latest" | "description"> {
   /** If undefined, the informer does nothing. */
   readonly secrets: Secrets | undefined;
+  /** Returns whether to cache the Secrets of the resource with this UID. @default all are cached */
+  readonly wants?: ((owner: string) => boolean) | undefined;
   /** Called when a Secret of a resource changes. */
   readonly onChange: (owner: SecretOwner, event: SecretEvent) => void;
   /** Called after a complete list of one namespace, or of all namespaces if `namespace` is undefined. */
@@ -45,10 +47,12 @@ export class SecretInformer {
   /** Maps each Secret's UID to the UID of the resource that owns it. */
   readonly #owners = new Map<string, string>();
   readonly #reflector: Reflector<Summary> | undefined;
+  readonly #wants: (owner: string) => boolean;
   readonly #enabled = Promise.withResolvers<void>();
 
   constructor(options: SecretInformerOptions) {
-    const { secrets, onChange, onListed, ...rest } = options;
+    const { secrets, onChange, onListed, wants = () => true, ...rest } = options;
+    this.#wants = wants;
     if (secrets === undefined) return;
     this.#reflector = new Reflector<Summary>({
       ...rest,
@@ -62,6 +66,7 @@ export class SecretInformer {
             onChange({ namespace, uid: before }, { gone: uid });
           }
           if (owner === undefined) return;
+          if (!wants(owner)) return this.#drop({ namespace, uid: owner }, uid);
           this.#owners.set(uid, owner);
           const key = keyOf({ namespace, uid: owner });
           const known = this.#secrets.get(key) ?? new Map<string, ObservedSecret>();
@@ -87,6 +92,19 @@ export class SecretInformer {
     return this.#reflector?.synced ?? false;
   }
 
+  /** Whether a list is requested or has not completed. */
+  get listing(): boolean {
+    return this.#reflector?.listing ?? false;
+  }
+
+  /** Drops the Secrets that are no longer wanted, and lists again to find those that are wanted now. */
+  refilter(): void {
+    for (const { metadata: { namespace, uid }, spec: { owner } } of this.#reflector?.values() ?? []) {
+      if (owner !== undefined && !this.#wants(owner)) this.#drop({ namespace, uid: owner }, uid);
+    }
+    this.#reflector?.relist();
+  }
+
   /** Returns the cached Secrets of a resource. */
   of(owner: SecretOwner): readonly ObservedSecret[] {
     return [...this.#secrets.get(keyOf(owner))?.values() ?? []];
@@ -101,6 +119,11 @@ export class SecretInformer {
   async run(signal: AbortSignal): Promise<void> {
     await Promise.race([this.#enabled.promise, aborted(signal)]);
     if (!signal.aborted) await this.#reflector?.run(signal);
+  }
+
+  #drop(owner: SecretOwner, uid: string): void {
+    this.#forget(owner, uid);
+    this.#reflector?.forget(uid);
   }
 
   #forget(owner: SecretOwner, uid: string): void {

@@ -112,7 +112,7 @@ export class Supervisor {
       onCrash: (runner, error, crashes) => {
         options.metrics.crash();
         options.history?.crashed(runner.object.metadata.uid, error);
-        reportCrash(options, runner.object, error, crashes, this.#stopped.signal);
+        reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
         options.tracer?.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
@@ -168,6 +168,18 @@ export class Supervisor {
   /** Queues a deleted resource. */
   onGone(object: ExternalDatabase): void {
     this.#queue.push({ kind: "gone", object });
+  }
+
+  /** Drops a resource that still exists but belongs to another shard, and aborts its requests. */
+  release(uid: string): void {
+    this.#queue.delete(uid);
+    const runner = this.#runners.get(uid);
+    if (runner === undefined) return;
+    runner.stop();
+    this.#runners.delete(uid);
+    this.#o.clearMissing(uid);
+    this.#o.tracer?.end(uid);
+    this.#o.history?.retire(uid);
   }
 
   /**

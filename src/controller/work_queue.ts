@@ -52,6 +52,11 @@ export class WorkQueue {
     this.#timer ??= this.clock.setTimeout(() => this.#drain(), 0);
   }
 
+  /** Drops the queued item of a resource. */
+  delete(uid: string): void {
+    this.#waiting.delete(uid);
+  }
+
   /** Drops the queued items and ignores new ones. */
   close(): void {
     this.#closed = true;

@@ -1,7 +1,7 @@
 /**
  * Leader election with a Lease, following client-go.
  *
- * At most one elector passes {@linkcode LeaderElector.check} at a time, provided that their clocks run at
+ * At most one identity passes {@linkcode LeaderElector.check} at a time, provided that the clocks run at
  * similar rates. A process can still be suspended between the check and its request. Idempotency tokens and
  * deterministic database names cover that case.
  *
@@ -30,14 +30,25 @@ export interface LeaderElectorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Unique to this process: host name and a UUID. */
+  /** The holder's name. Electors with the same identity can all hold the lease at once. */
   readonly identity: string;
+  /**
+   * Set if several electors keep renewing under this identity. Each then relies on the renewals of the others,
+   * instead of competing with their writes. @default false
+   */
+  readonly shared?: boolean;
   /** How long a standby waits after the Lease last changed before taking over. @default 15_000 */
   readonly leaseDurationMs?: number;
   /** How long leadership lasts after a successful renewal was sent. @default 10_000 */
   readonly renewDeadlineMs?: number;
   /** Interval between attempts to acquire or renew. @default 2_000 */
   readonly retryPeriodMs?: number;
+}
+
+/** A point in both monotonic and wall time, in milliseconds. */
+export interface Deadline {
+  readonly monotonic: number;
+  readonly wall: number;
 }
 
 /** Callbacks for leadership changes. */
@@ -70,7 +81,9 @@ export class LeaderElector {
   #goneAt: number | undefined;
   #acquiredAt = 0;
   #transitions = 0;
-  #held: { readonly monotonic: number; readonly wall: number } | undefined;
+  #held: Deadline | undefined;
+  /** The renew deadline, measured from the request that returned the last record. */
+  #recordDeadline = { monotonic: -Infinity, wall: -Infinity };
   #lastRequest: Promise<unknown> = Promise.resolve();
   #problem: string | undefined;
 
@@ -87,7 +100,7 @@ export class LeaderElector {
   }
 
   /** When leadership expires, in both monotonic and wall time. Undefined if the lease is not held. */
-  get heldUntil(): { readonly monotonic: number; readonly wall: number } | undefined {
+  get heldUntil(): Deadline | undefined {
     return this.#held;
   }
 
@@ -128,7 +141,7 @@ export class LeaderElector {
   async run(signal: AbortSignal, callbacks: LeaderCallbacks): Promise<void> {
     const ended = AbortSignal.any([signal, this.#released.signal]);
     if (!await this.#acquire(ended, signal) || ended.aborted) return;
-    this.#o.log.log("info", "Acquired the leader election lease", {
+    this.#o.log.log("info", "Acquired the lease", {
       code: "LeaseAcquired",
       identity: this.#o.identity,
     });
@@ -136,7 +149,7 @@ export class LeaderElector {
     const lost = await this.#renew(ended, signal);
     if (lost === undefined) return;
     this.#held = undefined;
-    this.#o.log.log("error", "Lost the leader election lease", { code: "LeaseLost", reason: lost });
+    this.#o.log.log("error", "Lost the lease", { code: "LeaseLost", reason: lost });
     callbacks.onStoppedLeading(lost);
   }
 
@@ -260,6 +273,7 @@ export class LeaderElector {
         }
       }
     }
+    const sent = this.#deadlineFromNow();
     const record = await lease.get(signal);
     signal.throwIfAborted();
     if (!record) {
@@ -267,8 +281,14 @@ export class LeaderElector {
       this.#begin(0);
       return await this.#store((write) => lease.create(write, signal), signal);
     }
-    this.#observe(record);
+    const changed = record.resourceVersion !== this.#record?.resourceVersion;
+    const previous = this.#recordDeadline;
+    this.#observe(record, sent);
     const ours = record.holderIdentity === identity;
+    if (this.#o.shared && ours && changed && this.#held) {
+      this.#held = previous; // the other elector renewed the lease after the previous request was sent
+      return true;
+    }
     const free = record.holderIdentity === "";
     if (!ours && !free && !this.#hasExpired(record, this.#observedAt)) return false;
     if (!ours) this.#begin(Math.min(record.leaseTransitions + 1, MAX_TRANSITIONS));
@@ -294,13 +314,17 @@ export class LeaderElector {
 
   /** Writes the Lease and extends leadership, measured from when the request was sent. */
   async #store(send: (write: LeaseWrite) => Promise<LeaseRecord>, signal: AbortSignal): Promise<boolean> {
-    const { clock } = this.#o;
-    const sent = { monotonic: clock.monotonic() + this.#deadline, wall: clock.now() + this.#deadline };
+    const sent = this.#deadlineFromNow();
     const record = await send(this.#write());
     signal.throwIfAborted(); // ignore a response that arrives after the deadline
-    this.#observe(record);
+    this.#observe(record, sent);
     if (!this.#released.signal.aborted) this.#held = sent;
     return true;
+  }
+
+  #deadlineFromNow(): Deadline {
+    const { clock } = this.#o;
+    return { monotonic: clock.monotonic() + this.#deadline, wall: clock.now() + this.#deadline };
   }
 
   #begin(transitions: number): void {
@@ -318,8 +342,9 @@ export class LeaderElector {
     };
   }
 
-  #observe(record: LeaseRecord): void {
+  #observe(record: LeaseRecord, deadline: Deadline): void {
     const known = this.#record;
+    this.#recordDeadline = deadline;
     this.#record = record;
     this.#goneAt = undefined;
     if (

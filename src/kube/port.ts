@@ -20,6 +20,7 @@ export interface RequestOptions {
 export interface ListRequest extends RequestOptions {
   /** Omit to list all namespaces. */
   readonly namespace?: string | undefined;
+  readonly fieldSelector?: string;
   readonly limit?: number;
   readonly continueToken?: string | undefined;
 }

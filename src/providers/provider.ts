@@ -121,6 +121,8 @@ export interface ProviderInfo {
   readonly deletionProtection?: boolean | undefined;
   /** The provider-specific spec fields that this provider supports. @default none */
   readonly fields?: readonly ProviderField[] | undefined;
+  /** The identities of the servers that hold the databases, in the format of `account`. Accounts can share a server. */
+  readonly servers?: readonly string[] | undefined;
   /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
   readonly insecureServers?: readonly string[] | undefined;
   /** The fields of this object that the provider did not report, and that hold default values instead. */
@@ -133,7 +135,10 @@ export interface ProviderInfo {
 }
 
 /** The name of a {@linkcode ProviderInfo} field whose value comes from the provider. */
-export type InfoField = Exclude<keyof ProviderInfo, "unreported" | "unverified" | "insecureServers">;
+export type InfoField = Exclude<
+  keyof ProviderInfo,
+  "unreported" | "unverified" | "servers" | "insecureServers"
+>;
 
 /** A request for a new database. */
 export interface CreateRequest {

@@ -11,9 +11,9 @@ import type { ObservedSecret } from "./model/connection_secret.ts";
 export interface ClassView {
   /** The class name, or "" for the account configured by flags. */
   readonly name: string;
-  /** Why the class cannot be used, if it is missing or invalid. */
+  /** Why the class cannot be used, if it is missing, invalid or in conflict with another shard. */
   readonly missing?: string | undefined;
-  /** Classes have not been listed yet. The actor waits without writing a status. */
+  /** Classes have not been listed yet, or the shard is waiting for a Lease. The actor waits without writing a status. */
   readonly loading?: boolean | undefined;
   readonly allowed?: ClassBounds | undefined;
   readonly defaults?: ClassDefaults | undefined;
@@ -75,7 +75,7 @@ export interface View {
   readonly providerError: string | undefined;
   /** The error class of the failed account check. */
   readonly providerErrorClass?: string | undefined;
-  /** When this process started or became leader, whichever is later. */
+  /** When this process started, became leader or acquired the account's Leases, whichever is latest. */
   readonly leaderSince: number;
   readonly clusterId: string;
   /** The account's poll interval, or the duration of a poll if that is longer. */

@@ -38,6 +38,11 @@ export function createGaugeUpdater(
     "Open connections to the HTTP server.",
   );
   const streams = instruments.gauge("externaldatabase_stream_clients", "Open server-sent event streams.");
+  const served = instruments.gauge(
+    "externaldatabase_class_served",
+    "1 if this shard holds the Leases of the class and its account, otherwise 0. Only shards report it.",
+    "database_class",
+  );
   leading.set({ name: controller }, 0);
   return (sample) => {
     leading.set({ name: controller }, sample.leading ? 1 : 0);
@@ -47,6 +52,10 @@ export function createGaugeUpdater(
     else contact.set(finite(sample.lastKubeContactAt / 1_000));
     connections.set(finite(sample.httpConnections ?? 0));
     streams.set(finite(sample.streamClients ?? 0));
+    served.reset();
+    for (const [name, isServed] of sample.servedClasses ?? []) {
+      served.set({ database_class: accountLabel(name) }, isServed ? 1 : 0);
+    }
     fleet(sample.actors);
     accounts(sample.accounts);
   };

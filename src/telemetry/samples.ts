@@ -52,6 +52,8 @@ export interface OperatorSample {
   readonly actors: Iterable<ActorSample>;
   /** The accounts being polled. Empty on a standby replica. */
   readonly accounts: readonly AccountSample[];
+  /** Whether this shard serves each class. `""` stands for the resources without one. Set only by a shard's leader. */
+  readonly servedClasses?: ReadonlyMap<string, boolean> | undefined;
   /** Time of the last contact with the API server, if any, in Unix milliseconds. */
   readonly lastKubeContactAt?: number | undefined;
   /** Whether the resources have been listed and their watch is healthy. */

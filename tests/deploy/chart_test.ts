@@ -44,7 +44,15 @@ const DERIVED_FLAGS = new Set([
     "listen",
   ],
   ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],
-  ...["leader-elect", "lease-name", "http-auth", "tls-cert-file", "tls-key-file"],
+  ...[
+    "leader-elect",
+    "lease-name",
+    "class-selector",
+    "default-shard",
+    "http-auth",
+    "tls-cert-file",
+    "tls-key-file",
+  ],
 ]);
 /** Flags that a pod does not need. */
 const UNUSED_FLAGS = new Set([
@@ -53,7 +61,6 @@ const UNUSED_FLAGS = new Set([
   "local-folder",
   "lease-namespace",
   "operator-namespace",
-  "shards",
 ]);
 
 Deno.test("every flag has a Helm value with the same choices", () => {

@@ -5,7 +5,12 @@
  */
 import { seededRandom } from "../../src/util/random.ts";
 import { ClassError, type ClassRequest } from "../../src/providers/from_class.ts";
-import { type CallOptions, type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
+import {
+  type CallOptions,
+  type DatabaseProvider,
+  ProviderError,
+  type ProviderInfo,
+} from "../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import type { OperatorDeps } from "../../src/controller/manager.ts";
@@ -22,6 +27,8 @@ export class Accounts {
   readonly clouds = new Map<string, SimulatedCloud>();
   /** The token that each account requires. Accounts without an entry accept any token. */
   readonly tokens = new Map<string, string>();
+  /** Overrides what each account reports about itself. */
+  readonly infos = new Map<string, Partial<ProviderInfo>>();
   /** The account name of each provider that the operator opened, in order. */
   readonly opened: string[] = [];
 
@@ -48,7 +55,7 @@ export class Accounts {
       classes: {
         port: this.classes,
         ownNamespace: OWN_NAMESPACE,
-        createProvider: (request) => this.#provide(request),
+        createProvider: (request) => this.#provide(request, deps.shard?.identity),
       },
     });
   }
@@ -58,11 +65,11 @@ export class Accounts {
     return this.cloud(cloud).databases().map((d) => d.name).toSorted();
   }
 
-  #provide({ parameters, credentials }: ClassRequest): DatabaseProvider {
+  #provide({ parameters, credentials }: ClassRequest, caller: string | undefined): DatabaseProvider {
     const { cloud: name } = parameters;
     if (name === undefined) throw new ClassError("parameters.cloud is missing");
     this.opened.push(name);
-    const inner = createSimulatedProvider(this.cloud(name), { clock: this.world.clock });
+    const inner = createSimulatedProvider(this.cloud(name), { clock: this.world.clock, caller });
     const allowed = async () => {
       const wanted = this.tokens.get(name);
       if (wanted === undefined) return;
@@ -75,7 +82,7 @@ export class Accounts {
     };
     return {
       name: "simulated",
-      info: guarded((o: CallOptions) => inner.info(o)),
+      info: guarded(async (o: CallOptions) => ({ ...await inner.info(o), ...this.infos.get(name) })),
       get: guarded((...a: Parameters<DatabaseProvider["get"]>) => inner.get(...a)),
       list: guarded((...a: Parameters<DatabaseProvider["list"]>) => inner.list(...a)),
       create: guarded((...a: Parameters<DatabaseProvider["create"]>) => inner.create(...a)),

@@ -13,6 +13,10 @@ image:
 # The replicas use leader election, so only one is active.
 replicas: 2
 
+# Divides the classes among several Deployments, each with its own replicas and leader. See docs/sharding.md.
+# An entry has a name and a classSelector, and can override resources. Exactly one entry sets default: true.
+shards: []
+
 # The provider for resources without a class: none (use classes only), simulated, http, postgres, mysql or aws-rds.
 provider: none
 

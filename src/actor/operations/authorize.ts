@@ -77,7 +77,7 @@ export async function authorizeAccess(
   // A resource that recorded the ID still owns the database if someone removed or changed the tags.
   const recorders = isRetained(database)
     ? []
-    : env.recordedBy(id).filter((r) =>
+    : (await env.recordedBy(id, signal)).filter((r) =>
       r.metadata.uid !== tags[TAG.uid] || isFromAnotherCluster(env, database)
     );
   const owners = tagged !== undefined && mayOwn(tagged, database) ? [tagged, ...recorders] : recorders;

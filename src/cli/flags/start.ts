@@ -14,6 +14,7 @@ import {
   durationBetween,
   httpUrl,
   integerBetween,
+  labelSelector,
   listenAddress,
   numberBetween,
 } from "./values.ts";
@@ -55,7 +56,9 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly leaderElect: boolean;
   readonly leaseNamespace?: string | undefined;
   readonly leaseName: string;
-  readonly shards: number;
+  /** A valid label selector. If set, the operator is a shard. */
+  readonly classSelector?: string | undefined;
+  readonly defaultShard: boolean;
   readonly clusterId?: string | undefined;
   readonly callTimeoutMs: number;
 }
@@ -216,27 +219,30 @@ export const START_FLAGS: readonly Flag[] = [
   ...HTTP_FLAGS,
   {
     name: "leader-elect",
-    description: "enable leader election (default: true in a pod, otherwise false)",
+    description: "enable leader election (default: true in a pod or with --class-selector, otherwise false)",
   },
   {
     name: "lease-namespace",
     value: "name",
     parse: dnsLabel,
-    description: "namespace of the leader election Lease (default: the operator's namespace)",
+    description: "namespace of the Leases; the same for all shards (default: the operator's namespace)",
   },
   {
     name: "lease-name",
     value: "name",
     default: "externaldatabase-operator",
     parse: dnsName,
-    description: "name of the leader election Lease",
+    description: "name of the leader election Lease; the same for all shards, which use it as a prefix",
   },
   {
-    name: "shards",
-    value: "count",
-    default: "1",
-    parse: integerBetween(1, 256),
-    description: "number of shards; only 1 is supported",
+    name: "class-selector",
+    value: "selector",
+    parse: labelSelector,
+    description: "run as a shard that serves the classes whose labels match (default: serve all classes)",
+  },
+  {
+    name: "default-shard",
+    description: "also serve the resources that have no class, or whose class does not exist",
   },
   {
     name: "cluster-id",
@@ -296,13 +302,15 @@ export const DEMO_FLAGS: readonly Flag[] = [
 export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions {
   const provider = values["provider"] as ProviderName;
   checkProviderFlags(provider, values);
-  const leaderElect = (values["leader-elect"] as boolean | undefined) ?? inPod;
+  const classSelector = values["class-selector"] as string | undefined;
+  const isShard = classSelector !== undefined;
+  const defaultShard = values["default-shard"] === true;
+  const leaderElect = (values["leader-elect"] as boolean | undefined) ?? (inPod || isShard);
   if (!leaderElect && values["lease-namespace"] !== undefined) {
     throw new Error("--lease-namespace requires --leader-elect");
   }
-  if ((values["shards"] as number) > 1) {
-    throw new Error("Sharding is not supported. Use --shards 1, or omit the flag.");
-  }
+  if (isShard && !leaderElect) throw new Error("--class-selector requires --leader-elect");
+  if (defaultShard && !isShard) throw new Error("--default-shard requires --class-selector");
   return {
     provider,
     cloudUrl: values["cloud-url"] as string | undefined,
@@ -328,7 +336,8 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     leaderElect,
     leaseNamespace: values["lease-namespace"] as string | undefined,
     leaseName: values["lease-name"] as string,
-    shards: values["shards"] as number,
+    classSelector,
+    defaultShard,
     clusterId: values["cluster-id"] as string | undefined,
     callTimeoutMs: values["call-timeout"] as number,
     ...logOptions(values),

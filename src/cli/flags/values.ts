@@ -5,6 +5,7 @@
  */
 import type { ListenAddress } from "../../util/address.ts";
 import { parseDuration } from "../../api/duration.ts";
+import { parseLabelSelector } from "../../api/label_selector.ts";
 
 /** Returns a parser that converts a duration within the given range to milliseconds. */
 export function durationBetween(min: string, max: string): (text: string) => number {
@@ -76,6 +77,12 @@ export function dnsName(text: string): string {
   ) {
     throw new Error("Use at most 253 lowercase letters, digits, dashes or dots, as in a DNS name");
   }
+  return text;
+}
+
+/** Validates a Kubernetes label selector. */
+export function labelSelector(text: string): string {
+  parseLabelSelector(text);
   return text;
 }
 

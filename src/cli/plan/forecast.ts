@@ -202,7 +202,8 @@ export class Forecast {
       noteAbsent: (uid) => account.breaker.recordMissing(uid),
       notePresent: (uid) => account.breaker.recordPresent(uid),
       noteDeleted: () => {},
-      recordedBy: (id) => this.#objects.filter((each) => hasRecorded(each, id, account.info?.account)),
+      recordedBy: (id) =>
+        Promise.resolve(this.#objects.filter((each) => hasRecorded(each, id, account.info?.account))),
     };
   }
 

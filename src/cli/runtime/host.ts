@@ -27,6 +27,8 @@ import { logFirstError } from "../../actor/history/failure.ts";
 import { History } from "../../actor/history/history.ts";
 import { createOperator, type Operator } from "../../controller/manager.ts";
 import { LeaderRunner } from "../../controller/leader_runner.ts";
+import { leaseName, type ShardDeps } from "../../controller/shards/shard.ts";
+import { parseLabelSelector } from "../../api/label_selector.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import { type OperatorServer, serveOperator } from "../../dashboard/server/http.ts";
 import { startLoopMonitor } from "../../telemetry/event_loop.ts";
@@ -67,6 +69,10 @@ export interface HostOptions {
   readonly clusterId?: string | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
+  /** A label selector that makes the operator a shard. Requires `lease`. @default all classes are served */
+  readonly classSelector?: string | undefined;
+  /** Whether this shard serves the resources without a class. */
+  readonly defaultShard?: boolean;
 }
 
 /** Dependencies of {@linkcode hostOperator}. */
@@ -92,6 +98,22 @@ function fromFileUrl(path: string): string {
   return decodeURIComponent(new URL(path, import.meta.url).pathname);
 }
 
+/** Returns the settings of a shard, or `undefined` if the operator serves all classes. */
+function shardOf(
+  { classSelector, defaultShard, lease }: HostOptions,
+  transport: Transport,
+): ShardDeps | undefined {
+  if (classSelector === undefined || lease === undefined) return undefined;
+  return {
+    selector: parseLabelSelector(classSelector),
+    isDefault: defaultShard === true,
+    // The identity is also the name of the shard's leader election Lease, so only one process can use it.
+    identity: leaseName(lease.name, classSelector),
+    installationLease: lease.name,
+    lease: (name) => createLeasePort(transport, { namespace: lease.namespace, name }),
+  };
+}
+
 /** Runs until the signal aborts. Rejects if the address is in use or leadership is lost. */
 export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log, signal, onListen, tracing } = environment;
@@ -100,6 +122,9 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
   const leaseTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 2 });
+  // A shard can hold many Leases. Their renewals must not delay the renewal of its leadership.
+  const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
+  const shard = shardOf(options, shardTransport);
   const recorder = createEventRecorder({
     events: createEventsPort(transport),
     clock,
@@ -116,6 +141,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         secrets: createSecrets(transport),
         provider,
         classes: options.classes && { ...options.classes, port: createClasses(transport) },
+        shard,
         recorder,
         clock,
         random,
@@ -138,7 +164,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     random,
     log,
     identity,
-    lease: lease && createLeasePort(leaseTransport, lease),
+    lease: lease && createLeasePort(leaseTransport, { ...lease, name: shard?.identity ?? lease.name }),
     callTimeoutMs: options.callTimeoutMs,
   });
   const { operator, elector } = leader;
@@ -189,6 +215,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
       await server.close();
     }
   } finally {
+    shardTransport.close();
     leaseTransport.close();
     transport.close();
     await provider.close?.().catch((error: unknown) => {

@@ -14,7 +14,7 @@ import { currentCondition, replacementOf, stateOf } from "../../dashboard/server
 
 /** Returns the current values for the operator's gauges. */
 export function readOperator(
-  operator: Pick<Operator, "reflector" | "supervisor" | "accounts">,
+  operator: Pick<Operator, "reflector" | "supervisor" | "accounts" | "shard">,
   phase: Phase,
   clock: Clock,
 ): OperatorSample {
@@ -30,6 +30,7 @@ export function readOperator(
     leading,
     actors: readActors(operator.supervisor.runners, clock.now()),
     accounts,
+    servedClasses: leading ? operator.shard?.coverage() : undefined,
     // Only the leader watches resources, so only the leader reports its last API server contact.
     lastKubeContactAt: leading ? wall(lastContact) : undefined,
     synced,

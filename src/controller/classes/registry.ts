@@ -24,13 +24,13 @@ import type { ClassRequest } from "../../providers/from_class.ts";
 import { NO_PROVIDER } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import type { ClassView } from "../../statechart/view.ts";
-import { hasFinalizer } from "../../statechart/model/resource.ts";
+import type { Shard } from "../shards/shard.ts";
 import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
 import { classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
 import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
-import { classNameOf } from "../../statechart/model/class.ts";
+import { classNameOf, isClassUnrecorded } from "../../statechart/model/class.ts";
 
 /** The dependencies that class support needs. */
 export interface ClassesDeps {
@@ -45,6 +45,8 @@ export interface ClassesDeps {
 export interface ClassRegistryOptions {
   /** If undefined, classes are disabled and any class that a resource names is reported as missing. */
   readonly classes: ClassesDeps | undefined;
+  /** If set, only the classes whose Lease this shard holds are run. */
+  readonly shard: Shard | undefined;
   /** The account configured by flags. */
   readonly flagAccount: ProviderAccount;
   readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
@@ -123,26 +125,34 @@ export class ClassRegistry {
     return this.#default;
   }
 
+  /** Returns all classes, including those of other shards, or `undefined` until they have been listed. */
+  list(): ExternalDatabaseClass[] | undefined {
+    return this.#synced ? [...this.#reflector?.values() ?? []] : undefined;
+  }
+
+  /** Starts the classes that the shard acquired, and stops those that it gave up. */
+  reassign(): void {
+    for (const object of this.#reflector?.values() ?? []) this.#applyIfHeld(object.metadata.name, object);
+  }
+
   /** Yields the account of each class. */
   *accounts(): Iterable<ProviderAccount> {
     for (const { account } of this.#runtimes.values()) yield account;
   }
 
   /**
-   * Returns the name of a resource's class.
+   * Returns the name of a resource's class, or `""` for the account configured by flags.
    *
    * The operator can send a create as soon as the finalizer is set. From then until the status stores the
    * class, the name is kept in memory. Otherwise, a user's edit could switch the class and cause a second
    * database in another account.
    */
-  #nameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
+  nameOf(object: ExternalDatabase, defaultClass: string | undefined = this.#default): string {
     const { metadata: { uid }, status } = object;
     const pinned = this.#pinned.get(uid);
     if (pinned !== undefined && status?.className === undefined) return pinned;
     const name = classNameOf(object, defaultClass);
-    if (hasFinalizer(object) && status?.className === undefined && status?.providerId === undefined) {
-      this.#pinned.set(uid, name);
-    }
+    if (isClassUnrecorded(object)) this.#pinned.set(uid, name);
     return name;
   }
 
@@ -156,16 +166,26 @@ export class ClassRegistry {
    * flags.
    */
   view(object: ExternalDatabase): ClassView | undefined {
+    const view = this.#view(object);
+    const standing = this.#o.shard?.standing(this.accountOf(object));
+    if (standing === undefined || standing.kind === "held") return view;
+    const name = this.nameOf(object);
+    if (standing.kind === "waiting") return { ...view, name, loading: true };
+    const subject = name === "" ? "the account configured by flags" : `ExternalDatabaseClass "${name}"`;
+    return { ...view, name, missing: `${subject} has a conflict: ${standing.message}` };
+  }
+
+  #view(object: ExternalDatabase): ClassView | undefined {
     // Trust only the status as proof that a resource already has a database. Users can add the finalizer
     // themselves, and could use that to bypass the default class and reach the account configured by flags.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#synced) {
       const probe = "?"; // placeholder for the default class, which is not known yet
-      const name = this.#nameOf(object, probe);
+      const name = this.nameOf(object, probe);
       if (name === "" && established) return undefined;
       return { name: name === probe ? "" : name, loading: true, missing: this.#problem };
     }
-    const name = this.#nameOf(object, this.#default);
+    const name = this.nameOf(object);
     if (name === "") {
       if (this.#o.flagAccount.client.name === NO_PROVIDER) return NO_CLASS;
       return established || this.#default === undefined ? undefined : { name, closed: true };
@@ -191,7 +211,11 @@ export class ClassRegistry {
 
   /** Returns the account that holds, or will hold, the resource's database. */
   accountOf(object: ExternalDatabase): ProviderAccount {
-    const name = this.#nameOf(object, this.#default);
+    return this.accountNamed(this.nameOf(object));
+  }
+
+  /** Returns the account of a class, or the account configured by flags for `""`. */
+  accountNamed(name: string): ProviderAccount {
     return name === "" || this.#o.classes === undefined ? this.#o.flagAccount : this.#runtimeOf(name).account;
   }
 
@@ -286,16 +310,24 @@ export class ClassRegistry {
   }
 
   #apply(name: string, object: ExternalDatabaseClass | undefined): void {
-    this.#runtimeOf(name).apply(object);
+    this.#applyIfHeld(name, object);
     this.#backoff.observed(name);
     if (this.#synced) this.#selectDefault();
     this.#trigger.request();
+    this.#o.shard?.requestUpdate();
+  }
+
+  /** Another shard's class is treated as deleted, so that its credentials and its account are left alone. */
+  #applyIfHeld(name: string, object: ExternalDatabaseClass | undefined): void {
+    const runtime = this.#runtimes.get(name);
+    if (this.#o.shard?.holds(name) ?? true) this.#runtimeOf(name).apply(object);
+    else if (runtime?.object !== undefined) runtime.apply(undefined);
   }
 
   /** Selects the newest class that is marked as default, as Kubernetes does for StorageClasses. */
   #selectDefault(): void {
-    const marked = [...this.#runtimes.values()].flatMap(({ object }) =>
-      object?.metadata.annotations?.[IS_DEFAULT_CLASS] === "true" ? [object.metadata] : []
+    const marked = [...this.#reflector?.values() ?? []].flatMap(({ metadata }) =>
+      metadata.annotations?.[IS_DEFAULT_CLASS] === "true" ? [metadata] : []
     );
     const createdAt = (at: string | undefined) => Date.parse(at ?? "") || 0;
     marked.sort((a, b) =>
@@ -320,6 +352,7 @@ export class ClassRegistry {
   }
 
   #notifyAll(): void {
+    this.#o.shard?.requestUpdate(true);
     this.#o.onChange(this.#o.flagAccount);
     for (const account of this.accounts()) this.#o.onChange(account);
     this.#trigger.request();
@@ -353,13 +386,15 @@ export class ClassRegistry {
     object: ExternalDatabaseClass,
     signal: AbortSignal,
   ): Promise<void> {
-    const { classes, clock, log, fence } = this.#o;
+    const { classes, shard, clock, log, fence } = this.#o;
     const { name } = object.metadata;
-    if (!this.#synced) return;
+    const standing = shard?.standing(runtime.account);
+    if (!this.#synced || standing?.kind === "waiting") return;
     const now = clock.monotonic();
     const isDefault = this.#defaults.includes(name);
     const newerDefault = isDefault && name !== this.#default ? this.#default : undefined;
-    const facts = runtime.state({ isDefault, newerDefault });
+    const conflict = standing?.kind === "conflict" ? standing.message : undefined;
+    const facts = { ...runtime.state({ isDefault, newerDefault }), conflict };
     const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
     if (patch === undefined) return this.#backoff.upToDate(name, now);
     const fingerprint = statusFingerprint(facts);
@@ -367,6 +402,7 @@ export class ClassRegistry {
     this.#backoff.sent(name, now);
     try {
       fence();
+      shard?.checkClass(name);
       await classes?.port.patchStatus(name, patch, { signal });
       this.#backoff.stored(object, fingerprint, now);
     } catch (error) {

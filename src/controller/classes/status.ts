@@ -23,6 +23,8 @@ export interface ClassState {
   readonly newerDefault: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials: string | undefined;
+  /** Why the account cannot be used, if another shard holds its Lease. */
+  readonly conflict?: string | undefined;
   readonly account: { readonly name: string | undefined } | undefined;
   /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
   readonly insecureServers?: readonly string[] | undefined;
@@ -50,7 +52,7 @@ function accepted({ specError, clamped, isDefault, newerDefault }: ClassState): 
   return { type: "Accepted", status: "True", reason: "Accepted", message: fullMessage };
 }
 
-function ready({ specError, credentials, account, error }: ClassState): ConditionFields {
+function ready({ specError, credentials, conflict, account, error }: ClassState): ConditionFields {
   const condition = (
     status: ConditionFields["status"],
     reason: string,
@@ -65,6 +67,9 @@ function ready({ specError, credentials, account, error }: ClassState): Conditio
     return condition("False", "NotAccepted", "The class is invalid. See the Accepted condition");
   }
   if (credentials !== undefined) return condition("False", "CredentialsMissing", normalize(credentials));
+  if (conflict !== undefined) {
+    return condition("False", "Conflict", normalize(`The class cannot be used: ${conflict}`));
+  }
   if (error !== undefined) {
     const reason = error.errorClass === "unauthorized"
       ? "Unauthorized"

@@ -4,7 +4,7 @@
  * @module
  */
 import { CoreV1Api, CustomObjectsApi } from "@kubernetes/client-node";
-import type { ClassSpec, ClassStatus, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, OPERATOR_NAME, VERSION } from "../../api/constants.ts";
 import type { ClassesPort } from "../class_port.ts";
 import { apiConfiguration, JSON_PATCH, perCall, withKubeErrors } from "./request.ts";
@@ -57,9 +57,13 @@ export function createClasses(transport: Transport): ClassesPort {
 }
 
 function toClass(value: unknown, call: Call): ExternalDatabaseClass {
-  const metadata = toMetadata(value, call);
-  const { spec, status } = value as { spec?: ClassSpec; status?: ClassStatus };
-  return { metadata, spec: spec ?? {} as ClassSpec, ...(status ? { status } : {}) };
+  const known = toMetadata(value, call);
+  const { metadata: { labels }, spec, status } = value as ExternalDatabaseClass;
+  return {
+    metadata: { ...known, ...(labels ? { labels } : {}) },
+    spec: spec ?? {} as ClassSpec,
+    ...(status ? { status } : {}),
+  };
 }
 
 function toSecret(value: unknown, call: Call): StoredSecret {

@@ -28,7 +28,10 @@ interface SourceOptions<T> {
   readonly query?: Readonly<Record<string, string>>;
   readonly decode: (value: unknown, call: Call) => T;
   readonly get: (key: ObjectKey, options: PerCall) => Promise<unknown>;
-  readonly list: (page: { limit?: number; _continue?: string }, options: PerCall) => Promise<unknown>;
+  readonly list: (
+    page: { limit?: number; _continue?: string; fieldSelector?: string },
+    options: PerCall,
+  ) => Promise<unknown>;
 }
 
 /** Creates a {@linkcode Source} for one kind of object. */
@@ -43,10 +46,11 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
         async () => decode(await kind.get(key, perCall(transport, call)), call),
       );
     },
-    async list({ limit, continueToken, signal }: ListRequest) {
+    async list({ limit, continueToken, fieldSelector, signal }: ListRequest) {
       const call = { verb: "list", action: `Listing ${description}`, signal };
       const page = {
         ...(limit === undefined ? {} : { limit }),
+        ...(fieldSelector === undefined ? {} : { fieldSelector }),
         ...(continueToken ? { _continue: continueToken } : {}),
       };
       return await withKubeErrors(

@@ -42,6 +42,9 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   readonly #staleCheck: StaleListCheck<T>;
   /** Ends the open watch, so that a list comes next. */
   #interrupt: (() => void) | undefined;
+  /** Set by {@linkcode relist} until a list starts. A list in progress may already have passed an object. */
+  #listRequested = false;
+  #listing = false;
   synced = false;
   lastContact: number;
   lastAttempt: number;
@@ -63,8 +66,13 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
 
   /** Closes the current watch and lists again. */
   relist(): void {
-    this.#relist();
+    this.#listRequested = true;
     this.#interrupt?.();
+  }
+
+  /** Whether a list is requested or has not completed. */
+  get listing(): boolean {
+    return this.#listRequested || this.#listing;
   }
 
   /** Runs until the signal aborts. */
@@ -73,7 +81,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.lastAttempt = this.#o.clock.monotonic();
       // List again periodically to detect an etcd restore. A watch misses the restore if the cluster's
       // resourceVersion has already grown past the one that the watch resumes from.
-      if (this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
+      if (this.#listRequested || this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
       const from = this.#resourceVersion;
       try {
         if (from === undefined) this.#resourceVersion = await this.#list(signal);
@@ -87,6 +95,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
 
   async #list(signal: AbortSignal): Promise<string> {
     const { cluster, clock, namespace, pageSize } = this.#o;
+    this.#listRequested = false;
+    this.#listing = true;
     let list: ReflectorList<T> | undefined;
     let resourceVersion = "";
     let continueToken: string | undefined;
@@ -109,6 +119,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.#contact();
     } while (continueToken);
     const count = await list.end(signal);
+    this.#listing = false;
     this.#expiredLists = 0;
     this.#staleCheck.reset();
     this.#newest = resourceVersion;

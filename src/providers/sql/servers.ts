@@ -163,10 +163,13 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Returns the account ID and the servers without verified TLS. The account ID is the first server's
+   * Returns the account ID, the known server identities and the servers without verified TLS. The account ID is the first server's
    * identity, so appending servers does not change it.
    */
-  async account(call: Call, provider: string): Promise<Pick<ProviderInfo, "account" | "insecureServers">> {
+  async account(
+    call: Call,
+    provider: string,
+  ): Promise<Pick<ProviderInfo, "account" | "servers" | "insecureServers">> {
     const servers = await this.current(call);
     const [first, ...others] = servers;
     const { identity } = await this.#probe(call, first!).catch(async (error: unknown) => {
@@ -178,7 +181,12 @@ export class ServerSet<S extends SqlServer> {
       return { identity };
     });
     const insecureServers = servers.filter(({ address }) => !isVerified(address)).map(({ label }) => label);
-    return { account: `${provider}/${identity}`, insecureServers };
+    const known = servers.flatMap(({ info, address }) => info?.identity ?? address.identity ?? []);
+    return {
+      account: `${provider}/${identity}`,
+      servers: known.map((id) => `${provider}/${id}`),
+      insecureServers,
+    };
   }
 
   /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */

@@ -255,7 +255,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   ClassMissing: {
     actionBy: "user",
-    means: "The resource's class is missing or invalid, or the operator has not listed the classes yet.",
+    means:
+      "The resource's class is missing, invalid or in conflict with another shard, or the operator has not listed the classes yet.",
     operator: "Does not create, update or delete the database until the class is available.",
     user:
       "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",

@@ -31,6 +31,12 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
   return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
 }
 
+/** Returns whether provisioning has started, but only an annotation that users can edit names the class. */
+export function isClassUnrecorded(object: ExternalDatabase): boolean {
+  const { status } = object;
+  return hasFinalizer(object) && status?.className === undefined && status?.providerId === undefined;
+}
+
 /** Returns the resource with the policies that it inherits from its class and provider. */
 export function withClass(
   object: ExternalDatabase,

@@ -75,7 +75,7 @@ Deno.test("optional values appear in the rendered objects", () => {
       EDB_TLS_KEY_FILE: "/etc/externaldatabase/http/tls.key",
     },
   );
-  assertEquals(args.at(-1), "--shards=1");
+  assertEquals(args.at(-1), "--operator-namespace=credentials");
   assertEquals(volumeMounts.length, 3);
 });
 
@@ -113,6 +113,23 @@ Deno.test("the aws-rds provider gets its IAM role and parameters", async () => {
   const { metadata, data } = findKind(objects, "ConfigMap");
   assertEquals(JSON.parse(data["parameters.json"]), parameters);
   assertEquals(podOf(objects).volumes[0].projected.sources, [{ configMap: { name: metadata.name } }]);
+});
+
+Deno.test("each shard has its own Deployment, and they share the Service and the Leases", async () => {
+  const objects = await renderChart(exampleValues("shards"));
+  const shards = objects.filter(({ kind }) => kind === "Deployment").map(({ metadata, spec }) => {
+    const [{ args, resources }] = spec.template.spec.containers;
+    assertEquals(spec.selector.matchLabels, spec.template.metadata.labels);
+    assertEquals(spec.selector.matchLabels.app, findKind(objects, "Service").spec.selector.app);
+    const flags = args.filter((arg: string) => arg.includes("shard"));
+    return [metadata.name, spec.selector.matchLabels.shard, flags, resources.limits.memory === "2Gi"];
+  });
+  assertEquals(shards, [
+    [`${NAME}-main`, "main", ["--class-selector=shard notin (eu, us)", "--default-shard"], false],
+    [`${NAME}-eu`, "eu", ["--class-selector=shard=eu"], false],
+    [`${NAME}-us`, "us", ["--class-selector=shard=us"], true],
+  ]);
+  assertEquals(findKind(objects, "Role").rules[0].resourceNames, undefined);
 });
 
 Deno.test("tls.secretName mounts the certificate and switches probes and scrapes to HTTPS", () => {
@@ -183,6 +200,9 @@ const INVALID_VALUES = {
   "provider=postgres,postgres.serversSecret.name=s": "postgres.hosts",
   "provider=aws-rds": "awsRds.region",
   "provider=simulated": "replicas",
+  "shards[0].name=a": "classSelector",
+  "shards[0].name=a,shards[0].classSelector=x": "default",
+  "shards[0].name=a,shards[0].classSelector=x,shards[1].name=b,shards[1].classSelector=x": "classSelector",
   "connectionSecrets.scope=named": "connectionSecrets.namespaces",
   "connectionSecrets.namespaces={team-a}": "connectionSecrets.scope",
   "namespaces={team-a},connectionSecrets.scope=named,connectionSecrets.namespaces={team-b}": "team-b",

@@ -45,7 +45,11 @@ export class FakeClasses implements ClassesPort {
   }
 
   /** Creates a class or replaces its spec. */
-  apply(name: string, spec: ClassSpec, more: { readonly isDefault?: boolean } = {}): void {
+  apply(
+    name: string,
+    spec: ClassSpec,
+    more: { readonly isDefault?: boolean; readonly labels?: Record<string, string> } = {},
+  ): void {
     const before = this.get(name);
     const annotations = more.isDefault === undefined
       ? before?.metadata.annotations
@@ -58,11 +62,18 @@ export class FakeClasses implements ClassesPort {
         generation: (before?.metadata.generation ?? 0) + 1,
         creationTimestamp: before?.metadata.creationTimestamp ?? rfc3339(this.clock.now()),
         ...(annotations === undefined ? {} : { annotations }),
+        labels: more.labels ?? before?.metadata.labels,
         resourceVersion: "0",
       },
       spec,
       status: before?.status ?? {},
     }, "user");
+  }
+
+  /** Replaces the labels of a class. */
+  label(name: string, labels: Record<string, string>): void {
+    const before = this.#classes.get({ namespace: "", name });
+    this.#classes.put({ ...before, metadata: { ...before.metadata, labels } }, "user");
   }
 
   get(name: string): ExternalDatabaseClass | undefined {

@@ -56,7 +56,8 @@ Deno.test("start has the documented defaults", async () => {
     leaderElect: false,
     leaseNamespace: undefined,
     leaseName: "externaldatabase-operator",
-    shards: 1,
+    classSelector: undefined,
+    defaultShard: false,
     clusterId: undefined,
     missingGraceMs: 300_000,
     allowAdoption: false,
@@ -90,6 +91,13 @@ Deno.test("Leader election is on by default only in a pod, and can be overridden
   assertEquals((await start("--no-leader-elect", { EDB_LEADER_ELECT: "true" })).leaderElect, false);
 });
 
+Deno.test("A shard always uses leader election, and only a shard can be the default", async () => {
+  const { classSelector, defaultShard, leaderElect } = await start("--class-selector a=b,!c --default-shard");
+  assertEquals([classSelector, defaultShard, leaderElect], ["a=b,!c", true, true]);
+  assertStringIncludes(await usage("start --class-selector a=b --no-leader-elect"), "--leader-elect");
+  assertStringIncludes(await usage("start --default-shard"), "--class-selector");
+});
+
 Deno.test("start uses classes only by default, also in a pod", async () => {
   assertEquals((await start("", {}, true)).provider, "none");
 });
@@ -115,8 +123,7 @@ const BAD: readonly [string, string][] = [
   ["namespace", "a_b"],
   ["lease-name", "-x"],
   ["cluster-id", "x y"],
-  ["shards", "zero"],
-  ["shards", "2"],
+  ["class-selector", "shard in a"],
   ["call-timeout", "1h"],
   ["log-format", "xml"],
   ["log-level", "trace"],
@@ -132,7 +139,7 @@ Deno.test("An invalid flag or variable is reported with its name and the expecte
     assertStringIncludes((byFlag as { text: string }).text, "start --help");
     const byEnv = await usage("start", { [envName(name)]: value });
     assertStringIncludes(byEnv, `--${name}`);
-    if (name !== "shards" || value !== "2") assertStringIncludes(byEnv, envName(name));
+    assertStringIncludes(byEnv, envName(name));
     assertMatch(byEnv, /use |Allowed choices|such as|like/i, byEnv);
   }
 });

@@ -112,6 +112,11 @@ export class Child {
     }
   }
 
+  /** The process ID. */
+  get pid(): number {
+    return this.#process.pid;
+  }
+
   /** Sends a signal. */
   kill(signal: Deno.Signal): void {
     this.#process.kill(signal);

@@ -28,7 +28,7 @@ operator:
   logLevel: debug
 tls: { secretName: externaldatabase-operator-tls }
 httpAuth: { enabled: true }
-extraArgs: ["--shards=1"]
+extraArgs: ["--operator-namespace=credentials"]
 extraEnv: [{ name: AWS_CA_BUNDLE, value: /etc/more/ca.pem }]
 extraVolumes: [{ name: more, configMap: { name: more } }]
 extraVolumeMounts: [{ name: more, mountPath: /etc/more, readOnly: true }]

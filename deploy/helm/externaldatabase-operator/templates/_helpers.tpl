@@ -104,6 +104,22 @@ subjects:
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- with .Values.shards -}}
+{{- $names := dict -}}
+{{- $selectors := dict -}}
+{{- $defaults := 0 -}}
+{{- range . -}}
+{{- $_ := set $names .name true -}}
+{{- $_ := set $selectors .classSelector true -}}
+{{- if .default }}{{ $defaults = add1 $defaults }}{{ end -}}
+{{- end -}}
+{{- if or (lt (len $names) (len .)) (lt (len $selectors) (len .)) -}}
+{{- fail "Two shards have the same name or classSelector. Give each shard its own." -}}
+{{- end -}}
+{{- if ne (int $defaults) 1 -}}
+{{- fail "One shard must serve the resources that have no class. Set default: true on exactly one of the shards." -}}
+{{- end -}}
+{{- end -}}
 {{- if and .Values.awsRds.roleArn (not .Values.serviceAccount.create) -}}
 {{- fail "awsRds.roleArn requires serviceAccount.create. To use your own ServiceAccount, annotate it with the role instead." -}}
 {{- end -}}

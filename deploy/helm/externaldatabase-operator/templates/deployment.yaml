@@ -6,10 +6,18 @@
 {{- $secret := dict "http" .Values.http.tokenSecret "postgres" .Values.postgres.serversSecret "mysql" .Values.mysql.serversSecret "aws-rds" .Values.awsRds.credentialsSecret | dig .Values.provider (dict "name" "") }}
 {{- $tls := .Values.tls.secretName }}
 {{- $parameters := and (eq .Values.provider "aws-rds") .Values.awsRds.parameters }}
+{{- /* One Deployment per shard. Without shards, a single empty entry renders the only Deployment. */}}
+{{- range $shard := .Values.shards | default (list dict) }}
+{{- with $ }}
+{{- $selector := dict "app" $fullname }}
+{{- with $shard.name }}
+{{- $_ := set $selector "shard" . }}
+{{- end }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ $fullname }}
+  name: {{ $fullname }}{{ with $shard.name }}-{{ . }}{{ end }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "edb.labels" . | nindent 4 }}
@@ -17,11 +25,11 @@ spec:
   replicas: {{ .Values.replicas }}
   selector:
     matchLabels:
-      app: {{ $fullname }}
+      {{- toYaml $selector | nindent 6 }}
   template:
     metadata:
       labels:
-        app: {{ $fullname }}
+        {{- toYaml $selector | nindent 8 }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -76,7 +84,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app: {{ $fullname }}
+              {{- toYaml $selector | nindent 14 }}
         {{- end }}
       containers:
         - name: operator
@@ -100,6 +108,12 @@ spec:
             - --leader-elect
             - --lease-name={{ $fullname }}
             - --listen=0.0.0.0:8080
+            {{- with $shard.classSelector }}
+            - {{ printf "--class-selector=%s" . | quote }}
+            {{- end }}
+            {{- if $shard.default }}
+            - --default-shard
+            {{- end }}
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -188,7 +202,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- toYaml ($shard.resources | default .Values.resources) | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -235,6 +249,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
+{{- end }}
+{{- end }}
 {{- if $parameters }}
 ---
 apiVersion: v1

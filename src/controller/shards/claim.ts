@@ -1,0 +1,73 @@
+/**
+ * One of the Leases that a shard holds or waits for.
+ *
+ * @module
+ */
+import { LeaderElector, type LeaderElectorOptions } from "../../kube/leader_election.ts";
+
+/** An abandoned Lease expires after 15 seconds. After this many milliseconds, its holder must be renewing it. */
+const CONTESTED_AFTER_MS = 20_000;
+
+/** Acquires a Lease, and acquires it again if it is lost. Times are monotonic milliseconds. */
+export class Claim {
+  readonly #o: LeaderElectorOptions;
+  readonly #elector: LeaderElector;
+  #heldSince: number | undefined;
+  #waitingSince: number;
+  #released = false;
+
+  constructor(options: LeaderElectorOptions) {
+    this.#o = options;
+    this.#elector = new LeaderElector(options);
+    this.#waitingSince = options.clock.monotonic();
+  }
+
+  /** When the Lease was last acquired, or `undefined` if it is not held. */
+  get heldSince(): number | undefined {
+    return this.#heldSince;
+  }
+
+  /** Whether the Lease is held and has not expired. Check this immediately before sending a request. */
+  get valid(): boolean {
+    return this.#heldSince !== undefined && this.#elector.leading;
+  }
+
+  /** Whether {@linkcode release} was called. */
+  get released(): boolean {
+    return this.#released;
+  }
+
+  /** The other holder, if it has kept the Lease for longer than a handover takes. */
+  get rival(): string | undefined {
+    const { clock, identity } = this.#o;
+    const { holder } = this.#elector;
+    const contested = this.#heldSince === undefined &&
+      clock.monotonic() - this.#waitingSince >= CONTESTED_AFTER_MS;
+    return contested && holder !== identity ? holder : undefined;
+  }
+
+  /** Runs until the claim is released or the signal aborts. Calls `onChange` when the Lease is acquired or lost. */
+  async run(signal: AbortSignal, onChange: () => void): Promise<void> {
+    const { clock } = this.#o;
+    while (!signal.aborted && !this.#released) {
+      await this.#elector.run(signal, {
+        onStartedLeading: () => {
+          this.#heldSince = clock.monotonic();
+          onChange();
+        },
+        onStoppedLeading: () => {
+          this.#heldSince = undefined;
+          this.#waitingSince = clock.monotonic();
+          onChange();
+        },
+      });
+    }
+  }
+
+  /** Gives up the Lease. Never rejects: if the request fails, the Lease expires. */
+  release(signal: AbortSignal): Promise<void> {
+    this.#released = true;
+    this.#heldSince = undefined;
+    return this.#elector.release(signal);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Finds the resources that recorded a database ID. A shard caches only its own resources, so it must ask the
+ * API server.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { KubeError, type ListRequest, type Source } from "../../kube/port.ts";
+
+/**
+ * Lists the resources in `namespaces` (all, if empty) whose `status.providerId` is `id`.
+ * @throws {KubeError} If a list fails.
+ */
+export async function listByProviderId(
+  cluster: Pick<Source, "list">,
+  namespaces: readonly string[],
+  id: string,
+  signal: AbortSignal,
+): Promise<ExternalDatabase[]> {
+  const list = async (request: ListRequest) => {
+    const found: ExternalDatabase[] = [];
+    let continueToken: string | undefined;
+    do {
+      const page = await cluster.list({ ...request, limit: 500, continueToken });
+      found.push(...page.items.filter(({ status }) => status?.providerId === id));
+      continueToken = page.continueToken;
+    } while (continueToken);
+    return found;
+  };
+  const fieldSelector = `status.providerId=${id.replaceAll(/[\\,=]/g, "\\$&")}`;
+  const lists = (namespaces.length > 0 ? namespaces : [undefined]).map((namespace) =>
+    list({ namespace, fieldSelector, signal }).catch((error: unknown) => {
+      // Kubernetes 1.30 and older versions of the CRD do not support the field selector.
+      if (error instanceof KubeError && error.kind === "badRequest") return list({ namespace, signal });
+      throw error;
+    })
+  );
+  return (await Promise.all(lists)).flat();
+}

@@ -1,0 +1,271 @@
+/**
+ * Decides which classes this process serves when several shards divide the work.
+ *
+ * A shard holds three kinds of Leases, each only while it holds the previous kind:
+ *
+ * 1. The Lease of an operator without shards. All shards hold it together, which keeps such an operator out.
+ * 2. One Lease per selected class, for writing to the class, its resources and their Secrets.
+ * 3. One Lease per provider account and SQL server of those classes, for changing databases.
+ *
+ * The holder is the shard, not the process, so a shard keeps its Leases when its leader changes. Leader
+ * election within the shard ensures that only one process uses them.
+ *
+ * @module
+ */
+import type { ProviderAccount } from "../../account/account.ts";
+import { PollTrigger } from "../../account/poll_trigger.ts";
+import type { ExternalDatabaseClass, LabelSelector } from "../../api/class_schema.ts";
+import type { LeasePort } from "../../kube/client/lease.ts";
+import { FencedError } from "../../kube/leader_election.ts";
+import { matchesSelector } from "../../statechart/model/access.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { checksum } from "../../util/checksum.ts";
+import type { Clock } from "../../util/clock.ts";
+import { equal } from "../../util/equal.ts";
+import type { Random } from "../../util/random.ts";
+import { fencedLease } from "../fenced_cluster.ts";
+import { Claim } from "./claim.ts";
+
+/** The settings and dependencies of a shard. */
+export interface ShardDeps {
+  /** Selects the classes to serve. */
+  readonly selector: LabelSelector;
+  /** Whether to serve the resources that have no class, or whose class does not exist. */
+  readonly isDefault: boolean;
+  /** Names the shard as a Lease holder. Processes with the same identity must elect a leader. */
+  readonly identity: string;
+  /** Name of the leader election Lease of an operator without shards. */
+  readonly installationLease: string;
+  /** Returns a client for the named Lease in the namespace that all shards share. */
+  readonly lease: (name: string) => LeasePort;
+}
+
+/** Options for a {@linkcode Shard}. The class name `""` stands for the default shard's resources. */
+export interface ShardOptions extends ShardDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** Throws if this process is not its shard's leader. */
+  readonly fence: (() => void) | undefined;
+  /** Returns all classes, or `undefined` until they have been listed. */
+  readonly classes: () => readonly ExternalDatabaseClass[] | undefined;
+  readonly accountOf: (className: string) => ProviderAccount;
+  /** Called when resources may have moved to or from this shard. */
+  readonly onReassigned: () => void;
+  /** Called when the {@linkcode Standing} of an account changes. */
+  readonly onStanding: (account: ProviderAccount) => void;
+}
+
+/** Whether a shard may change the databases of a class. */
+export type Standing =
+  /** `since` is when the last of the necessary Leases was acquired, in monotonic milliseconds. */
+  | { readonly kind: "held"; readonly since: number }
+  /** A Lease is being acquired or handed over. */
+  | { readonly kind: "waiting" }
+  /** Another shard serves a different class in the same account. */
+  | { readonly kind: "conflict"; readonly message: string };
+
+/** A class whose Lease is held. */
+interface ServedClass {
+  /** False while mutations in flight finish before a handover. */
+  readonly selected: boolean;
+  readonly accountKeys: readonly string[];
+  readonly standing?: Standing;
+}
+
+const WAITING: Standing = { kind: "waiting" };
+/** The key of the Lease that all shards hold together. */
+const ALL_SHARDS = "shards";
+/** That Lease lasts twice as long as others, because a shard learns late of another shard's renewal. */
+const SHARED_LEASE = { identity: ALL_SHARDS, shared: true, leaseDurationMs: 30_000, renewDeadlineMs: 20_000 };
+/** Maximum and minimum intervals between updates, in milliseconds. */
+const UPDATE_MS = 1_000;
+const MIN_UPDATE_MS = 100;
+
+/** Holds the Leases of one shard. */
+export class Shard {
+  readonly #o: ShardOptions;
+  readonly #trigger: PollTrigger;
+  readonly #claims = new Map<string, Claim>();
+  #served = new Map<string, ServedClass>();
+  /** Names of all classes, as of the last update. */
+  #existing = new Set<string>();
+  #reassigned = false;
+
+  constructor(options: ShardOptions) {
+    this.#o = options;
+    this.#trigger = new PollTrigger(options.clock, MIN_UPDATE_MS);
+  }
+
+  /** Returns whether this shard holds the Lease of a class. */
+  holds(className: string): boolean {
+    return this.#served.has(className);
+  }
+
+  /** Returns whether this shard reconciles the resources that refer to a class, which may not exist. */
+  serves(className: string): boolean {
+    return this.holds(className) || (this.holds("") && !this.#existing.has(className));
+  }
+
+  /** Returns whether this shard may change the databases in the account of a class. */
+  standing(account: ProviderAccount): Standing {
+    const served = this.#served.get(account.name);
+    if (!this.serves(account.name) || served?.selected === false) return WAITING;
+    let since = -Infinity;
+    let waiting = false;
+    for (const key of [this.#classKey(account.name), ...served ? accountKeys(account) : []]) {
+      const { heldSince, rival } = this.#claims.get(key) ?? {};
+      if (rival !== undefined) return conflict(key, rival);
+      if (heldSince === undefined) waiting = true;
+      else since = Math.max(since, heldSince);
+    }
+    return waiting ? WAITING : { kind: "held", since };
+  }
+
+  /** Returns, for `""` and the name of every class, whether this shard serves it without a conflict. */
+  coverage(): Map<string, boolean> {
+    const names = this.#o.classes() === undefined ? [] : ["", ...this.#existing];
+    return new Map(names.map((name) => [name, this.#served.get(name)?.standing?.kind === "held"]));
+  }
+
+  /**
+   * Call immediately before writing to a class, its resources or their Secrets.
+   * @throws {FencedError} If the class's Lease is not held.
+   */
+  checkClass(className: string): void {
+    const keys = [ALL_SHARDS, this.#classKey(className)];
+    if (this.serves(className) && keys.every((key) => this.#claims.get(key)?.valid)) return;
+    throw new FencedError("Request not sent: this shard does not hold the Lease of the class");
+  }
+
+  /**
+   * Call immediately before changing a database that was read at the monotonic time `readAt`.
+   * @throws {FencedError} Unless the Leases of the class and its account have been held since then.
+   */
+  checkAccount(account: ProviderAccount, readAt: number): void {
+    this.checkClass(account.name);
+    const standing = this.standing(account);
+    const keys = accountKeys(account);
+    const valid = keys.length > 0 && keys.every((key) => this.#claims.get(key)?.valid);
+    if (valid && standing.kind === "held" && standing.since <= readAt) return;
+    throw new FencedError("Request not sent: this shard does not hold the Lease of the provider account");
+  }
+
+  /** Requests an update after a class or an account changed. Set `reassigned` if the default class changed. */
+  requestUpdate(reassigned = false): void {
+    this.#reassigned ||= reassigned;
+    this.#trigger.request();
+  }
+
+  /**
+   * Follows the classes until `signal` aborts, and renews the Leases until `stopped` aborts. The Leases are
+   * then left for the shard's next leader.
+   */
+  async run(signal: AbortSignal, stopped: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      this.#trigger.reset();
+      this.#keepClaims(this.#update(), stopped);
+      await this.#trigger.wait(UPDATE_MS, signal);
+    }
+  }
+
+  /** Updates the set of served classes, and returns the keys of the Leases that the shard needs. */
+  #update(): Set<string> {
+    const { selector, isDefault, classes, accountOf, onReassigned, onStanding } = this.#o;
+    const all = classes();
+    const names = (list: readonly ExternalDatabaseClass[] = []) => list.map(({ metadata }) => metadata.name);
+    const active = all !== undefined && this.#isHeld(ALL_SHARDS);
+    const matching = names(all?.filter(({ metadata }) => matchesSelector(selector, metadata.labels ?? {})));
+    const selected = new Set(active ? [...matching, ...isDefault ? [""] : []] : []);
+    const before = this.#served;
+    const existed = this.#existing;
+    this.#existing = new Set(names(all));
+    this.#served = new Map();
+    for (const name of new Set([...selected, ...before.keys()])) {
+      if (!active || !this.#isHeld(classKey(name))) continue;
+      const account = accountOf(name);
+      // A mutation in flight keeps the Leases under which it was sent.
+      const busy = account.client.mutationsInFlight > 0;
+      if (!selected.has(name) && !busy) continue;
+      const keys = new Set([...accountKeys(account), ...busy ? before.get(name)?.accountKeys ?? [] : []]);
+      this.#served.set(name, { selected: selected.has(name), accountKeys: [...keys] });
+    }
+    const reassigned = this.#reassigned || !haveSameKeys(before, this.#served) ||
+      (this.holds("") && !haveSameKeys(existed, this.#existing));
+    this.#reassigned = false;
+    if (reassigned) onReassigned();
+    const wanted = new Set([ALL_SHARDS, ...[...selected].map(classKey)]);
+    for (const [name, served] of this.#served) {
+      for (const key of [classKey(name), ...served.accountKeys]) wanted.add(key);
+      const standing = this.standing(accountOf(name));
+      this.#served.set(name, { ...served, standing });
+      if (!equal(standing, before.get(name)?.standing)) onStanding(accountOf(name));
+    }
+    return wanted;
+  }
+
+  #keepClaims(wanted: ReadonlySet<string>, stopped: AbortSignal): void {
+    for (const [key, claim] of this.#claims) {
+      // Keep the entry until the release ends. Otherwise, the release could undo a new claim on the same Lease.
+      if (!wanted.has(key) && !claim.released) {
+        void claim.release(stopped).then(() => this.#claims.delete(key));
+      }
+    }
+    const { clock, random, log, fence, lease, identity, installationLease } = this.#o;
+    for (const key of wanted) {
+      if (this.#claims.has(key)) continue;
+      const name = key === ALL_SHARDS ? installationLease : leaseName("externaldatabase", key);
+      const claim = new Claim({
+        lease: fencedLease(lease(name), fence),
+        ...key === ALL_SHARDS ? SHARED_LEASE : { identity },
+        clock,
+        random,
+        log: { log: (level, message, fields) => log.log(level, message, { lease: name, ...fields }) },
+      });
+      this.#claims.set(key, claim);
+      void claim.run(stopped, () => this.requestUpdate());
+    }
+  }
+
+  #isHeld(key: string): boolean {
+    return this.#claims.get(key)?.heldSince !== undefined;
+  }
+
+  /** Returns the key of the Lease that covers the resources of a class, which may not exist. */
+  #classKey(className: string): string {
+    return classKey(this.holds(className) ? className : "");
+  }
+}
+
+/** Returns a valid Lease name that is readable and unique to `key`. */
+export function leaseName(prefix: string, key: string): string {
+  const readable = key.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-").slice(0, 48);
+  return `${prefix}-${readable}-${checksum(key).slice(0, 10)}`;
+}
+
+function classKey(className: string): string {
+  return className === "" ? "default shard" : `class "${className}"`;
+}
+
+/**
+ * Returns the keys of the Leases that an account needs, or none until its provider responds. Accounts that a
+ * provider does not identify could all be the same, so they share one Lease.
+ */
+function accountKeys({ identity: { info }, client }: ProviderAccount): string[] {
+  if (info === undefined) return [];
+  return [info.account ?? `${client.name}/unidentified`, ...info.servers ?? []].map((id) =>
+    `account "${id}"`
+  );
+}
+
+function conflict(key: string, rival: string): Standing {
+  return {
+    kind: "conflict",
+    message: `shard "${rival}" holds the Lease of ${key}. ` +
+      "Label the classes that share an account or SQL server for the same shard",
+  };
+}
+
+function haveSameKeys(a: ReadonlySetLike<string>, b: ReadonlySetLike<string>): boolean {
+  return a.size === b.size && Iterator.from(a.keys()).every((key) => b.has(key));
+}
