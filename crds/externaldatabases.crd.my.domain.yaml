@@ -108,6 +108,16 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 63
+                instanceClass:
+                  description: "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter."
+                  type: string
+                  maxLength: 63
+                  pattern: ^db\.[a-z0-9.-]+$
+                tags:
+                  description: "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved."
+                  type: object
+                  additionalProperties:
+                    type: string
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -368,6 +378,10 @@ spec:
                       description: Storage size in GiB.
                       type: integer
                       format: int32
+                    instanceClass:
+                      description: Instance class, on RDS.
+                      type: string
+                      maxLength: 253
                     usedGb:
                       description: Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.
                       type: integer

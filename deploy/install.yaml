@@ -207,6 +207,14 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                    instanceClasses:
+                      description: "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value."
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
                     sizeGb:
                       description: Allowed range of storage sizes.
                       type: object
@@ -221,6 +229,11 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 65536
+                tags:
+                  description: Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.
+                  type: object
+                  additionalProperties:
+                    type: string
                 adoption:
                   description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
                   maxItems: 256
@@ -475,6 +488,16 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 63
+                instanceClass:
+                  description: "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter."
+                  type: string
+                  maxLength: 63
+                  pattern: ^db\.[a-z0-9.-]+$
+                tags:
+                  description: "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved."
+                  type: object
+                  additionalProperties:
+                    type: string
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -735,6 +758,10 @@ spec:
                       description: Storage size in GiB.
                       type: integer
                       format: int32
+                    instanceClass:
+                      description: Instance class, on RDS.
+                      type: string
+                      maxLength: 253
                     usedGb:
                       description: Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.
                       type: integer

@@ -419,9 +419,9 @@ function retryIfFull(error: unknown): never {
     : error;
 }
 
-/** Returns `values` if the request changes the version, size or logins, and `metadata` otherwise. */
-function kindOf({ version, sizeGb, password, disableLogins }: ModifyRequest): MutationKind {
-  return (version ?? sizeGb ?? password ?? disableLogins) === undefined ? "metadata" : "values";
+/** Returns `metadata` if the request changes only tags or deletion protection, and `values` otherwise. */
+function kindOf({ tags: _, userTags: __, deletionProtection: ___, ...values }: ModifyRequest): MutationKind {
+  return Object.values(values).every((value) => value === undefined) ? "metadata" : "values";
 }
 
 /**

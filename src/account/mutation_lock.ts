@@ -8,8 +8,8 @@ import type { Clock } from "../util/clock.ts";
 import { ProviderError } from "../providers/provider.ts";
 
 /**
- * What a mutation changes: `metadata` is tags or deletion protection, and `values` is version, size or
- * password.
+ * What a mutation changes: `metadata` is tags or deletion protection, and `values` is any other
+ * update.
  */
 export type MutationKind = "metadata" | "values" | "delete";
 

@@ -12,7 +12,7 @@ import type { Observation } from "../statechart/model/database.ts";
 import { driftOf } from "../statechart/model/drift.ts";
 import { incarnationOf, isTerminating, isUserChange, reconcileDue } from "../statechart/model/resource.ts";
 import { READ_ONLY, READ_WRITE } from "../statechart/model/secret_kind.ts";
-import { secretName, specProblem } from "../statechart/model/spec.ts";
+import { desiredSpec, secretName, specProblem } from "../statechart/model/spec.ts";
 import { pendingAttempts } from "../statechart/model/update_attempts.ts";
 import { watchedSecrets } from "../statechart/queries/connection_secret.ts";
 import { Backoff } from "../statechart/stores/backoff.ts";
@@ -98,7 +98,7 @@ export class ActorStores implements Stores {
     if (log.updateAttempts.length > 0 && pending === undefined && specProblem(object) === undefined) {
       log.updateAttempts = pendingAttempts(
         log.updateAttempts,
-        driftOf(object.spec, observation.database).change,
+        driftOf(desiredSpec(object), observation.database).change,
       );
     }
     // A failed database recovered after the operator asked to delete it. Forget that request, because the

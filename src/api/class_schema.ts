@@ -73,12 +73,19 @@ export const classSpecSchema = z.object({
       .describe("Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."),
     extensions: z.array(z.string().min(1).max(63)).max(128).optional()
       .describe("PostgreSQL extensions that a resource may request. Default: none."),
+    instanceClasses: z.array(z.string().min(1).max(63)).max(64).optional()
+      .describe(
+        "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value.",
+      ),
     sizeGb: z.object({
       min: z.int32().min(1).max(65536).optional().describe("Minimum size in GiB."),
       max: z.int32().min(1).max(65536).optional().describe("Maximum size in GiB."),
     }).optional().describe("Allowed range of storage sizes."),
   }).optional().describe(
     "Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.",
+  ),
+  tags: z.record(z.string(), z.string()).optional().describe(
+    "Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.",
   ),
   adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
     "Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.",

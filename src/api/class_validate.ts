@@ -7,6 +7,7 @@
 import { type ClassSpec, classSpecSchema } from "./class_schema.ts";
 import { isDuration, parseDuration } from "./duration.ts";
 import { POLL_INTERVAL_MS } from "./schema.ts";
+import { tagsProblem } from "./tags.ts";
 import { invalidFieldMessage, valueAt } from "./validate.ts";
 
 /** The result of validating a class. */
@@ -44,13 +45,24 @@ export function checkClass(value: unknown): ClassCheck {
   const { pollMs, problem } = clamp(draft, clamped);
   const adjusted = { pollMs, clamped: clamped.length === 0 ? undefined : clamped.join("; ") };
   const whole = classSpecSchema.safeParse(draft);
-  if (whole.success) return { ...adjusted, spec: whole.data, problem };
+  if (whole.success) {
+    const invalid = classTagsProblem(whole.data);
+    return invalid === undefined
+      ? { ...adjusted, spec: whole.data, problem }
+      : { ...adjusted, spec: { ...whole.data, tags: undefined }, problem: `${invalid}${HINT}` };
+  }
   const path = whole.error.issues[0]?.path ?? [];
   const why = invalidFieldMessage(path.map(String), valueAt(value, path), whole.error.issues[0]?.message);
   const broken = new Set(whole.error.issues.map((issue) => String(issue.path[0] ?? "")));
   for (const field of broken) if (!ACCOUNT_FIELDS.has(field)) delete draft[field];
   const rest = classSpecSchema.safeParse(draft);
   return { ...adjusted, spec: rest.success ? rest.data : undefined, problem: `${why}${HINT}` };
+}
+
+function classTagsProblem({ provider, tags }: ClassSpec): string | undefined {
+  return tags === undefined || provider === "aws-rds"
+    ? tagsProblem(tags)
+    : `spec.tags is not supported by provider "${provider}"`;
 }
 
 /**

@@ -97,6 +97,8 @@ export const TAG = {
    * password.
    */
   provisioned: "db.my.domain/provisioned",
+  /** Lists checksums of the tag keys that came from the resource and its class. */
+  userTags: "db.my.domain/user-tags",
 } as const;
 
 /** Label on a connection Secret that holds the UID of its resource. */

@@ -57,6 +57,14 @@ export const specSchema = z.object({
     .describe(
       "Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.",
     ),
+  instanceClass: z.string().max(63).regex(/^db\.[a-z0-9.-]+$/).optional()
+    .describe(
+      "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter.",
+    ),
+  tags: z.record(z.string(), z.string()).optional()
+    .describe(
+      "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved.",
+    ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
       "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
@@ -235,6 +243,7 @@ export const statusSchema = z.object({
     engine: z.string().max(253).optional().describe("Engine of the database."),
     version: z.string().max(253).optional().describe("Version that the database runs."),
     sizeGb: z.int32().optional().describe("Storage size in GiB."),
+    instanceClass: z.string().max(253).optional().describe("Instance class, on RDS."),
     usedGb: z.int32().optional().describe(
       "Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.",
     ),
@@ -298,6 +307,7 @@ export interface ExternalDatabase {
       readonly providerDeletionPolicy?: "Snapshot" | undefined;
       /** The deletion policies that the class allows. Absent if it allows all. */
       readonly deletionPolicies?: readonly string[] | undefined;
+      readonly tags?: ExternalDatabaseSpec["tags"];
       readonly defaults?:
         | Pick<ExternalDatabaseSpec, "deletionPolicy" | "driftPolicy" | "onMissing" | "ifExists">
         | undefined;

@@ -8,6 +8,7 @@ import { escapeUnsafe } from "../util/text.ts";
 import { parseDuration } from "./duration.ts";
 import { type ExternalDatabaseSpec, POLL_INTERVAL_MS, specSchema } from "./schema.ts";
 import { templateProblem } from "./secret_template.ts";
+import { tagsProblem } from "./tags.ts";
 
 /** A valid spec, or a message that names the invalid field. */
 export type SpecValidation =
@@ -39,8 +40,10 @@ export function validateSpec(value: unknown): SpecValidation {
   if (rotation !== undefined && parseDuration(rotation.interval) === 0) {
     return invalid(["rotation", "interval"], rotation.interval, "must be at least 1s");
   }
+  // Check the stored value, because parsing drops a key named __proto__.
+  const message = tagsProblem((value as ExternalDatabaseSpec).tags);
+  if (message !== undefined) return { ok: false, message };
   for (const ref of ["connectionSecretRef", "readOnlySecretRef"] as const) {
-    // Check the stored value, because parsing drops a key named __proto__.
     const entry = templateProblem((value as ExternalDatabaseSpec)[ref]);
     if (entry === undefined) continue;
     const key = escapeUnsafe(JSON.stringify(entry.key.slice(0, 80)));

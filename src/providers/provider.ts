@@ -94,8 +94,29 @@ export interface Database {
    * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
    */
   readonly deletionProtection?: boolean | undefined;
-  /** A version or size change that the provider has accepted but not yet applied. */
-  readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
+  readonly instanceClass?: string | undefined;
+  /** The entries of `tags` that were last set as {@linkcode ModifyRequest.userTags}. */
+  readonly userTags?: Readonly<Record<string, string>> | undefined;
+  /** The class parameters from which the database differs, by name. */
+  readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
+  /** Changes that the provider has accepted but not yet applied. */
+  readonly pending?:
+    | {
+      readonly version?: string;
+      readonly sizeGb?: number;
+      readonly instanceClass?: string;
+      /** The maintenance window, if the changes wait for it. */
+      readonly window?: string;
+    }
+    | undefined;
+}
+
+/** A difference between a database and a parameter of its class. */
+export interface ParameterDrift {
+  readonly desired: string;
+  readonly actual: string;
+  /** `repair` if the class allows an update, `wait` if the desired value is pending, and otherwise `report`. */
+  readonly action: "report" | "repair" | "wait";
 }
 
 /** The identity, capabilities and consistency guarantees of a provider account. */
@@ -161,6 +182,9 @@ export interface CreateRequest {
    */
   readonly password?: string | undefined;
   readonly deletionProtection?: boolean | undefined;
+  readonly instanceClass?: string | undefined;
+  /** The tags that the resource and its class ask for. */
+  readonly userTags?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Changes to a database. Omitted fields are left unchanged, and `null` removes a tag. */
@@ -180,6 +204,11 @@ export interface ModifyRequest {
    */
   readonly disableLogins?: readonly Login[] | undefined;
   readonly deletionProtection?: boolean | undefined;
+  readonly instanceClass?: string | undefined;
+  /** Replaces {@linkcode Database.userTags}. Other tags are kept. */
+  readonly userTags?: Readonly<Record<string, string>> | undefined;
+  /** Resets an entry of {@linkcode Database.parameterDrift} to its desired value. */
+  readonly [parameter: `parameters.${string}`]: string;
 }
 
 /** Options common to all provider calls. */

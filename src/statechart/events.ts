@@ -11,7 +11,7 @@ import type { Context } from "./context.ts";
 import { driftOf, isEmpty } from "./model/drift.ts";
 import { ownership, repointTarget } from "./model/ownership.ts";
 import { isTerminating } from "./model/resource.ts";
-import { isObserveOnly, observedId, specProblem } from "./model/spec.ts";
+import { desiredSpec, isObserveOnly, observedId, specProblem } from "./model/spec.ts";
 import {
   everAvailable,
   hasIdentifierMoved,
@@ -40,7 +40,7 @@ export const EVENTS = {
   "database.provisioning": "The database is not usable yet.",
   "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
   "database.inSync": "The database is available and matches the spec.",
-  "database.drifted": "The database differs from the spec.",
+  "database.drifted": "The database differs from the spec or from the parameters of its class.",
   "database.modifying": "The provider is changing the database.",
   "database.failed": "A database that may hold data has failed.",
   "database.unknownState":
@@ -104,9 +104,10 @@ export function classifyDatabase(ctx: Context): EventType {
   if (database.state === "Modifying" && !observing) return "database.modifying";
   if (specProblem(object) !== undefined) return "database.drifted";
 
-  const { change, pending, irreparable } = driftOf(object.spec, database);
-  // Wait for a scheduled change only if nothing else needs updating. Its maintenance window can be days away.
-  if (pending && isEmpty(change)) return "database.modifying";
-  if (!isEmpty(change) || irreparable.length > 0) return "database.drifted";
+  const { change, pending, irreparable, reported } = driftOf(desiredSpec(object), database);
+  // Wait for a scheduled change only if nothing else needs attention. Its maintenance window can be days away.
+  const hidesDrift = reported.length > 0 && database.pending?.window !== undefined;
+  if (pending && isEmpty(change) && !hidesDrift) return "database.modifying";
+  if (!isEmpty(change) || irreparable.length > 0 || reported.length > 0) return "database.drifted";
   return database.endpoint === undefined ? "database.provisioning" : "database.inSync";
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { AdoptionGrant, ClassBounds, ClassDefaults } from "../api/class_schema.ts";
+import type { AdoptionGrant, ClassBounds, ClassDefaults, ClassSpec } from "../api/class_schema.ts";
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 
@@ -17,6 +17,7 @@ export interface ClassView {
   readonly loading?: boolean | undefined;
   readonly allowed?: ClassBounds | undefined;
   readonly defaults?: ClassDefaults | undefined;
+  readonly tags?: ClassSpec["tags"];
   readonly adoption?: readonly AdoptionGrant[] | undefined;
   /** When its spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;

@@ -71,6 +71,7 @@ const REQUEST_FIELDS = [
   "sizeGb",
   "databaseName",
   "extensions",
+  "instanceClass",
   "deletionProtection",
 ] as const;
 

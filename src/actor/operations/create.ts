@@ -9,6 +9,7 @@ import { mayCreate } from "../../statechart/guards/creation.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { clientToken, incarnationOf } from "../../statechart/model/resource.ts";
 import { READ_WRITE } from "../../statechart/model/secret_kind.ts";
+import { desiredSpec } from "../../statechart/model/spec.ts";
 import { isAccountConfirmed, isOtherAccount } from "../../statechart/queries/account.ts";
 import { takesPassword } from "../../statechart/queries/connection_secret.ts";
 import { consistentAt } from "../../statechart/queries/deadlines.ts";
@@ -143,7 +144,9 @@ export function tagsOf(
  * provision could be neither unprotected nor replaced.
  */
 export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
-  const { engine, version, sizeGb, databaseName, extensions } = object.spec;
+  const { engine, version, sizeGb, databaseName, extensions, instanceClass, tags: userTags } = desiredSpec(
+    object,
+  );
   return {
     name: object.metadata.name,
     engine,
@@ -151,6 +154,8 @@ export function createRequestOf(object: ExternalDatabase, clusterId: string, nam
     sizeGb,
     ...(databaseName === undefined ? {} : { databaseName }),
     ...(extensions === undefined ? {} : { extensions }),
+    ...(instanceClass && { instanceClass }),
+    ...(userTags && { userTags }),
     tags: tagsOf(object, clusterId, namespaceUid),
     clientToken: clientToken(object),
   };

@@ -7,6 +7,7 @@ import { ProviderError } from "../../providers/provider.ts";
 import { mayUpdate } from "../../statechart/guards/drift.ts";
 import { type Change, describeChange, driftOf, isEmpty } from "../../statechart/model/drift.ts";
 import { isEdited } from "../../statechart/model/resource.ts";
+import { desiredSpec } from "../../statechart/model/spec.ts";
 import { countAttempts, partsOf, permittedChange } from "../../statechart/model/update_attempts.ts";
 import { type OperationRun, precondition, timestamp } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
@@ -20,7 +21,7 @@ export async function modify(run: OperationRun): Promise<void> {
   await guardedMutation(run, { priority: "urgent", isWanted: mayUpdate }, async (mutation) => {
     const database = await mutation.readOwned();
     precondition(database.state === "Available");
-    const { change } = permittedChange(stores.context(), driftOf(object.spec, database).change);
+    const { change } = permittedChange(stores.context(), driftOf(desiredSpec(object), database).change);
     precondition(!isEmpty(change));
     const accepted = await sendAny(mutation, database.id, change);
     stores.log.updateAttempts = countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock));
@@ -44,7 +45,8 @@ async function sendAny(mutation: Mutation, id: string, change: Change): Promise<
   let refusal: unknown;
   for (const part of parts.length > 1 ? [change, ...parts] : parts) {
     try {
-      await mutation.update(id, part);
+      const { tags: userTags, ...fields } = part;
+      await mutation.update(id, { ...fields, ...(userTags && { userTags }) });
       return part;
     } catch (error) {
       if (!mayBeFieldError(error)) throw error;

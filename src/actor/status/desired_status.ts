@@ -14,7 +14,7 @@ import { defaultDeletionPolicy, policiesOf } from "../../statechart/model/polici
 import { quotaCondition } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { SECRET_KINDS } from "../../statechart/model/secret_kind.ts";
-import { specOf, specProblem } from "../../statechart/model/spec.ts";
+import { desiredSpec, specOf, specProblem } from "../../statechart/model/spec.ts";
 import { pendingAttempts } from "../../statechart/model/update_attempts.ts";
 import { bindingStatus } from "../../statechart/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../statechart/queries/observation.ts";
@@ -63,8 +63,14 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     if (shown) {
       if (database.endpoint !== undefined) status.endpoint = database.endpoint;
       status.providerState = database.providerState;
-      const { engine, version, sizeGb, usedGb } = database;
-      status.observed = { engine, version, sizeGb, ...(usedGb !== undefined ? { usedGb } : {}) };
+      const { engine, version, sizeGb, instanceClass, usedGb } = database;
+      status.observed = {
+        engine,
+        version,
+        sizeGb,
+        ...(instanceClass && { instanceClass }),
+        ...(usedGb !== undefined ? { usedGb } : {}),
+      };
     }
     const quota = shown ? quotaCondition(database) : undefined;
     if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
@@ -80,7 +86,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     }
     // Drift cannot be computed from an invalid spec.
     const repair = specProblem(object) === undefined
-      ? pendingAttempts(ctx.log.updateAttempts, driftOf(object.spec, database).change)
+      ? pendingAttempts(ctx.log.updateAttempts, driftOf(desiredSpec(object), database).change)
       : ctx.log.updateAttempts;
     if (repair.length > 0) status.updateAttempts = [...repair];
     else drop(status, "updateAttempts");

@@ -134,7 +134,7 @@ export class Accounts {
       return { account: flagAccount, class: { name, missing: unusable(problem ?? "") } };
     }
     const opened = await this.#account(name, () => this.#providerOf(spec));
-    const { allowed, defaults, adoption } = spec;
+    const { allowed, defaults, tags, adoption } = spec;
     if (typeof opened === "string") {
       return {
         account: flagAccount,
@@ -143,7 +143,7 @@ export class Accounts {
     }
     return {
       account: opened,
-      class: { name, missing: problem && unusable(problem), allowed, defaults, adoption },
+      class: { name, missing: problem && unusable(problem), allowed, defaults, tags, adoption },
     };
   }
 

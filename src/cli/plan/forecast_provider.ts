@@ -16,7 +16,7 @@ import {
   type ProviderInfo,
 } from "../../providers/provider.ts";
 import { enabledAfter } from "../../providers/sql/logins.ts";
-import { changedFields, COMPARED_FIELDS } from "../../statechart/model/drift.ts";
+import { changedFields, observedValue } from "../../statechart/model/drift.ts";
 import { readOnlyProvider } from "./read_only.ts";
 import type { FieldChange, PlannedAction } from "./types.ts";
 
@@ -98,7 +98,8 @@ export class ForecastProvider implements DatabaseProvider {
 
   create(request: CreateRequest, options: CallOptions): Promise<Database> {
     options.beforeSend?.();
-    const { name, engine, version, sizeGb, tags, databaseName, extensions } = request;
+    const { name, engine, version, sizeGb, tags, databaseName, extensions, instanceClass, userTags } =
+      request;
     const database: Database = {
       id: `${PLANNED_ID_PREFIX}${++this.#createdCount}`,
       name,
@@ -111,7 +112,12 @@ export class ForecastProvider implements DatabaseProvider {
       createdAt: "1970-01-01T00:00:00Z",
     };
     this.#changed.set(database.id, database);
-    const optional = { ...(databaseName && { databaseName }), ...(extensions && { extensions }) };
+    const optional = {
+      ...(databaseName && { databaseName }),
+      ...(extensions && { extensions }),
+      ...(instanceClass && { instanceClass }),
+      ...(userTags && { tags: userTags }),
+    };
     this.#record({ action: "create", id: null, engine, version, sizeGb, ...optional, why: "" });
     return Promise.resolve(database);
   }
@@ -119,19 +125,22 @@ export class ForecastProvider implements DatabaseProvider {
   async modify(id: string, request: ModifyRequest, options: CallOptions): Promise<Database> {
     const before = await this.get(id, options);
     options.beforeSend?.();
-    const { version, sizeGb, deletionProtection, password, extensions } = request;
+    const { version, sizeGb, deletionProtection, password, extensions, userTags } = request;
     const changes = changesOf(before, request);
-    const tags: Record<string, string> = { ...before.tags };
+    const tags: Record<string, string> = { ...before.tags, ...userTags };
     for (const [key, value] of Object.entries(request.tags ?? {})) {
       if (value === null) delete tags[key];
       else tags[key] = value;
     }
     const { access } = before;
     const logins = access?.logins;
-    const takesTime = version !== undefined || sizeGb !== undefined;
+    const takesTime = changes.some(({ field }) =>
+      !["deletionProtection", "tags", "extensions"].includes(field)
+    );
     const after: Database = {
       ...before,
       tags,
+      ...(userTags && { userTags }),
       ...(access && logins &&
         { access: { ...access, logins: { ...logins, enabled: enabledAfter(logins.enabled, request) } } }),
       ...(deletionProtection === undefined ? {} : { deletionProtection }),
@@ -176,9 +185,9 @@ export class ForecastProvider implements DatabaseProvider {
 }
 
 function changesOf(before: Database, request: ModifyRequest): FieldChange[] {
-  return changedFields(request).map(([field, to]) => ({
+  return changedFields({ ...request, tags: request.userTags }).map(([field, to]) => ({
     field,
-    from: COMPARED_FIELDS[field]?.observed(before) ?? null,
+    from: observedValue(field, before) ?? null,
     to,
   }));
 }

@@ -83,6 +83,8 @@ function lineOf(action: PlannedAction): Line {
           `${action.engine} ${action.version}, ${action.sizeGb} GiB`,
           action.databaseName && `name ${action.databaseName}`,
           action.extensions && `extensions ${formatValue(action.extensions)}`,
+          action.instanceClass,
+          action.tags && `tags ${formatValue(action.tags)}`,
         ].filter(Boolean).join(", "),
         why,
       };

@@ -27,6 +27,9 @@ export type PlannedAction =
     readonly sizeGb: number;
     readonly databaseName?: string;
     readonly extensions?: readonly string[];
+    readonly instanceClass?: string;
+    /** The tags of the resource and its class. */
+    readonly tags?: Readonly<Record<string, string>>;
     readonly why: string;
   }
   | { readonly action: "adopt" | "retain" | "password"; readonly id: string | null; readonly why: string }

@@ -203,6 +203,7 @@ export class ClassRegistry {
       missing,
       allowed: spec?.allowed,
       defaults: spec?.defaults,
+      tags: spec?.tags,
       adoption: spec?.adoption,
       changedAt: runtime.changedAt,
       credentialsAt: runtime.credentialsAt,

@@ -16,12 +16,13 @@ import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byIdentifier, type DescribedInstance } from "./describe.ts";
+import { byIdentifier } from "./describe.ts";
 import { engineOf, unsupportedEngineMessage } from "./engines.ts";
 import { codeOf } from "./errors.ts";
-import { instanceIdentifier, validateTag } from "./names.ts";
-import { groupName, type RdsParameters } from "./parameters.ts";
-import { databaseOf, tagsOf } from "./record.ts";
+import { instanceIdentifier } from "./names.ts";
+import { groupName, maxStorageFor, type RdsParameters } from "./parameters.ts";
+import { databaseOf } from "./record.ts";
+import { requireValidTags, tagListOf, withKeyList } from "./tags.ts";
 
 /** Creates an instance, or returns the instance already created with the same token. */
 export async function create(
@@ -38,14 +39,14 @@ export async function create(
     const command = new CreateDBInstanceCommand(input);
     const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
     if (DBInstance === undefined) throw new InvalidResponseError("the response has no instance");
-    return databaseOf(DBInstance, now());
+    return databaseOf(DBInstance, parameters, now());
   } catch (error) {
     if (codeOf(error) !== "DBInstanceAlreadyExists") throw error;
     const found = await byIdentifier(clients, call, identifier);
     if (found === undefined) {
       throw existsError(identifier, "is being created or deleted by another request", "AlreadyExists");
     }
-    return sameRequest(found, request, now());
+    return sameRequest(databaseOf(found.instance, parameters, now()), request);
   }
 }
 
@@ -54,19 +55,13 @@ function existsError(identifier: string, why: string, code: string): ProviderErr
 }
 
 /** Returns the existing instance if its owner and parameters match the request. Otherwise throws `exists`. */
-function sameRequest(
-  { instance, identifier }: DescribedInstance,
-  request: CreateRequest,
-  now: number,
-): Database {
-  const tags = tagsOf(instance);
+function sameRequest(database: Database, request: CreateRequest): Database {
+  const { identifier = "", tags, engine, version, sizeGb } = database;
   for (const key of [TAG.uid, TAG.cluster, TAG.incarnation]) {
     if (tags[key] !== request.tags[key]) {
       throw existsError(identifier, "already exists and is tagged with a different owner", "AlreadyExists");
     }
   }
-  const database = databaseOf(instance, now);
-  const { engine, version, sizeGb } = database;
   const same = engine === request.engine.toLowerCase() && sizeGb === request.sizeGb &&
     (version === request.version || version.startsWith(`${request.version}.`));
   if (!same) {
@@ -88,29 +83,24 @@ function inputOf(
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);
   if (known === undefined) throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
-  const tags = Object.entries(request.tags);
-  for (const [key, value] of tags) {
-    const problem = validateTag(key, value);
-    if (problem !== undefined) throw rejected(problem, "InvalidTag");
-  }
+  const tags = { ...withKeyList(request.userTags), ...request.tags };
+  requireValidTags("create", tags);
   const { sizeGb, version, deletionProtection } = request;
   const group = { engine, version };
-  // RDS requires the storage autoscaling limit to be at least 10% above the size.
-  const max = p.maxAllocatedStorage;
   return {
     DBInstanceIdentifier: instanceIdentifier(request.clientToken, request.tags),
     Engine: engine,
     EngineVersion: version,
     AllocatedStorage: sizeGb,
-    MaxAllocatedStorage: max !== undefined && max >= Math.ceil(sizeGb * 1.1) ? max : undefined,
-    Tags: tags.map(([Key, Value]) => ({ Key, Value })),
+    MaxAllocatedStorage: maxStorageFor(p, sizeGb),
+    Tags: tagListOf(tags),
     MasterUsername: p.masterUsername,
     ...(p.managedMasterPassword
       ? { ManageMasterUserPassword: true, MasterUserSecretKmsKeyId: p.masterPasswordKmsKeyId }
       : { MasterUserPassword: request.password ?? fallbackPassword }),
     DBName: known.supportsDbName ? p.databaseName : undefined,
     DeletionProtection: deletionProtection,
-    DBInstanceClass: p.instanceClass,
+    DBInstanceClass: request.instanceClass ?? p.instanceClass,
     DBSubnetGroupName: p.subnetGroup,
     VpcSecurityGroupIds: p.securityGroups,
     DBParameterGroupName: groupName(p.parameterGroup, group),

@@ -11,7 +11,9 @@ import type { Database, DatabasePage, ListOptions, UnreadableDatabase } from "..
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { databaseOf, tagsOf } from "./record.ts";
+import type { RdsParameters } from "./parameters.ts";
+import { databaseOf } from "./record.ts";
+import { tagsOf } from "./tags.ts";
 
 /** The page sizes that RDS accepts. */
 const PAGE = { min: 20, max: 100 } as const;
@@ -30,6 +32,7 @@ export async function listPage(
   clients: AwsClients,
   call: Call,
   options: ListOptions,
+  parameters: RdsParameters,
   now: () => number,
 ): Promise<DatabasePage> {
   const limit = Math.min(PAGE.max, Math.max(1, Math.trunc(options.limit ?? PAGE.max)));
@@ -53,7 +56,7 @@ export async function listPage(
   const items: Database[] = [];
   const unreadable: UnreadableDatabase[] = [];
   for (const [index, instance] of rest.entries()) {
-    const read = readItem(instance, wanted, now());
+    const read = readItem(instance, wanted, parameters, now());
     if (read === undefined) continue;
     if ("message" in read) unreadable.push(read);
     else items.push(read);
@@ -78,12 +81,13 @@ function unreadableField(unreadable: readonly UnreadableDatabase[]): Pick<Databa
 function readItem(
   instance: DBInstance,
   wanted: readonly (readonly [string, string])[],
+  parameters: RdsParameters,
   now: number,
 ): Database | UnreadableDatabase | undefined {
   try {
     const tags = tagsOf(instance);
     if (!wanted.every(([key, value]) => tags[key] === value)) return undefined;
-    return databaseOf(instance, now);
+    return databaseOf(instance, parameters, now);
   } catch (error) {
     if (!(error instanceof InvalidResponseError)) throw error;
     const { DBInstanceIdentifier: identifier = "", DbiResourceId: id } = instance;

@@ -3,13 +3,7 @@
  *
  * @module
  */
-import {
-  AddTagsToResourceCommand,
-  type DBInstance,
-  ModifyDBInstanceCommand,
-  type ModifyDBInstanceCommandInput,
-  RemoveTagsFromResourceCommand,
-} from "@aws-sdk/client-rds";
+import { type DBInstance, ModifyDBInstanceCommand } from "@aws-sdk/client-rds";
 import { ACTIONS, printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import type { Database, ModifyRequest } from "../provider.ts";
@@ -17,12 +11,13 @@ import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";
+import { type Modification, parameterInput } from "./drift.ts";
 import { majorOf } from "./engines.ts";
-import { validateTag } from "./names.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
-import { databaseOf, tagsOf } from "./record.ts";
+import { databaseOf } from "./record.ts";
+import { patchTags, requireValidTags, tagListOf, tagsOf, userTagPatches } from "./tags.ts";
 
-/** Applies a change. Size and version changes start immediately, not in the maintenance window. */
+/** Applies a change. The parameter `applyImmediately` determines when a disruptive change starts. */
 export async function modify(
   clients: AwsClients,
   call: Call,
@@ -32,71 +27,58 @@ export async function modify(
   now: () => number,
   expectedIdentifier: string | undefined,
 ): Promise<Database> {
-  const tags = Object.entries(request.tags ?? {});
-  const set = tags.filter((entry): entry is [string, string] => entry[1] !== null);
-  for (const [key, value] of set) {
-    const problem = validateTag(key, value);
-    if (problem !== undefined) throw rejected(problem, "InvalidTag");
-  }
+  requireValidTags("modify", { ...request.userTags, ...request.tags });
   const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   if (request.password !== undefined && instance.MasterUserSecret !== undefined) {
     throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
   let updated = instance;
-  const input = inputOf(identifier, instance, request, parameters);
-  if (input !== undefined) {
-    const command = new ModifyDBInstanceCommand(input);
+  const input = inputOf(instance, request, parameters);
+  if (hasValues(input)) {
+    const command = new ModifyDBInstanceCommand({ DBInstanceIdentifier: identifier, ...input });
     const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
     if (DBInstance?.DbiResourceId !== id) {
       throw new InvalidResponseError("the response describes a different instance");
     }
     updated = DBInstance;
   }
-  const after = tagsOf(instance);
-  const add = set.filter(([key, value]) => after[key] !== value);
-  if (add.length > 0) {
-    const Tags = add.map(([Key, Value]) => ({ Key, Value }));
-    const command = new AddTagsToResourceCommand({ ResourceName: arn, Tags });
-    await clients.rds(call, (client, options) => client.send(command, options));
-  }
-  const remove = tags.filter(([key, value]) => value === null && key in after).map(([key]) => key);
-  if (remove.length > 0) {
-    const command = new RemoveTagsFromResourceCommand({ ResourceName: arn, TagKeys: remove });
-    await clients.rds(call, (client, options) => client.send(command, options));
-  }
-  for (const [key, value] of add) after[key] = value;
-  for (const key of remove) delete after[key];
-  const TagList = Object.entries(after).map(([Key, Value]) => ({ Key, Value }));
-  return databaseOf({ ...updated, TagList }, now());
+  let tags = tagsOf(instance);
+  const patches = [request.tags ?? {}, ...(request.userTags ? userTagPatches(tags, request.userTags) : [])];
+  for (const patch of patches) tags = await patchTags(clients, call, arn, tags, patch);
+  return databaseOf({ ...updated, TagList: tagListOf(tags) }, parameters, now());
 }
 
-/** Builds the `ModifyDBInstance` input, or returns `undefined` if only tags change. */
-function inputOf(
-  identifier: string,
-  instance: DBInstance,
-  { version, sizeGb, password, deletionProtection }: ModifyRequest,
-  parameters: RdsParameters,
-): ModifyDBInstanceCommandInput | undefined {
-  if (
-    version === undefined && sizeGb === undefined && password === undefined &&
-    deletionProtection === undefined
-  ) return undefined;
-  return {
-    DBInstanceIdentifier: identifier,
-    // Set ApplyImmediately only for version and size changes, because it also starts any other changes that
-    // are queued for the maintenance window.
-    ApplyImmediately: version !== undefined || sizeGb !== undefined ? true : undefined,
-    MasterUserPassword: password,
-    DeletionProtection: deletionProtection,
+function hasValues(input: Modification): boolean {
+  return Object.values(input).some((value) => value !== undefined);
+}
+
+/** Builds the `ModifyDBInstance` input. It has no values if only tags change. */
+function inputOf(instance: DBInstance, request: ModifyRequest, parameters: RdsParameters): Modification {
+  const { version, sizeGb, instanceClass, password, deletionProtection } = request;
+  const isRepaired = (name: string) => `parameters.${name}` in request;
+  const atOnce = parameterInput(instance, parameters, "atOnce", isRepaired);
+  const inWindow = {
+    ...parameterInput(instance, parameters, "inWindow", isRepaired),
+    ...(instanceClass === undefined ? {} : { DBInstanceClass: instanceClass }),
     ...(version === undefined ? {} : versionInput(instance, version, parameters)),
     ...(sizeGb === undefined ? {} : {
       AllocatedStorage: sizeGb,
       // RDS requires the storage autoscaling limit to be 10% above the size. If the new size breaks that
       // rule, disable autoscaling by setting the limit to the size.
-      ...((instance.MaxAllocatedStorage ?? Infinity) < Math.ceil(sizeGb * 1.1)
+      ...((atOnce.MaxAllocatedStorage ?? instance.MaxAllocatedStorage ?? Infinity) < Math.ceil(sizeGb * 1.1)
         ? { MaxAllocatedStorage: sizeGb }
         : {}),
     }),
+  };
+  const urgent = sizeGb !== undefined && instance.DBInstanceStatus === "storage-full";
+  return {
+    // Set ApplyImmediately only if this request needs it, because it also starts any other changes that are
+    // queued for the maintenance window.
+    ApplyImmediately: hasValues(inWindow) && (parameters.applyImmediately || urgent) ? true : undefined,
+    MasterUserPassword: password,
+    DeletionProtection: deletionProtection,
+    ...atOnce,
+    ...inWindow,
   };
 }
 
@@ -108,7 +90,7 @@ function versionInput(
   { Engine = "", EngineVersion = "" }: DBInstance,
   version: string,
   { parameterGroup, optionGroup }: RdsParameters,
-): Partial<ModifyDBInstanceCommandInput> {
+): Modification {
   if (majorOf(Engine, version) === majorOf(Engine, EngineVersion)) return { EngineVersion: version };
   const group = { engine: Engine, version };
   const byMajor = (template: string | undefined) =>

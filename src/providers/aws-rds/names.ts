@@ -1,5 +1,5 @@
 /**
- * Naming rules for RDS instances, snapshots and tags.
+ * Naming rules for RDS instances and snapshots.
  *
  * An instance has two names. The identifier is chosen by the caller and can be changed or reused. The
  * resource id (`DbiResourceId`) is permanent and unique, so it serves as the database id.
@@ -49,15 +49,4 @@ export function isResourceId(id: string): boolean {
 /** Returns true if RDS accepts `name` as a snapshot name. */
 export function isSnapshotName(name: string): boolean {
   return name.length <= 255 && /^[A-Za-z][A-Za-z0-9]*(-[A-Za-z0-9]+)*$/.test(name);
-}
-
-/** Returns an error message if RDS would reject the tag. */
-export function validateTag(key: string, value: string): string | undefined {
-  const allowed = /^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u;
-  if (key.length < 1 || key.length > 128 || !allowed.test(key) || /^aws:/i.test(key)) {
-    return `the key of tag "${key}" is not valid for RDS`;
-  }
-  return value.length > 256 || !allowed.test(value)
-    ? `the value of tag "${key}" is not valid for RDS`
-    : undefined;
 }

@@ -31,8 +31,8 @@ const name = text(
 const window = z.string().min(11).max(40);
 
 /**
- * The schema of the parameters. Most correspond to `CreateDBInstance` parameters and affect only new
- * instances.
+ * The schema of the parameters. Most correspond to `CreateDBInstance` parameters. `drift.ts` compares them
+ * with existing instances.
  */
 export const rdsParametersSchema = z.strictObject({
   region: text(/^[a-z]{2,}(-[a-z0-9]+)+$/, "must be a region, such as eu-west-1").optional()
@@ -87,6 +87,12 @@ export const rdsParametersSchema = z.strictObject({
   deleteAutomatedBackups: flag.default(false).describe("Whether a delete removes the automated backups too."),
   performanceInsights: flag.optional(),
   caCertificate: name.optional(),
+  repairDrift: flag.default(false).describe(
+    "Whether existing instances are updated to match the parameters.",
+  ),
+  applyImmediately: flag.default(true).describe(
+    "If false, disruptive changes wait for the maintenance window.",
+  ),
   readLagSeconds: integer(0, 600).default(30)
     .describe(
       "How long a new instance may be missing from lists. Lower it only for RDS emulators.",
@@ -129,6 +135,14 @@ export function groupName(
 ): string | undefined {
   return template?.replaceAll("{engine}", engine)
     .replaceAll("{major}", majorOf(engine, version).replaceAll(".", "-"));
+}
+
+/** Returns the storage autoscaling limit for a size in GiB. RDS requires it to be at least 10% above the size. */
+export function maxStorageFor(
+  { maxAllocatedStorage: max }: RdsParameters,
+  sizeGb: number,
+): number | undefined {
+  return max !== undefined && max >= Math.ceil(sizeGb * 1.1) ? max : undefined;
 }
 
 /** The flags that supply RDS parameters. */

@@ -92,16 +92,17 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           snapshots: true,
           defaultDeletionPolicy: "Snapshot",
           deletionProtection: true,
+          fields: ["instanceClass", "tags"],
         };
       });
     },
     async get(id, options) {
       return await perform("get", options, async (call) => {
-        return databaseOf((await byId(clients, call, id)).instance, now());
+        return databaseOf((await byId(clients, call, id)).instance, parameters, now());
       });
     },
     async list(options) {
-      return await perform("list", options, (call) => listPage(clients, call, options, now));
+      return await perform("list", options, (call) => listPage(clients, call, options, parameters, now));
     },
     async create(request, options) {
       const work = (call: Call) => create(clients, call, request, parameters, { now, entropy });

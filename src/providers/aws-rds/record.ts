@@ -9,8 +9,11 @@ import { InvalidResponseError } from "../http/response.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
 import { toState } from "../states.ts";
+import { parameterDriftOf } from "./drift.ts";
 import { engineOf } from "./engines.ts";
 import { isDerivedIdentifier, isResourceId } from "./names.ts";
+import type { RdsParameters } from "./parameters.ts";
+import { tagsOf, userTagsOf } from "./tags.ts";
 
 /** Statuses of an unavailable instance that does not recover without intervention. */
 const BROKEN =
@@ -42,19 +45,8 @@ function neverCompleted(status: string, instance: DBInstance): boolean {
     (AFTER_FAILED_CREATE.test(status) && instance.InstanceCreateTime === undefined);
 }
 
-/**
- * Returns the instance's tags. A missing `TagList` is an error, because an untagged instance has an empty
- * list.
- */
-export function tagsOf({ TagList }: DBInstance): Record<string, string> {
-  if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
-  const entries: [string, string][] = [];
-  for (const { Key, Value } of TagList) if (Key !== undefined) entries.push([Key, Value ?? ""]);
-  return Object.fromEntries(entries);
-}
-
 /** Converts an RDS instance to a database. Throws {@linkcode InvalidResponseError} if a field is invalid. */
-export function databaseOf(instance: DBInstance, now: number): Database {
+export function databaseOf(instance: DBInstance, parameters: RdsParameters, now: number): Database {
   const id = instance.DbiResourceId ?? "";
   if (!isResourceId(id)) throw new InvalidResponseError(`DbiResourceId is "${printable(id, 60)}"`);
   const need = (field: "DBInstanceIdentifier" | "Engine" | "EngineVersion" | "DBInstanceStatus") => {
@@ -73,6 +65,7 @@ export function databaseOf(instance: DBInstance, now: number): Database {
   const engine = need("Engine");
   const status = need("DBInstanceStatus");
   const { Address, Port } = instance.Endpoint ?? {};
+  const parameterDrift = parameterDriftOf(instance, parameters);
   return {
     id,
     identifier,
@@ -91,7 +84,10 @@ export function databaseOf(instance: DBInstance, now: number): Database {
     ...accessOf(instance, engine),
     managedPassword: instance.MasterUserSecret !== undefined,
     deletionProtection: instance.DeletionProtection ?? false,
-    ...pendingOf(instance),
+    ...(instance.DBInstanceClass && { instanceClass: printable(instance.DBInstanceClass, 63) }),
+    userTags: userTagsOf(tags),
+    ...(parameterDrift && { parameterDrift }),
+    ...pendingOf(instance, parameterDrift, parameters),
   };
 }
 
@@ -106,13 +102,21 @@ function accessOf(instance: DBInstance, engine: string): Pick<Database, "access"
 }
 
 /** Returns changes that RDS has accepted but not yet applied. */
-function pendingOf({ PendingModifiedValues: pending }: DBInstance): Pick<Database, "pending"> {
-  const { EngineVersion, AllocatedStorage } = pending ?? {};
-  if (!EngineVersion && AllocatedStorage === undefined) return {};
-  return {
-    pending: {
-      ...(EngineVersion ? { version: EngineVersion } : {}),
-      ...(AllocatedStorage === undefined ? {} : { sizeGb: AllocatedStorage }),
-    },
+function pendingOf(
+  instance: DBInstance,
+  drift: Database["parameterDrift"] = {},
+  { applyImmediately }: RdsParameters,
+): Pick<Database, "pending"> {
+  const { EngineVersion, AllocatedStorage, DBInstanceClass } = instance.PendingModifiedValues ?? {};
+  const { DBInstanceStatus: status = "", PreferredMaintenanceWindow: window } = instance;
+  // A full instance cannot wait for the maintenance window. Omit its scheduled resize, so that it is sent again.
+  const urgent = status === "storage-full" && !applyImmediately;
+  const pending = {
+    ...(EngineVersion && { version: EngineVersion }),
+    ...(AllocatedStorage && !urgent && { sizeGb: AllocatedStorage }),
+    ...(DBInstanceClass && { instanceClass: DBInstanceClass }),
   };
+  if (Object.keys(pending).length === 0 && !Object.values(drift).some((d) => d.action === "wait")) return {};
+  const waits = !applyImmediately && stateOf(status, instance).state === "Available";
+  return { pending: { ...pending, ...(waits && window && { window: printable(window, 40) }) } };
 }

@@ -34,7 +34,7 @@ export async function remove(
     );
   }
   const found = await forMutation(clients, call, id, expectedIdentifier);
-  const database = databaseOf(found.instance, now());
+  const database = databaseOf(found.instance, parameters, now());
   if (database.state === "Deleting") return;
   try {
     await send(clients, call, found, snapshot, parameters);
@@ -43,7 +43,7 @@ export async function remove(
       case "DBSnapshotAlreadyExists":
       case "InvalidDBInstanceState": {
         const again = await byId(clients, call, id);
-        const { state, providerState } = databaseOf(again.instance, now());
+        const { state, providerState } = databaseOf(again.instance, parameters, now());
         if (state === "Deleting") return; // A concurrent request already started the deletion.
         if (codeOf(error) === "DBSnapshotAlreadyExists") {
           // Do not accept the existing snapshot as the final one. The instance is still running, so it may

@@ -8,7 +8,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import type { DatabaseProvider, ModifyRequest } from "../provider.ts";
+import type { CreateRequest, DatabaseProvider, ModifyRequest } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage } from "../sql/list.ts";
 import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
@@ -118,7 +118,7 @@ export function createMysqlProvider(
   };
 }
 
-function validate(call: Call, { sizeGb, password }: ModifyRequest): void {
+function validate(call: Call, { sizeGb, password }: CreateRequest | ModifyRequest): void {
   if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
     throw invalid(call, `sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
   }

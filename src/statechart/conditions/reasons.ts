@@ -55,7 +55,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   Updating: {
     actionBy: "operator",
-    means: "An update is queued or in progress.",
+    means: "An update is queued, in progress or waiting for the maintenance window.",
     operator: "Sends one update at a time and polls until it is applied. `Ready` does not change.",
     user: "Wait.",
   },
@@ -215,9 +215,10 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DriftReported: {
     actionBy: "user",
     means:
-      "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`.",
-    operator: "Reports the differences and changes nothing.",
-    user: "Let the operator repair the drift, or edit the spec to match the database.",
+      "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`. Or it differs from a class parameter that the class does not repair.",
+    operator: "Reports the differences and leaves them in place.",
+    user:
+      "Let the operator repair the drift, or edit the spec to match the database. For a class parameter, ask an administrator.",
     commands: [`${PATCH} '{"spec":{"driftPolicy":"Repair"}}'`],
   },
   Conflict: {

@@ -10,7 +10,7 @@ import { asksToAdopt, mayReclaim, ownership } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
 import { recreationWaitMs } from "../model/recreation.ts";
 import { isEdited, isTerminating } from "../model/resource.ts";
-import { isObserveOnly } from "../model/spec.ts";
+import { desiredSpec, isObserveOnly } from "../model/spec.ts";
 import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf, isAbsenceConfirmed } from "../queries/absence.ts";
 import { isPasswordPending } from "../queries/connection_secret.ts";
@@ -56,25 +56,27 @@ export function isUnreachable(ctx: Context): boolean {
 
 /** The provider is working on a database that matches its spec, for example to take a backup. */
 export function isMaintenance(ctx: Context): boolean {
-  const { spec, status } = ctx.object;
+  const { status } = ctx.object;
+  const spec = desiredSpec(ctx.object);
   const database = databaseOf(ctx);
   const { change, pending, immutable } = driftOf(spec, database);
   // Some providers report new values before an update ends. After a restart, only the status has the old values.
-  const { sizeGb = database.sizeGb, version = database.version } = status?.observed ?? {};
-  const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version }).change);
+  const { sizeGb = database.sizeGb, version = database.version, instanceClass } = status?.observed ?? {};
+  const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version, instanceClass }).change);
   return isEmpty(change) && !pending && !immutable && !updating;
 }
 
-/** The policy is to report drift instead of repairing it. */
+/** The policy is to report drift instead of repairing it, or only class parameters differ that are not repaired. */
 export function reportsDrift(ctx: Context): boolean {
-  return isObserveOnly(ctx.object) ||
-    (policiesOf(ctx.object).drift === "Report" && !isEmpty(driftOf(ctx.object.spec, databaseOf(ctx)).change));
+  if (isObserveOnly(ctx.object)) return true;
+  const { change, irreparable } = driftOf(desiredSpec(ctx.object), databaseOf(ctx));
+  return isEmpty(change) ? irreparable.length === 0 : policiesOf(ctx.object).drift === "Report";
 }
 
 /** An update can remove the drift, and the policy, the class and the attempt limit allow it. */
 export function mayUpdate(ctx: Context): boolean {
   return presentDatabase(ctx) !== undefined && !reportsDrift(ctx) && classLimit(ctx) === undefined &&
-    !isEmpty(permittedChange(ctx, driftOf(ctx.object.spec, databaseOf(ctx)).change).change);
+    !isEmpty(permittedChange(ctx, driftOf(desiredSpec(ctx.object), databaseOf(ctx)).change).change);
 }
 
 /** The response to the last update was lost, and that update can still take effect. */

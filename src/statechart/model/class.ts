@@ -42,11 +42,11 @@ export function withClass(
   object: ExternalDatabase,
   view: Partial<Pick<View, "class" | "provider">>,
 ): ExternalDatabase {
-  const { name = "", defaults, allowed } = view.class ?? {};
+  const { name = "", defaults, allowed, tags } = view.class ?? {};
   const providerDeletionPolicy = view.provider?.defaultDeletionPolicy;
   const inherited = name === "" && providerDeletionPolicy === undefined
     ? undefined
-    : { name, defaults, providerDeletionPolicy, deletionPolicies: allowed?.deletionPolicies };
+    : { name, defaults, providerDeletionPolicy, deletionPolicies: allowed?.deletionPolicies, tags };
   if (equal(object.class, inherited)) return object;
   const { class: _, ...rest } = object;
   return inherited === undefined ? rest : { ...rest, class: inherited };
@@ -132,8 +132,8 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
     }. ${LIMIT_ADVICE}`;
   }
   if (allowed === undefined) return undefined;
-  const { engine = "", version = "", sizeGb = 0 } = specOf(object);
-  const { engines, versions, sizeGb: size } = allowed;
+  const { engine = "", version = "", sizeGb = 0, instanceClass } = specOf(object);
+  const { engines, versions, sizeGb: size, instanceClasses } = allowed;
   const classLabel = `class ${quote(name)}`;
   if (engines !== undefined && !engines.some((e) => isSameEngine(e, engine))) {
     return `spec.engine is ${quote(engine)}, but ${classLabel} allows only ${
@@ -150,6 +150,11 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   }
   if (size?.max !== undefined && sizeGb > size.max) {
     return `spec.sizeGb is ${sizeGb}, but ${classLabel} allows at most ${size.max}. ${LIMIT_ADVICE}`;
+  }
+  if (instanceClass !== undefined && instanceClasses?.includes(instanceClass) === false) {
+    return `spec.instanceClass is ${quote(instanceClass)}, but ${classLabel} allows only ${
+      instanceClasses.join(", ") || "its default"
+    }. ${LIMIT_ADVICE}`;
   }
   return forbiddenDeletion(withClass(object, view));
 }

@@ -5,7 +5,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Logins } from "../../providers/provider.ts";
+import type { Database, Logins, ParameterDrift } from "../../providers/provider.ts";
 
 /** A database. Structurally the same as the provider interface's `Database`. */
 export interface ExternalState {
@@ -34,7 +34,12 @@ export interface ExternalState {
   readonly endpoint?: string | undefined;
   readonly tags: Readonly<Record<string, string>>;
   readonly createdAt: string;
-  readonly pending?: { readonly version?: string; readonly sizeGb?: number } | undefined;
+  readonly instanceClass?: string | undefined;
+  /** The entries of `tags` that came from the resource and its class. */
+  readonly userTags?: Readonly<Record<string, string>> | undefined;
+  /** The class parameters from which the database differs, by name. */
+  readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
+  readonly pending?: Database["pending"];
   /** The login details other than the endpoint and password. */
   readonly access?:
     | {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { TAG } from "../../api/constants.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec } from "../../api/schema.ts";
 import { escapeUnsafe, truncateText } from "../../util/text.ts";
@@ -15,6 +16,10 @@ export interface Change {
   readonly sizeGb?: number;
   readonly extensions?: readonly string[];
   readonly deletionProtection?: boolean;
+  readonly instanceClass?: string;
+  /** All tags that the resource and its class ask for. */
+  readonly tags?: Readonly<Record<string, string>>;
+  readonly [parameter: `parameters.${string}`]: string;
 }
 
 /** The differences between a spec and a database. */
@@ -25,6 +30,8 @@ export interface Drift {
   readonly pending: boolean;
   /** Descriptions of the differences that no update can fix. */
   readonly irreparable: readonly string[];
+  /** Descriptions of the differences from class parameters that the class does not let the operator repair. */
+  readonly reported: readonly string[];
   /** A field that is fixed at creation, such as the engine, differs from the spec. */
   readonly immutable: boolean;
   /** The names of all fields that differ. */
@@ -42,6 +49,7 @@ interface Difference {
   readonly change?: Change;
   readonly pending?: true;
   readonly irreparable?: string;
+  readonly reported?: string;
   readonly immutable?: true;
 }
 
@@ -49,6 +57,8 @@ interface Difference {
 export interface ComparedField {
   /** Returns the database's value for display, or `undefined` if the provider does not report it. */
   readonly observed: (database: Observed) => unknown;
+  /** The desired value for display, if it does not come from the spec. */
+  readonly desired?: string;
   /** Returns the difference, or `undefined` if the database satisfies the spec. */
   readonly compare: (spec: ExternalDatabaseSpec, database: Compared) => Difference | undefined;
 }
@@ -83,13 +93,17 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
     observed: (database) => database.version,
     compare: ({ version }, database) => {
       const match = (actual: string) => matchVersion(version, actual, majorVersionParts(database.engine));
-      if (match(database.version) === "satisfied") return undefined;
+      const { version: pending, window } = database.pending ?? {};
+      if (match(database.version) === "satisfied") {
+        // Cancel a scheduled major upgrade that the spec no longer asks for, because it could not be undone.
+        const unwanted = window !== undefined && pending !== undefined && match(pending) === "newerMajor";
+        return unwanted ? { change: { version: database.version } } : undefined;
+      }
       if (match(database.version) === "newerMajor") {
         return {
           irreparable: `cannot downgrade version from ${quote(database.version)} to ${quote(version)}`,
         };
       }
-      const pending = database.pending?.version;
       return pending !== undefined && match(pending) === "satisfied"
         ? { pending: true }
         : { change: { version } };
@@ -110,13 +124,65 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         ? undefined
         : { change: { deletionProtection } },
   },
+  instanceClass: {
+    observed: (database) => database.instanceClass,
+    compare: ({ instanceClass }, { instanceClass: actual, pending }) => {
+      if (instanceClass === undefined || actual === undefined) return undefined;
+      if ((pending?.instanceClass ?? actual) !== instanceClass) return { change: { instanceClass } };
+      return actual === instanceClass ? undefined : { pending: true };
+    },
+  },
+  tags: {
+    observed: (database) => database.userTags,
+    compare: ({ tags = {}, managementPolicy }, database) => {
+      const missing = Object.entries(tags).some(([key, value]) => database.tags?.[key] !== value);
+      // The tags of an observed database were set by its owner.
+      const obsolete = managementPolicy !== "ObserveOnly" &&
+        Object.keys(database.userTags ?? {}).some((key) => !Object.hasOwn(tags, key));
+      return missing || obsolete ? { change: { tags } } : undefined;
+    },
+  },
 };
+
+/** The prefix of the names under which class parameters are compared. */
+const PARAMETER = "parameters.";
+
+/**
+ * Returns {@linkcode COMPARED_FIELDS} and a row for each class parameter that differs. The parameters do not
+ * apply to a database that is only observed or was created by hand, or if the spec has a field of that name.
+ */
+export function comparedFields(
+  spec: Partial<ExternalDatabaseSpec>,
+  { parameterDrift, tags = {} }: Observed,
+): Readonly<Record<string, ComparedField>> {
+  const handmade = TAG.adopted in tags && !(TAG.provisioned in tags);
+  if (parameterDrift === undefined || spec.managementPolicy === "ObserveOnly" || handmade) {
+    return COMPARED_FIELDS;
+  }
+  const rows = { ...COMPARED_FIELDS };
+  for (const [name, { desired, actual, action }] of Object.entries(parameterDrift)) {
+    if (name in spec) continue;
+    const field = `${PARAMETER}${name}` as const;
+    const differences: Record<typeof action, Difference> = {
+      report: { reported: `${field} is ${actual} instead of ${desired}` },
+      repair: { change: { [field]: desired } },
+      wait: { pending: true },
+    };
+    rows[field] = { desired, observed: () => actual, compare: () => differences[action] };
+  }
+  return rows;
+}
+
+/** Returns the database's value of a compared field, for display. */
+export function observedValue(name: string, database: Observed): unknown {
+  return comparedFields({}, database)[name]?.observed(database);
+}
 
 /** Compares a spec with a database. A larger disk or a newer minor version does not count as drift. */
 export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const fields: string[] = [];
   const differences: Difference[] = [];
-  for (const [name, { compare }] of Object.entries(COMPARED_FIELDS)) {
+  for (const [name, { compare }] of Object.entries(comparedFields(spec, database))) {
     const difference = compare(spec, database);
     if (difference === undefined) continue;
     fields.push(name);
@@ -130,6 +196,7 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
     change: !immutable ? change : deletionProtection === undefined ? {} : { deletionProtection },
     pending: differences.some((d) => d.pending),
     irreparable: differences.flatMap((d) => d.irreparable ?? []),
+    reported: differences.flatMap((d) => d.reported ?? []),
     immutable,
     fields,
   };
@@ -140,19 +207,18 @@ export function isEmpty(change: Change): boolean {
   return Object.keys(change).length === 0;
 }
 
-/** Returns the compared fields that a change sets, in the order of {@linkcode COMPARED_FIELDS}. */
+/** Returns the fields that a change sets, in the order of {@linkcode comparedFields}. */
 export function changedFields(change: object): [name: string, value: unknown][] {
   const values = new Map(Object.entries(change));
-  return Object.keys(COMPARED_FIELDS).filter((name) => values.get(name) !== undefined)
+  const parameters = [...values.keys()].filter((name) => name.startsWith(PARAMETER));
+  return [...Object.keys(COMPARED_FIELDS), ...parameters].filter((name) => values.get(name) !== undefined)
     .map((name) => [name, values.get(name)]);
 }
 
 /** Formats a change, for example `sizeGb 20 → 50, version 14.2 → 15`. */
 export function describeChange(change: Change, database: Compared): string {
   return Object.entries(change)
-    .map(([name, value]) =>
-      `${name} ${formatValue(COMPARED_FIELDS[name]?.observed(database))} → ${formatValue(value)}`
-    )
+    .map(([name, value]) => `${name} ${formatValue(observedValue(name, database))} → ${formatValue(value)}`)
     .join(", ");
 }
 

@@ -12,6 +12,15 @@ export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> 
   return (object.spec as ExternalDatabaseSpec | undefined | null) ?? {};
 }
 
+/** Returns the spec with the class's tags, which replace the resource's tags of the same key in any case. */
+export function desiredSpec(object: ExternalDatabase): ExternalDatabaseSpec {
+  const { spec, class: { tags } = {} } = object;
+  if (tags === undefined || isObserveOnly(object)) return spec;
+  const taken = Object.keys(tags).map((key) => key.toLowerCase());
+  const own = Object.entries(specOf(object).tags ?? {}).filter(([key]) => !taken.includes(key.toLowerCase()));
+  return { ...spec, tags: { ...Object.fromEntries(own), ...tags } };
+}
+
 /** Returns `spec.className` if it is a non-empty string. */
 export function requestedClass(object: ExternalDatabase): string | undefined {
   const { className } = specOf(object);

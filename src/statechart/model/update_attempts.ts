@@ -49,7 +49,7 @@ function desiredText(value: unknown): string {
 
 /** Splits a change into single-field changes, starting with the one a provider is most likely to accept. */
 export function partsOf(change: Change): readonly Change[] {
-  return changedFields(change).map(([field, value]) => ({ [field]: value })).reverse();
+  return changedFields(change).map(([field, value]) => ({ [field]: value }) as Change).reverse();
 }
 
 /** Returns the attempt counts after the provider accepts a change. `time` is an RFC 3339 timestamp. */

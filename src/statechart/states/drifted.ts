@@ -12,11 +12,18 @@ import { describeChange, type Drift, driftOf, isEmpty, quote, quoteAll } from ".
 import { asksToAdopt, mayReclaim, ownership, repointTarget } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
 import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
-import { isObserveOnly, specOf } from "../model/spec.ts";
+import { desiredSpec, isObserveOnly, specOf } from "../model/spec.ts";
 import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf } from "../queries/absence.ts";
-import { clamp, nextIdleReadAt, POLL_CAP_MS, repointingSettlesAt, unreadAt } from "../queries/deadlines.ts";
-import { blockingDatabases, databaseOf, quotedId } from "../queries/observation.ts";
+import {
+  clamp,
+  nextIdleReadAt,
+  nextPollAt,
+  POLL_CAP_MS,
+  repointingSettlesAt,
+  unreadAt,
+} from "../queries/deadlines.ts";
+import { blockingDatabases, databaseOf, presentDatabase, quotedId } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
 import {
@@ -52,9 +59,11 @@ const spec: StateConfig = {
       next: "#Drifted.spec.awaitingUpdate",
     }),
     awaitingUpdate: operation("observe", {
-      description: "Polls until the provider has applied the update.",
-      ...changing(),
-      synced: () => no("Updating", "The provider is updating the database."),
+      description:
+        "Polls until the provider has applied the update. The account-wide poll covers an update that waits for the maintenance window.",
+      ...changing((ctx) => awaitedWindow(ctx) === undefined ? nextPollAt(ctx) : nextIdleReadAt(ctx)),
+      wakeAt: (ctx) => awaitedWindow(ctx) === undefined ? Infinity : unreadAt(ctx),
+      synced: awaitingUpdate,
       ready: stillServing,
     }),
     awaitingOutcome: operation("observe", {
@@ -202,19 +211,42 @@ export const Drifted: StateConfig = {
 };
 
 function currentDrift(ctx: Context): Drift {
-  return driftOf(ctx.object.spec, databaseOf(ctx));
+  return driftOf(desiredSpec(ctx.object), databaseOf(ctx));
 }
 
 function differences(ctx: Context): string {
-  const { change, irreparable } = currentDrift(ctx);
-  return [describeChange(change, databaseOf(ctx)), ...irreparable].filter((text) => text !== "").join("; ");
+  const { change, irreparable, reported } = currentDrift(ctx);
+  return [describeChange(change, databaseOf(ctx)), ...irreparable, ...reported].filter((text) => text !== "")
+    .join("; ");
 }
 
 function updating(ctx: Context): ConditionValue {
   return no("Updating", `Updating ${describeChange(currentDrift(ctx).change, databaseOf(ctx))}.`);
 }
 
+function awaitedWindow(ctx: Context): string | undefined {
+  return presentDatabase(ctx)?.pending?.window;
+}
+
+function awaitingUpdate(ctx: Context): ConditionValue {
+  const window = awaitedWindow(ctx);
+  return no(
+    "Updating",
+    window === undefined
+      ? "The provider is updating the database."
+      : `The update is scheduled for the maintenance window (${window} UTC).`,
+  );
+}
+
 function driftReported(ctx: Context): ConditionValue {
+  const { change, reported } = currentDrift(ctx);
+  if (isEmpty(change) && reported.length > 0) {
+    return no(
+      "DriftReported",
+      `The database differs from its class: ${differences(ctx)}. ` +
+        "An administrator can change the database or the class, or set the class parameter repairDrift.",
+    );
+  }
   const fix = isObserveOnly(ctx.object)
     ? "change spec.managementPolicy from ObserveOnly to Full"
     : "set spec.driftPolicy to Repair";

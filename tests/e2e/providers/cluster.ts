@@ -184,6 +184,15 @@ export class TestCluster {
     });
   }
 
+  /** Makes the operator read the resource's database now. */
+  async reconcile(name: string): Promise<void> {
+    const value = crypto.randomUUID();
+    await this.request("PATCH", `${RESOURCES}/${name}`, {
+      metadata: { annotations: { [ANNOTATION.reconcile]: value } },
+    });
+    await this.#until(name, "reconciled", (resource) => resource?.status?.lastHandledReconcile === value);
+  }
+
   async edit(name: string, spec: object): Promise<void> {
     await this.request("PATCH", `${RESOURCES}/${name}`, { spec });
   }

@@ -12,6 +12,7 @@ import { RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import type { RdsServer } from "../support/rds.ts";
 import { emptyRds, KEYS, providerAt, REGION } from "./support.ts";
+import { updates } from "./updates.ts";
 
 /** Prepares an operator that is configured by flags instead of a class. */
 async function clusterWithFlags(url: string, region: string): Promise<TestCluster> {
@@ -133,9 +134,7 @@ async function connectionSecrets(t: Deno.TestContext, server: RdsServer): Promis
       };
       for (const [reason, attributes] of Object.entries(changes)) {
         await server.set(identifier, attributes);
-        await cluster.request("PATCH", `${RESOURCES}/mysql`, {
-          metadata: { annotations: { [ANNOTATION.reconcile]: reason } },
-        });
+        await cluster.reconcile("mysql");
         await cluster.reports("mysql", reason);
       }
     },
@@ -172,5 +171,6 @@ Deno.test("the operator process on RDS", async (t) => {
     "SIGKILL causes no duplicate, leak or lost password": () => survivesKills(server, "us-east-1"),
     "a web identity is sufficient, and its token goes only to STS": () => webIdentity(server, "us-east-2"),
     "connection Secrets hold working credentials": (t) => connectionSecrets(t, server),
+    "an instance is updated after its creation": (t) => updates(t, server, "us-west-1"),
   });
 });

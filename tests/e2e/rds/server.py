@@ -14,6 +14,7 @@ On startup it prints the ports of the AWS API and of this admin API:
   GET  /snapshots                     lists manual snapshots
   POST /set {identifier, ...}         sets moto attributes, or the endpoint's address
   POST /vanish {identifier}           removes an instance immediately
+  POST /maintain {identifier}         starts the changes that wait for the maintenance window
   POST /clear                         removes all instances and snapshots
   POST /timing {create, modify, ...}  sets operation times
   POST /advance {seconds}             moves the clock forward
@@ -47,6 +48,8 @@ PENDING = {
     "allocated_storage": "AllocatedStorage",
     "engine_version": "EngineVersion",
     "db_instance_class": "DBInstanceClass",
+    "multi_az": "MultiAZ",
+    "backup_retention_period": "BackupRetentionPeriod",
     "master_user_password": "MasterUserPassword",
 }
 
@@ -214,40 +217,52 @@ def modify(self, db_instance_identifier, db_kwargs):
             if instance.manage_master_user_password:
                 refuse("InvalidParameterCombination", "The master password is managed by Secrets Manager")
             check_password(kw["master_user_password"], instance.engine)
-        wanted = {}
+        # A value replaces the queued one. The current value therefore cancels a queued change.
+        queued = instance._queued = dict(getattr(instance, "_queued", {}))
         for attribute in PENDING:
             value = kw.pop(attribute, None)
-            if value is not None and value != instance.__dict__.get(f"_{attribute}", instance.__dict__.get(attribute)):
-                wanted[attribute] = value
+            if value is None:
+                continue
+            queued[attribute] = value
+            if value == instance.__dict__.get(f"_{attribute}", instance.__dict__.get(attribute)):
+                del queued[attribute]
         at_once = bool(kw.get("apply_immediately"))
         result = moto_modify(self, identifier, kw)
-        if not wanted:
-            return result
-        shown = {PENDING[a]: ("****" if a == "master_user_password" else v) for a, v in wanted.items()}
-        if not at_once and set(wanted) != {"master_user_password"}:
-            instance.pending_modified_values = {**(instance.pending_modified_values or {}), **shown}
-            return result
-        instance.pending_modified_values = shown
-        instance._changing = True
-        statuses = {"engine_version": "upgrading", "allocated_storage": "modifying", "db_instance_class": "modifying"}
-        status = next((statuses[a] for a in statuses if a in wanted), "resetting-master-credentials")
-
-        def begin(instance):
-            instance.status = status
-            later(instance, TIMING["modify"], done)
-
-        def done(instance):
-            for attribute, value in wanted.items():
-                setattr(instance, attribute, value)
-            instance.pending_modified_values = {}
-            instance._changing = False
-            instance.status = "available"
-            if "allocated_storage" in wanted:
-                instance.status = "storage-optimization"
-                later(instance, TIMING["optimize"], lambda i: setattr(i, "status", "available"))
-
-        later(instance, TIMING["begin"], begin)
+        apply_queued(instance, PENDING if at_once else ["master_user_password"])
         return result
+
+
+def apply_queued(instance, attributes):
+    """Starts the queued changes of these attributes. The others stay queued for the maintenance window."""
+    queued = getattr(instance, "_queued", {})
+    wanted = {a: v for a, v in queued.items() if a in attributes}
+
+    def show():
+        instance.pending_modified_values = {
+            PENDING[a]: "****" if a == "master_user_password" else v for a, v in queued.items()
+        }
+
+    def begin(instance):
+        only_password = set(wanted) == {"master_user_password"}
+        changing = "upgrading" if "engine_version" in wanted else "modifying"
+        instance.status = "resetting-master-credentials" if only_password else changing
+        later(instance, TIMING["modify"], done)
+
+    def done(instance):
+        for attribute, value in wanted.items():
+            setattr(instance, attribute, value)
+            del queued[attribute]
+        show()
+        instance._changing = False
+        instance.status = "available"
+        if "allocated_storage" in wanted:
+            instance.status = "storage-optimization"
+            later(instance, TIMING["optimize"], lambda i: setattr(i, "status", "available"))
+
+    show()
+    if wanted:
+        instance._changing = True
+        later(instance, TIMING["begin"], begin)
 
 
 def delete(
@@ -371,6 +386,10 @@ class Admin(BaseHTTPRequestHandler):
                         "status": i.status,
                         "engineVersion": i.engine_version,
                         "allocatedStorage": i.allocated_storage,
+                        "instanceClass": i.db_instance_class,
+                        "multiAz": i.multi_az,
+                        "backupRetentionDays": i.backup_retention_period,
+                        "publiclyAccessible": i.publicly_accessible,
                         "username": i.master_username,
                         "password": i.__dict__.get("_master_user_password"),
                         "deletionProtection": i.deletion_protection,
@@ -397,6 +416,8 @@ class Admin(BaseHTTPRequestHandler):
                 backend, instance = find(body.pop("identifier"))
                 if self.path == "/vanish":
                     backend.databases.pop(instance.db_instance_identifier)
+                if self.path == "/maintain":
+                    apply_queued(instance, PENDING)
                 if "address" in body:
                     instance._address = body.pop("address")
                 for attribute, value in body.items():

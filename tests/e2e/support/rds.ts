@@ -20,6 +20,10 @@ export interface RdsInstance {
   readonly status: string;
   readonly engineVersion: string;
   readonly allocatedStorage: number;
+  readonly instanceClass: string;
+  readonly multiAz: boolean;
+  readonly backupRetentionDays: number;
+  readonly publiclyAccessible: boolean;
   readonly username: string;
   readonly password: string | null;
   readonly deletionProtection: boolean;
@@ -40,6 +44,8 @@ export interface RdsServer {
   set(identifier: string, attributes: Readonly<Record<string, unknown>>): Promise<void>;
   /** Removes an instance immediately. */
   vanish(identifier: string): Promise<void>;
+  /** Starts the changes that wait for an instance's maintenance window. */
+  maintain(identifier: string): Promise<void>;
   /** Removes all instances and snapshots. */
   clear(): Promise<void>;
   /** Sets operation times in seconds. The keys are create, begin, modify, optimize and delete. */
@@ -86,6 +92,7 @@ export async function startRds(timing: Readonly<Record<string, number>> = {}): P
       snapshots: () => request("/snapshots"),
       set: (identifier, attributes) => request("/set", { identifier, ...attributes }),
       vanish: (identifier) => request("/vanish", { identifier }),
+      maintain: (identifier) => request("/maintain", { identifier }),
       clear: () => request("/clear", {}),
       timing: (seconds) => request("/timing", seconds),
       async stop() {

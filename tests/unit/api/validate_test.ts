@@ -42,6 +42,29 @@ for (
   });
 }
 
+Deno.test("reserved, malformed and excess tags are refused on resources and classes", () => {
+  const check = (tags: object) => [
+    validateSpec({ engine: "postgres", version: "16", sizeGb: 20, tags }).ok,
+    checkClass({ provider: "aws-rds", tags }).problem === undefined,
+  ];
+  assertEquals(check({ "app.kubernetes.io/name": "", "Cost Center": "é 1" }), [true, true]);
+  const keys = [
+    "db.my.domain/uid",
+    "DB.my.domain/x",
+    " aws:x",
+    "AWS:x",
+    "rds:x",
+    "kubernetes.io/cr-name",
+    "",
+    "a<",
+  ];
+  const many = Object.fromEntries(Array.from({ length: 17 }, (_, n) => [`k${n}`, ""]));
+  for (const tags of [...keys.map((key) => ({ [key]: "v" })), { a: "\n" }, { a: "v".repeat(257) }, many]) {
+    assertEquals(check(tags), [false, false], JSON.stringify(tags));
+  }
+  assertMatch(checkClass({ provider: "postgres", tags: { a: "1" } }).problem ?? "", /spec\.tags.*postgres/);
+});
+
 Deno.test("any input yields a valid spec or a short one-line message", () => {
   fc.assert(fc.property(fc.oneof(fc.anything(), fc.record({ ...seedArbitraries() })), (value) => {
     const result = validateSpec(value);

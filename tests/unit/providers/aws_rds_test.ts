@@ -9,7 +9,8 @@ import {
 } from "@std/assert";
 import { instanceIdentifier, isSnapshotName } from "../../../src/providers/aws-rds/names.ts";
 import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
-import { type CreateRequest, ProviderError } from "../../../src/providers/provider.ts";
+import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
+import { type CreateRequest, type ModifyRequest, ProviderError } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import {
   awsError,
@@ -144,6 +145,7 @@ Deno.test("info reports the account, region and capabilities, using the configur
     passwords: "always",
     snapshots: true,
     defaultDeletionPolicy: "Snapshot",
+    fields: ["instanceClass", "tags"],
     deletionProtection: true,
   });
   assertEquals(requests[0]!.url, "https://sts.eu-west-1.amazonaws.com/");
@@ -386,6 +388,70 @@ Deno.test("password and protection changes do not set ApplyImmediately", async (
   assertEquals((await failure(managed.modify("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
     "rejected",
     "ManagedPassword",
+  ]);
+});
+
+Deno.test("class drift ignores case and order, and never repairs the network", async () => {
+  const groups = ["sg-2", "sg-1"].map((id) =>
+    `<VpcSecurityGroupMembership><VpcSecurityGroupId>${id}</VpcSecurityGroupId></VpcSecurityGroupMembership>`
+  );
+  const found = instance({
+    VpcSecurityGroups: groups.join(""),
+    DBParameterGroups:
+      "<DBParameterGroup><DBParameterGroupName>tuned-16</DBParameterGroupName></DBParameterGroup>",
+    PreferredMaintenanceWindow: "sun:03:00-sun:04:00",
+    MultiAZ: "false",
+    PendingModifiedValues: "<MultiAZ>true</MultiAZ>",
+  });
+  const drift = async (parameters: Record<string, string>) => {
+    const { provider } = stubRds(() => described(found), {
+      parameters: { repairDrift: true, ...parameters },
+    });
+    const { parameterDrift = {} } = await provider.get("db-AAAA", CALL);
+    return Object.fromEntries(Object.entries(parameterDrift).map(([name, { action }]) => [name, action]));
+  };
+  const same = { securityGroups: "sg-1, sg-2", parameterGroup: "Tuned-{major}", port: "5432" };
+  assertEquals(await drift({ ...same, maintenanceWindow: "Sun:03:00-Sun:04:00", multiAz: "true" }), {
+    multiAz: "wait",
+  });
+  assertEquals(await drift({ securityGroups: "sg-1", maxAllocatedStorage: "100", port: "5433" }), {
+    multiAz: "repair",
+    securityGroups: "repair",
+    maxAllocatedStorage: "repair",
+    port: "report",
+  });
+});
+
+Deno.test("a repair sends only its parameter, and sets ApplyImmediately only if it is disruptive", async () => {
+  const sent = async (change: ModifyRequest) => {
+    const { provider, requests } = stubRds(
+      ({ action }) => action === "DescribeDBInstances" ? described(instance()) : ok(action, instance()),
+      { parameters: { iamAuthentication: true, multiAz: true } },
+    );
+    await provider.modify("db-AAAA", change, CALL);
+    const { Action: _, Version: __, DBInstanceIdentifier: ___, ...rest } = Object.fromEntries(
+      requests[1]!.parameters,
+    );
+    return rest;
+  };
+  assertEquals(await sent({ "parameters.publiclyAccessible": "false" }), { PubliclyAccessible: "false" });
+  assertEquals(await sent({ "parameters.iamAuthentication": "true" }), {
+    EnableIAMDatabaseAuthentication: "true",
+    ApplyImmediately: "true",
+  });
+});
+
+Deno.test("an obsolete user tag is removed before the list of keys forgets it", async () => {
+  const { provider, requests } = stubRds(({ action }) =>
+    action === "DescribeDBInstances"
+      ? described(instance({ TagList: tagList({ ...withKeyList({ old: "1" }), foreign: "1" }) }))
+      : ok(action)
+  );
+  const { tags, userTags } = await provider.modify("db-AAAA", { userTags: { new: "2" } }, CALL);
+  assertEquals([tags["old"], tags["foreign"], userTags], [undefined, "1", { new: "2" }]);
+  assertEquals(requests.slice(1).map(({ action }) => action), [
+    "RemoveTagsFromResource",
+    "AddTagsToResource",
   ]);
 });
 

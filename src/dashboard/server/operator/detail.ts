@@ -8,12 +8,12 @@ import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../api/types.ts";
 import { pathOf } from "../../../statechart/path.ts";
-import { COMPARED_FIELDS, driftOf, formatValue, type Observed } from "../../../statechart/model/drift.ts";
+import { comparedFields, driftOf, formatValue, type Observed } from "../../../statechart/model/drift.ts";
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
 import { policiesOf } from "../../../statechart/model/policies.ts";
 import { READ_ONLY } from "../../../statechart/model/secret_kind.ts";
-import { secretName, specOf, specProblem } from "../../../statechart/model/spec.ts";
+import { desiredSpec, secretName, specOf, specProblem } from "../../../statechart/model/spec.ts";
 import { presentDatabase } from "../../../statechart/queries/observation.ts";
 
 /** Returns a resource's state, conditions, policies, failures and history. */
@@ -116,12 +116,12 @@ function texts(entries: Record<string, unknown>): Record<string, string> {
 
 /** Compares the spec with the observed database, or with `status.observed` before the first read. */
 function fieldsOf({ object, snapshot }: RunnerView): FieldComparison[] {
-  const spec: Readonly<Record<string, unknown>> = specOf(object);
+  const spec: Readonly<Record<string, unknown>> = desiredSpec(object) ?? {};
   const database = snapshot && presentDatabase(snapshot.context);
   const observation: Observed = database ?? object.status?.observed ?? {};
   const differing = differences(object, observation);
-  return Object.entries(COMPARED_FIELDS).flatMap(([field, compared]) => {
-    const desired = spec[field];
+  return Object.entries(comparedFields(specOf(object), observation)).flatMap(([field, compared]) => {
+    const desired = compared.desired ?? spec[field];
     const observed = compared.observed(observation);
     if (desired === undefined && observed === undefined) return [];
     return [{
@@ -140,5 +140,5 @@ function differences(object: RunnerView["object"], observed: Observed): readonly
     typeof engine !== "string" || typeof version !== "string" || typeof sizeGb !== "number" ||
     specProblem(object) !== undefined
   ) return [];
-  return driftOf(object.spec, { ...observed, engine, version, sizeGb }).fields;
+  return driftOf(desiredSpec(object), { ...observed, engine, version, sizeGb }).fields;
 }

@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
 import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/operator/rows.ts";
+import { buildDatabase, buildResource } from "../../../support/builders.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 
 const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, entries: [] };
@@ -119,4 +120,25 @@ Deno.test("a row shows the actor's state, condition and next retry, or the statu
   ]);
   const { detail, reason, message, providerId } = rows[0]!;
   assertEquals([detail, reason, message, providerId], ["Creating.requesting", "CreateFailed", "m", "db-1"]);
+});
+
+Deno.test("compares the instance class, the tags and the class parameters", () => {
+  const object = {
+    ...buildResource({ spec: { instanceClass: "db.b", tags: { a: "1" } } }),
+    class: { name: "rds", tags: { b: "2" } },
+  };
+  const database = buildDatabase({
+    instanceClass: "db.a",
+    tags: { a: "1", b: "2" },
+    userTags: { a: "1", b: "2" },
+    parameterDrift: { multiAz: { desired: "true", actual: "false", action: "report" } },
+  });
+  const cache = { observation: { kind: "present", database, sentAt: 0 } };
+  const runner = { object, stores, snapshot: { value: "Drifted", context: { object, cache } } };
+  const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
+  assertEquals(fields.slice(-3), [
+    { field: "instanceClass", desired: "db.b", observed: "db.a", result: "differs" },
+    { field: "tags", desired: '{"a":"1","b":"2"}', observed: '{"a":"1","b":"2"}', result: "same" },
+    { field: "parameters.multiAz", desired: "true", observed: "false", result: "differs" },
+  ]);
 });

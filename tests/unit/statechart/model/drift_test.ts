@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
+import { TAG } from "../../../../src/api/constants.ts";
 import {
   type Change,
   describeChange,
@@ -13,6 +14,11 @@ import type { ExternalState } from "../../../../src/statechart/model/database.ts
 const { spec } = buildResource();
 const drift = (wanted: Partial<typeof spec>, found: Partial<ExternalState>) =>
   driftOf({ ...spec, ...wanted }, buildDatabase(found));
+
+const CLASS_DRIFT = {
+  instanceClass: "db.a",
+  parameterDrift: { instanceClass: { actual: "db.a", desired: "db.b", action: "repair" } },
+} as const;
 
 const TABLE: readonly (readonly [
   name: string,
@@ -64,6 +70,24 @@ const TABLE: readonly (readonly [
   ],
   ["engine names ignore case and whitespace", { engine: "Postgres" }, { engine: " POSTGRES " }, {}],
   ["the spec has a non-numeric version", { version: "14-lts" }, {}, { version: "14-lts" }],
+  ["a class parameter is repaired", {}, CLASS_DRIFT, { "parameters.instanceClass": "db.b" }],
+  ["spec.instanceClass overrides the class parameter", { instanceClass: "db.a" }, CLASS_DRIFT, {}],
+  [
+    "class parameters do not apply to an observed database",
+    { managementPolicy: "ObserveOnly" },
+    CLASS_DRIFT,
+    {},
+  ],
+  ["class parameters do not apply to a handmade database", {}, {
+    ...CLASS_DRIFT,
+    tags: { [TAG.adopted]: "u" },
+  }, {}],
+  [
+    "class parameters apply to a database that was created, retained and adopted",
+    {},
+    { ...CLASS_DRIFT, tags: { [TAG.adopted]: "u", [TAG.provisioned]: "true" } },
+    { "parameters.instanceClass": "db.b" },
+  ],
 ];
 
 for (const [name, wanted, found, change, more = {}] of TABLE) {

@@ -174,6 +174,14 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                    instanceClasses:
+                      description: "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value."
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
                     sizeGb:
                       description: Allowed range of storage sizes.
                       type: object
@@ -188,6 +196,11 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 65536
+                tags:
+                  description: Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.
+                  type: object
+                  additionalProperties:
+                    type: string
                 adoption:
                   description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
                   maxItems: 256

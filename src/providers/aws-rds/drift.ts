@@ -1,0 +1,145 @@
+/**
+ * Compares an RDS instance with the parameters of its class.
+ *
+ * @module
+ */
+import type { DBInstance, ModifyDBInstanceCommandInput } from "@aws-sdk/client-rds";
+import { printable } from "../classify.ts";
+import type { Database, ParameterDrift } from "../provider.ts";
+import { groupName, maxStorageFor, type RdsParameters } from "./parameters.ts";
+
+/** The fields of a `ModifyDBInstance` request, other than the instance's name. */
+export type Modification = Omit<ModifyDBInstanceCommandInput, "DBInstanceIdentifier">;
+
+type Value = string | number | boolean | readonly string[] | undefined;
+
+/** How a class parameter appears on an instance. */
+interface Setting {
+  /** The field with this value in an instance, in its `PendingModifiedValues` and in a modify request. */
+  readonly field: keyof DBInstance | keyof Modification;
+  /** Reads the value from an instance, if it is not in `field`. */
+  readonly actual?: (instance: DBInstance) => Value;
+  /** Returns the value that the class asks for, if it is not the parameter itself. Undefined accepts any value. */
+  readonly desired?: (parameters: RdsParameters, instance: DBInstance) => Value;
+  /** The field in a modify request, if it is not `field`. */
+  readonly input?: keyof Modification;
+  /** When RDS applies a change. The operator never changes a `manual` setting, because that can cut off clients. */
+  readonly applied: "atOnce" | "inWindow" | "manual";
+}
+
+/** A group must match the engine version, so it is not compared while an upgrade is pending. */
+function groupFor(template: string | undefined, instance: DBInstance): string | undefined {
+  const { Engine: engine = "", EngineVersion: version = "", PendingModifiedValues: pending } = instance;
+  return pending?.EngineVersion ? undefined : groupName(template, { engine, version });
+}
+
+/** The class parameters that RDS can change on an existing instance. */
+const SETTINGS: { readonly [Name in keyof RdsParameters]?: Setting } = {
+  instanceClass: { field: "DBInstanceClass", applied: "inWindow" },
+  multiAz: { field: "MultiAZ", applied: "inWindow" },
+  backupRetentionDays: { field: "BackupRetentionPeriod", applied: "inWindow" },
+  storageType: { field: "StorageType", applied: "inWindow" },
+  iops: { field: "Iops", applied: "inWindow" },
+  storageThroughput: { field: "StorageThroughput", applied: "inWindow" },
+  caCertificate: { field: "CACertificateIdentifier", applied: "inWindow" },
+  iamAuthentication: {
+    field: "IAMDatabaseAuthenticationEnabled",
+    input: "EnableIAMDatabaseAuthentication",
+    applied: "inWindow",
+  },
+  optionGroup: {
+    field: "OptionGroupName",
+    actual: (i) =>
+      i.OptionGroupMemberships?.find(({ Status = "" }) => !/remov/.test(Status))?.OptionGroupName,
+    desired: (p, i) => groupFor(p.optionGroup, i),
+    applied: "inWindow",
+  },
+  parameterGroup: {
+    field: "DBParameterGroupName",
+    actual: (i) => i.DBParameterGroups?.[0]?.DBParameterGroupName,
+    desired: (p, i) => groupFor(p.parameterGroup, i),
+    applied: "atOnce",
+  },
+  publiclyAccessible: { field: "PubliclyAccessible", applied: "atOnce" },
+  securityGroups: {
+    field: "VpcSecurityGroupIds",
+    actual: (i) =>
+      i.VpcSecurityGroups?.filter((g) => g.Status !== "removing").flatMap((g) => g.VpcSecurityGroupId ?? []),
+    applied: "atOnce",
+  },
+  maxAllocatedStorage: {
+    field: "MaxAllocatedStorage",
+    actual: (i) => i.MaxAllocatedStorage ?? i.AllocatedStorage,
+    desired: (p, i) => maxStorageFor(p, i.PendingModifiedValues?.AllocatedStorage ?? i.AllocatedStorage ?? 0),
+    applied: "atOnce",
+  },
+  backupWindow: { field: "PreferredBackupWindow", applied: "atOnce" },
+  maintenanceWindow: { field: "PreferredMaintenanceWindow", applied: "atOnce" },
+  autoMinorVersionUpgrade: { field: "AutoMinorVersionUpgrade", applied: "atOnce" },
+  copyTagsToSnapshots: { field: "CopyTagsToSnapshot", applied: "atOnce" },
+  performanceInsights: {
+    field: "PerformanceInsightsEnabled",
+    input: "EnablePerformanceInsights",
+    applied: "atOnce",
+  },
+  subnetGroup: {
+    field: "DBSubnetGroupName",
+    actual: (i) => i.DBSubnetGroup?.DBSubnetGroupName,
+    applied: "manual",
+  },
+  port: { field: "DBPortNumber", actual: (i) => i.Endpoint?.Port, applied: "manual" },
+  networkType: { field: "NetworkType", applied: "manual" },
+  licenseModel: { field: "LicenseModel", applied: "manual" },
+};
+
+const NAMES = Object.keys(SETTINGS) as (keyof RdsParameters)[];
+
+function desiredValue(name: keyof RdsParameters, parameters: RdsParameters, instance: DBInstance): Value {
+  const { desired } = SETTINGS[name]!;
+  return desired === undefined ? parameters[name] : desired(parameters, instance);
+}
+
+/** Formats a value for comparison. RDS lowercases names and windows, and reorders lists. */
+function textOf(value: Value): string {
+  return printable((Array.isArray(value) ? value.toSorted().join(",") : String(value)).toLowerCase());
+}
+
+function valueIn(source: object | undefined, field: string): Value {
+  return (source as Readonly<Record<string, Value>> | undefined)?.[field];
+}
+
+/** Returns the parameters that differ, now or once pending changes apply. Unreported values are not compared. */
+export function parameterDriftOf(
+  instance: DBInstance,
+  parameters: RdsParameters,
+): Database["parameterDrift"] {
+  const drift: Record<string, ParameterDrift> = {};
+  for (const name of NAMES) {
+    const { field, actual: read, applied } = SETTINGS[name]!;
+    const wanted = desiredValue(name, parameters, instance);
+    const current = read === undefined ? valueIn(instance, field) : read(instance);
+    if (wanted === undefined || current === undefined) continue;
+    const [desired, actual] = [textOf(wanted), textOf(current)];
+    const next = textOf(valueIn(instance.PendingModifiedValues, field) ?? current);
+    if (next !== desired) {
+      const action = parameters.repairDrift && applied !== "manual" ? "repair" : "report";
+      drift[name] = { desired, actual: next, action };
+    } else if (actual !== desired) drift[name] = { desired, actual, action: "wait" };
+  }
+  return Object.keys(drift).length === 0 ? undefined : drift;
+}
+
+/** Returns the request fields that set the selected parameters, among those that RDS applies at the given time. */
+export function parameterInput(
+  instance: DBInstance,
+  parameters: RdsParameters,
+  applied: "atOnce" | "inWindow",
+  isSelected: (name: keyof RdsParameters) => boolean,
+): Modification {
+  return Object.fromEntries(
+    NAMES.filter((name) => SETTINGS[name]!.applied === applied && isSelected(name)).map((name) => {
+      const { field, input = field } = SETTINGS[name]!;
+      return [input, desiredValue(name, parameters, instance)];
+    }),
+  );
+}

@@ -1,0 +1,103 @@
+/**
+ * Reads and writes the tags of RDS instances.
+ *
+ * The tags that a resource and its class ask for (user tags) look like those of any other tool. One more tag
+ * therefore lists their keys, so that the operator can remove its own and keep the rest.
+ *
+ * @module
+ */
+import { AddTagsToResourceCommand, RemoveTagsFromResourceCommand, type Tag } from "@aws-sdk/client-rds";
+import { TAG } from "../../api/constants.ts";
+import { isReservedTag, tagSyntaxProblem } from "../../api/tags.ts";
+import { checksum } from "../../util/checksum.ts";
+import { ACTIONS, type CallVerb, printable } from "../classify.ts";
+import { InvalidResponseError } from "../http/response.ts";
+import { ProviderError } from "../provider.ts";
+import type { Call } from "./call.ts";
+import type { AwsClients } from "./clients.ts";
+
+type Tags = Readonly<Record<string, string>>;
+
+/** Changes to tags. `null` removes a tag. */
+export type TagPatch = Readonly<Record<string, string | null>>;
+
+/** Returns the tags of an instance. A missing `TagList` is an error, because an untagged one has an empty list. */
+export function tagsOf({ TagList }: { readonly TagList?: readonly Tag[] | undefined }): Tags {
+  if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
+  return Object.fromEntries(
+    TagList.flatMap(({ Key, Value = "" }) => Key === undefined ? [] : [[Key, Value]]),
+  );
+}
+
+/** Converts tags to the format of RDS requests. */
+export function tagListOf(tags: Tags): Tag[] {
+  return Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
+}
+
+/** Throws a `rejected` error if RDS would refuse one of the tags. */
+export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
+  for (const [key, value] of Object.entries(tags)) {
+    if (value === null) continue;
+    const problem = /^aws:/i.test(key) ? "has a reserved key" : tagSyntaxProblem(key, value);
+    if (problem === undefined) continue;
+    throw new ProviderError("rejected", `${ACTIONS[verb]}: ${printable(`the tag "${key}" ${problem}`)}`, {
+      code: "InvalidTag",
+    });
+  }
+}
+
+/** Shortens a key, so that a list of 32 keys fits in the 256 characters of a tag value. */
+function digest(key: string): string {
+  return checksum(key).slice(0, 7);
+}
+
+/** Returns the user tags among an instance's tags. */
+export function userTagsOf(tags: Tags): Tags {
+  const listed = tags[TAG.userTags]?.split(" ");
+  if (listed === undefined) return {};
+  return Object.fromEntries(
+    Object.entries(tags).filter(([key]) => !isReservedTag(key) && listed.includes(digest(key))),
+  );
+}
+
+/** Returns user tags together with the tag that lists their keys. */
+export function withKeyList(userTags: Tags = {}): Tags {
+  const keys = Object.keys(userTags);
+  return keys.length === 0 ? {} : { ...userTags, [TAG.userTags]: keys.map(digest).sort().join(" ") };
+}
+
+/**
+ * Returns the patches that replace an instance's user tags. Obsolete tags are removed before the list of keys
+ * changes, or an interruption would make them look like another tool's.
+ */
+export function userTagPatches(current: Tags, desired: Tags): readonly TagPatch[] {
+  const obsolete = Object.keys(userTagsOf(current)).filter((key) => !Object.hasOwn(desired, key));
+  return [
+    Object.fromEntries(obsolete.map((key) => [key, null])),
+    { [TAG.userTags]: null, ...withKeyList(desired) },
+  ];
+}
+
+/** Adds and then removes tags, skipping those that need no change. Returns the resulting tags. */
+export async function patchTags(
+  clients: AwsClients,
+  call: Call,
+  arn: string,
+  current: Tags,
+  patch: TagPatch,
+): Promise<Tags> {
+  const patched = Object.entries({ ...current, ...patch })
+    .filter((entry): entry is [string, string] => entry[1] !== null);
+  const added = patched.filter(([key, value]) => current[key] !== value);
+  if (added.length > 0) {
+    const Tags = tagListOf(Object.fromEntries(added));
+    const command = new AddTagsToResourceCommand({ ResourceName: arn, Tags });
+    await clients.rds(call, (client, options) => client.send(command, options));
+  }
+  const TagKeys = Object.keys(current).filter((key) => patch[key] === null);
+  if (TagKeys.length > 0) {
+    const command = new RemoveTagsFromResourceCommand({ ResourceName: arn, TagKeys });
+    await clients.rds(call, (client, options) => client.send(command, options));
+  }
+  return Object.fromEntries(patched);
+}
