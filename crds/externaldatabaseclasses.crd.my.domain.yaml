@@ -202,7 +202,7 @@ spec:
                   additionalProperties:
                     type: string
                 adoption:
-                  description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
+                  description: Grants that let a namespace adopt, observe or restore databases that it did not create. No grant overrides a live owner in this cluster.
                   maxItems: 256
                   type: array
                   items:
@@ -214,7 +214,7 @@ spec:
                         maxLength: 63
                         description: Namespace whose resources receive the grant.
                       providerIds:
-                        description: IDs of the databases that the namespace may adopt or observe.
+                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                         maxItems: 256
                         type: array
                         items:
@@ -222,7 +222,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                       fromCluster:
-                        description: Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.
+                        description: Cluster ID in the database's tags. Without providerIds, grants every database and snapshot of the namespace with the same name in that cluster.
                         type: string
                         minLength: 1
                         maxLength: 256
@@ -249,7 +249,7 @@ spec:
                         - Repair
                         - Report
                     onMissing:
-                      description: Default onMissing policy. Does not apply to adopted databases.
+                      description: Default onMissing policy. Does not apply to adopted or restored databases.
                       type: string
                       enum:
                         - Recreate

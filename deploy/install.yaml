@@ -235,7 +235,7 @@ spec:
                   additionalProperties:
                     type: string
                 adoption:
-                  description: Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.
+                  description: Grants that let a namespace adopt, observe or restore databases that it did not create. No grant overrides a live owner in this cluster.
                   maxItems: 256
                   type: array
                   items:
@@ -247,7 +247,7 @@ spec:
                         maxLength: 63
                         description: Namespace whose resources receive the grant.
                       providerIds:
-                        description: IDs of the databases that the namespace may adopt or observe.
+                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                         maxItems: 256
                         type: array
                         items:
@@ -255,7 +255,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                       fromCluster:
-                        description: Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.
+                        description: Cluster ID in the database's tags. Without providerIds, grants every database and snapshot of the namespace with the same name in that cluster.
                         type: string
                         minLength: 1
                         maxLength: 256
@@ -282,7 +282,7 @@ spec:
                         - Repair
                         - Report
                     onMissing:
-                      description: Default onMissing policy. Does not apply to adopted databases.
+                      description: Default onMissing policy. Does not apply to adopted or restored databases.
                       type: string
                       enum:
                         - Recreate
@@ -498,6 +498,17 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
+                restoreFrom:
+                  description: Creates the database from a snapshot, on RDS only. A change after the database exists is reported and not applied.
+                  type: object
+                  properties:
+                    snapshot:
+                      type: string
+                      maxLength: 253
+                      pattern: ^[A-Za-z][A-Za-z0-9:-]*$
+                      description: Name of the snapshot, not its ARN. A snapshot of a database that this namespace did not create needs a grant on the class.
+                  required:
+                    - snapshot
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -521,13 +532,13 @@ spec:
                     - Repair
                     - Report
                 onMissing:
-                  description: "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate."
+                  description: "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report for an adopted database or with restoreFrom. For a created database, the class default, else Recreate."
                   type: string
                   enum:
                     - Recreate
                     - Report
                 ifExists:
-                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report."
+                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
                   type: string
                   enum:
                     - Report

@@ -19,6 +19,7 @@ import {
   ProviderError,
   type ProviderErrorClass,
   type ProviderInfo,
+  type Snapshot,
 } from "../providers/provider.ts";
 import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
 import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
@@ -191,6 +192,12 @@ export class ProviderClient {
       return database;
     };
     return this.#traced({ verb: "get", priority, signal, call });
+  }
+
+  /** Reads a snapshot by name. Returns `undefined` if there is none. */
+  async snapshot(name: string, priority: Priority, signal: AbortSignal): Promise<Snapshot | undefined> {
+    const call = async (o: CallOptions) => await this.#provider.snapshot?.(name, o);
+    return (await this.#traced({ verb: "snapshot", priority, signal, call })).value;
   }
 
   /** Lists one page of the databases that have the tags. */

@@ -23,10 +23,10 @@ const labelSelectorSchema = z.object({
 const adoptionGrantSchema = z.object({
   namespace: z.string().min(1).max(63).describe("Namespace whose resources receive the grant."),
   providerIds: z.array(z.string().min(1).max(253)).max(256).optional().describe(
-    "IDs of the databases that the namespace may adopt or observe.",
+    "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
   ),
   fromCluster: z.string().min(1).max(256).optional().describe(
-    "Cluster ID in the database's tags. Without providerIds, grants every database of the namespace with the same name in that cluster.",
+    "Cluster ID in the database's tags. Without providerIds, grants every database and snapshot of the namespace with the same name in that cluster.",
   ),
 }).meta({
   "x-kubernetes-validations": [{
@@ -88,7 +88,7 @@ export const classSpecSchema = z.object({
     "Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.",
   ),
   adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
-    "Grants that let a namespace adopt or observe databases that it did not create. No grant overrides a live owner in this cluster.",
+    "Grants that let a namespace adopt, observe or restore databases that it did not create. No grant overrides a live owner in this cluster.",
   ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(
@@ -98,7 +98,7 @@ export const classSpecSchema = z.object({
       "Default driftPolicy. Does not apply to adopted databases.",
     ),
     onMissing: onMissing.describe(
-      "Default onMissing policy. Does not apply to adopted databases.",
+      "Default onMissing policy. Does not apply to adopted or restored databases.",
     ),
     ifExists: ifExists.describe("Default ifExists policy."),
     pollInterval: pollInterval.describe(

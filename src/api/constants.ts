@@ -97,6 +97,10 @@ export const TAG = {
    * password.
    */
   provisioned: "db.my.domain/provisioned",
+  /** Name of the snapshot from which the database was restored. */
+  restoredFrom: "db.my.domain/restored-from",
+  /** Marks a restored database that still has the password and some settings of its snapshot. */
+  restoring: "db.my.domain/restoring",
   /** Lists checksums of the tag keys that came from the resource and its class. */
   userTags: "db.my.domain/user-tags",
 } as const;

@@ -65,6 +65,14 @@ export const specSchema = z.object({
     .describe(
       "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved.",
     ),
+  restoreFrom: z.object({
+    snapshot: z.string().max(253).regex(/^[A-Za-z][A-Za-z0-9:-]*$/).describe(
+      "Name of the snapshot, not its ARN. A snapshot of a database that this namespace did not create needs a grant on the class.",
+    ),
+  }).optional()
+    .describe(
+      "Creates the database from a snapshot, on RDS only. A change after the database exists is reported and not applied.",
+    ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
       "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
@@ -83,11 +91,11 @@ export const specSchema = z.object({
     ),
   onMissing: z.enum(["Recreate", "Report"]).optional()
     .describe(
-      "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate.",
+      "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report for an adopted database or with restoreFrom. For a created database, the class default, else Recreate.",
     ),
   ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
     .describe(
-      "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report.",
+      "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
     ),
   pollInterval: z.string().max(32).optional()
     .meta({

@@ -25,6 +25,7 @@ export function createLazyProvider(name: string, load: () => Promise<DatabasePro
     info: async (options) => await (await loaded()).info(options),
     get: async (id, options) => await (await loaded()).get(id, options),
     list: async (options) => await (await loaded()).list(options),
+    snapshot: async (name, options) => await (await loaded()).snapshot?.(name, options),
     create: async (request, options) => await (await loaded()).create(request, options),
     modify: async (id, request, options) => await (await loaded()).modify(id, request, options),
     delete: async (id, options) => await (await loaded()).delete(id, options),

@@ -119,6 +119,12 @@ export interface ParameterDrift {
   readonly action: "report" | "repair" | "wait";
 }
 
+/** A snapshot. `id` is its name, and the other fields describe the database when the snapshot was taken. */
+export type Snapshot = Pick<
+  Database,
+  "id" | "identifier" | "original" | "engine" | "version" | "sizeGb" | "tags"
+>;
+
 /** The identity, capabilities and consistency guarantees of a provider account. */
 export interface ProviderInfo {
   /** Identity of the account, or `undefined` when it cannot be known. */
@@ -183,6 +189,8 @@ export interface CreateRequest {
   readonly password?: string | undefined;
   readonly deletionProtection?: boolean | undefined;
   readonly instanceClass?: string | undefined;
+  /** Creates the database from this snapshot, whose version, size and password it keeps. */
+  readonly restoreFrom?: Snapshot | undefined;
   /** The tags that the resource and its class ask for. */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
 }
@@ -267,6 +275,8 @@ export interface DatabaseProvider {
   get(id: string, options: CallOptions): Promise<Database>;
   /** Returns one page of the databases that have all of `tags`. */
   list(options: ListOptions): Promise<DatabasePage>;
+  /** Returns the snapshot with this name, if it exists. Required of providers that support `restoreFrom`. */
+  snapshot?(name: string, options: CallOptions): Promise<Snapshot | undefined>;
   /** Creates a database, or returns the database already created with the same client token. */
   create(request: CreateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database. Fails as `busy` if its current state does not allow the change. */

@@ -1,6 +1,6 @@
 /**
- * Checks that a resource may use its class, and may adopt or observe a database. Users cannot give themselves
- * access by editing the resource.
+ * Checks that a resource may use its class, and may adopt, observe or restore a database. Users cannot
+ * give themselves access by editing the resource.
  *
  * @module
  */
@@ -68,10 +68,7 @@ export async function authorizeAccess(
   const { id, tags } = database;
   const { namespace, uid } = object.metadata;
   const byGrant = isGranted(namespace, database, env.view(uid));
-  const local = tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid;
-  // Classes can share an account. Moving a database to another class would escape the limits of the first.
-  const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
-  if (!byGrant && !(local && sameClass)) throw accessRefused(id);
+  if (!byGrant && !isLocal(env, object, namespaceUid, database)) throw accessRefused(id);
 
   const tagged = await taggedResource(env, database, signal);
   // A resource that recorded the ID still owns the database if someone removed or changed the tags.
@@ -88,6 +85,18 @@ export async function authorizeAccess(
     (tagged === undefined && await isSoleCandidate(env, database, signal));
   if (!original) throw accessRefused(id);
   return { byGrant };
+}
+
+/** Returns whether a database or snapshot is tagged with the resource's cluster, namespace and class. */
+export function isLocal(
+  env: OperationEnv,
+  object: ExternalDatabase,
+  namespaceUid: string,
+  { tags }: Pick<ExternalState, "tags">,
+): boolean {
+  // Classes can share an account. Moving a database to another class would escape the limits of the first.
+  const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
+  return tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid && sameClass;
 }
 
 /** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */

@@ -5,6 +5,7 @@
  */
 import { OPERATOR_NAME, TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Context } from "../../statechart/context.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
 import { quote } from "../../statechart/model/drift.ts";
 import { clientToken, incarnationOf } from "../../statechart/model/resource.ts";
@@ -22,26 +23,35 @@ import { checkAccount, lookUp } from "../requests.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
 import { accountOf } from "./database_id.ts";
+import { prepareRestore } from "./restore.ts";
 
 /** Time after which a pending create is reported in the status, in milliseconds. */
 const SLOW_MS = 1_000;
 
-/** Verifies that no earlier request created the database, then creates it. */
+/** Verifies that no earlier request created the database, then creates or restores it. */
 export async function create(run: OperationRun): Promise<void> {
   const { env, stores, ctx, signal } = run;
   const { object, resource, log } = ctx;
   const namespaceUid = await authorizeNamespace(env, object, signal);
+  const restore = await prepareRestore(run, namespaceUid);
   // A create is sent only after the finalizer is added. So if this process just added it to a new resource,
   // no database can exist yet, and searching for one is unnecessary.
   const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
-  const options = { priority: "create", isWanted: mayCreate, readAt: log.provenNewAt } as const;
+  const isWanted = (ctx: Context) => mayCreate(ctx) && (restore?.isAuthorized(ctx.view) ?? true);
+  const options = { priority: "create", isWanted, readAt: log.provenNewAt } as const;
 
   await reportIfSlow(
     run,
     guardedMutation(run, options, async (mutation) => {
-      const password = takesPassword(ctx) ? await readPassword(run, READ_WRITE) : undefined;
+      // A restored database starts with the snapshot's password. The Secret's is applied once it is available.
+      const password = takesPassword(ctx) && restore === undefined
+        ? await readPassword(run, READ_WRITE)
+        : undefined;
       if (!provenNew) await checkEarlierCreates(run);
-      const request = createRequestOf(object, env.clusterId(), namespaceUid);
+      const request = {
+        ...createRequestOf(object, env.clusterId(), namespaceUid),
+        ...(restore && { restoreFrom: restore.snapshot }),
+      };
       const earlier = log.sent("create");
       const database = await mutation.create({ ...request, ...(password && { password: password.password }) })
         .catch((error: unknown) => {
@@ -144,9 +154,10 @@ export function tagsOf(
  * provision could be neither unprotected nor replaced.
  */
 export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
-  const { engine, version, sizeGb, databaseName, extensions, instanceClass, tags: userTags } = desiredSpec(
-    object,
-  );
+  const { engine, version, sizeGb, databaseName, extensions, instanceClass, tags: userTags, restoreFrom } =
+    desiredSpec(
+      object,
+    );
   return {
     name: object.metadata.name,
     engine,
@@ -156,7 +167,10 @@ export function createRequestOf(object: ExternalDatabase, clusterId: string, nam
     ...(extensions === undefined ? {} : { extensions }),
     ...(instanceClass && { instanceClass }),
     ...(userTags && { userTags }),
-    tags: tagsOf(object, clusterId, namespaceUid),
+    tags: {
+      ...tagsOf(object, clusterId, namespaceUid),
+      ...(restoreFrom && { [TAG.restoredFrom]: restoreFrom.snapshot }),
+    },
     clientToken: clientToken(object),
   };
 }

@@ -20,7 +20,7 @@ import {
 import { isAdopted, wasAdopted } from "../../statechart/model/policies.ts";
 import { recentRecreateCount } from "../../statechart/model/recreation.ts";
 import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
-import { isObserveOnly, specOf } from "../../statechart/model/spec.ts";
+import { isObserveOnly, newDatabaseText, specOf } from "../../statechart/model/spec.ts";
 import { expectedAccount, isOtherAccount } from "../../statechart/queries/account.ts";
 import { discoveredDatabase } from "../../statechart/queries/discovery.ts";
 import { isDeleteRequested, successorOf, taggedDatabases } from "../../statechart/queries/observation.ts";
@@ -245,6 +245,6 @@ export async function clearId(run: OperationRun): Promise<void> {
     reason: "DatabaseReplaced",
     action: "Recreate",
     note: `Database ${quote(lost)} is missing and its data is gone. ` +
-      "Creating a new, empty database. Restore the data from a backup.",
+      `Creating ${newDatabaseText(object)}. Restore the data from a backup.`,
   });
 }

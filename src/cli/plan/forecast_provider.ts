@@ -14,6 +14,7 @@ import {
   type ModifyRequest,
   ProviderError,
   type ProviderInfo,
+  type Snapshot,
 } from "../../providers/provider.ts";
 import { enabledAfter } from "../../providers/sql/logins.ts";
 import { changedFields, observedValue } from "../../statechart/model/drift.ts";
@@ -96,10 +97,24 @@ export class ForecastProvider implements DatabaseProvider {
     return { ...page, items: [...items.filter(matches), ...planned] };
   }
 
+  async snapshot(name: string, options: CallOptions): Promise<Snapshot | undefined> {
+    return await this.#real.snapshot?.(name, options);
+  }
+
   create(request: CreateRequest, options: CallOptions): Promise<Database> {
     options.beforeSend?.();
-    const { name, engine, version, sizeGb, tags, databaseName, extensions, instanceClass, userTags } =
-      request;
+    const {
+      name,
+      engine,
+      version,
+      sizeGb,
+      tags,
+      databaseName,
+      extensions,
+      instanceClass,
+      userTags,
+      restoreFrom,
+    } = request;
     const database: Database = {
       id: `${PLANNED_ID_PREFIX}${++this.#createdCount}`,
       name,
@@ -117,6 +132,7 @@ export class ForecastProvider implements DatabaseProvider {
       ...(extensions && { extensions }),
       ...(instanceClass && { instanceClass }),
       ...(userTags && { tags: userTags }),
+      ...(restoreFrom && { snapshot: restoreFrom.id }),
     };
     this.#record({ action: "create", id: null, engine, version, sizeGb, ...optional, why: "" });
     return Promise.resolve(database);

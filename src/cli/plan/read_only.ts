@@ -23,6 +23,7 @@ export function readOnlyProvider(provider: DatabaseProvider): DatabaseProvider {
     info: (options) => provider.info(options),
     get: (id, options) => provider.get(id, options),
     list: (options) => provider.list(options),
+    snapshot: async (name, options) => await provider.snapshot?.(name, options),
     create: () => refuse("create a database"),
     modify: () => refuse("change a database"),
     delete: () => refuse("delete a database"),

@@ -84,6 +84,7 @@ function lineOf(action: PlannedAction): Line {
           action.databaseName && `name ${action.databaseName}`,
           action.extensions && `extensions ${formatValue(action.extensions)}`,
           action.instanceClass,
+          action.snapshot && `from snapshot ${action.snapshot}`,
           action.tags && `tags ${formatValue(action.tags)}`,
         ].filter(Boolean).join(", "),
         why,

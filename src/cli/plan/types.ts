@@ -28,6 +28,8 @@ export type PlannedAction =
     readonly databaseName?: string;
     readonly extensions?: readonly string[];
     readonly instanceClass?: string;
+    /** The name of the snapshot to restore. */
+    readonly snapshot?: string;
     /** The tags of the resource and its class. */
     readonly tags?: Readonly<Record<string, string>>;
     readonly why: string;

@@ -1,13 +1,18 @@
 /**
- * Creates RDS instances.
+ * Creates RDS instances, empty or from a snapshot.
  *
- * `CreateDBInstance` accepts no idempotency key, so the instance identifier is derived from the operator's
+ * Neither request accepts an idempotency key, so the instance identifier is derived from the operator's
  * key (the client token). A repeated create then fails with `DBInstanceAlreadyExists`, and the existing
  * instance is returned if its tags match.
  *
  * @module
  */
-import { CreateDBInstanceCommand, type CreateDBInstanceCommandInput } from "@aws-sdk/client-rds";
+import {
+  CreateDBInstanceCommand,
+  type CreateDBInstanceCommandInput,
+  RestoreDBInstanceFromDBSnapshotCommand,
+  type RestoreDBInstanceFromDBSnapshotCommandInput,
+} from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
 import { ACTIONS, printable } from "../classify.ts";
@@ -22,7 +27,7 @@ import { codeOf } from "./errors.ts";
 import { instanceIdentifier } from "./names.ts";
 import { groupName, maxStorageFor, type RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
-import { requireValidTags, tagListOf, withKeyList } from "./tags.ts";
+import { requireValidTags, restoreTags, tagListOf, withKeyList } from "./tags.ts";
 
 /** Creates an instance, or returns the instance already created with the same token. */
 export async function create(
@@ -32,12 +37,23 @@ export async function create(
   parameters: RdsParameters,
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
-  // RDS requires a password even if the request has none.
-  const input = inputOf(request, parameters, newPassword(entropy, request.engine));
-  const identifier = input.DBInstanceIdentifier!;
+  const input = commonInput(request, parameters);
+  const identifier = input.DBInstanceIdentifier;
+  const snapshot = request.restoreFrom?.id;
   try {
-    const command = new CreateDBInstanceCommand(input);
-    const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
+    const { DBInstance } = await clients.rds(
+      call,
+      (client, options) =>
+        snapshot === undefined
+          ? client.send(
+            new CreateDBInstanceCommand({ ...input, ...emptyInput(request, parameters, entropy) }),
+            options,
+          )
+          : client.send(
+            new RestoreDBInstanceFromDBSnapshotCommand({ ...input, DBSnapshotIdentifier: snapshot }),
+            options,
+          ),
+    );
     if (DBInstance === undefined) throw new InvalidResponseError("the response has no instance");
     return databaseOf(DBInstance, parameters, now());
   } catch (error) {
@@ -62,8 +78,10 @@ function sameRequest(database: Database, request: CreateRequest): Database {
       throw existsError(identifier, "already exists and is tagged with a different owner", "AlreadyExists");
     }
   }
-  const same = engine === request.engine.toLowerCase() && sizeGb === request.sizeGb &&
-    (version === request.version || version.startsWith(`${request.version}.`));
+  const expected = request.restoreFrom ?? request;
+  const same = engine === request.engine.toLowerCase() && sizeGb === expected.sizeGb &&
+    (version === expected.version || version.startsWith(`${expected.version}.`)) &&
+    tags[TAG.restoredFrom] === request.tags[TAG.restoredFrom];
   if (!same) {
     throw existsError(
       identifier,
@@ -74,32 +92,25 @@ function sameRequest(database: Database, request: CreateRequest): Database {
   return database;
 }
 
-/** Builds the `CreateDBInstance` input. Throws `rejected` for an unsupported engine or an invalid tag. */
-function inputOf(
-  request: CreateRequest,
-  p: RdsParameters,
-  fallbackPassword: string,
-): CreateDBInstanceCommandInput {
+/** Builds the input that creates and restores share. Throws `rejected` for an unsupported engine or an invalid tag. */
+function commonInput(request: CreateRequest, p: RdsParameters) {
+  const { restoreFrom: snapshot } = request;
   const engine = request.engine.toLowerCase();
-  const known = engineOf(engine);
-  if (known === undefined) throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
-  const tags = { ...withKeyList(request.userTags), ...request.tags };
+  if (engineOf(engine) === undefined) {
+    throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
+  }
+  const tags = {
+    ...(snapshot && restoreTags(snapshot.tags)),
+    ...withKeyList(request.userTags),
+    ...request.tags,
+  };
   requireValidTags("create", tags);
-  const { sizeGb, version, deletionProtection } = request;
-  const group = { engine, version };
+  const group = { engine, version: (snapshot ?? request).version };
   return {
     DBInstanceIdentifier: instanceIdentifier(request.clientToken, request.tags),
     Engine: engine,
-    EngineVersion: version,
-    AllocatedStorage: sizeGb,
-    MaxAllocatedStorage: maxStorageFor(p, sizeGb),
     Tags: tagListOf(tags),
-    MasterUsername: p.masterUsername,
-    ...(p.managedMasterPassword
-      ? { ManageMasterUserPassword: true, MasterUserSecretKmsKeyId: p.masterPasswordKmsKeyId }
-      : { MasterUserPassword: request.password ?? fallbackPassword }),
-    DBName: known.supportsDbName ? p.databaseName : undefined,
-    DeletionProtection: deletionProtection,
+    DeletionProtection: request.deletionProtection,
     DBInstanceClass: request.instanceClass ?? p.instanceClass,
     DBSubnetGroupName: p.subnetGroup,
     VpcSecurityGroupIds: p.securityGroups,
@@ -108,8 +119,6 @@ function inputOf(
     StorageType: p.storageType,
     Iops: p.iops,
     StorageThroughput: p.storageThroughput,
-    StorageEncrypted: p.storageEncrypted,
-    KmsKeyId: p.kmsKeyId,
     PubliclyAccessible: p.publiclyAccessible,
     MultiAZ: p.multiAz,
     AvailabilityZone: p.availabilityZone,
@@ -119,12 +128,28 @@ function inputOf(
     LicenseModel: p.licenseModel,
     BackupRetentionPeriod: p.backupRetentionDays,
     PreferredBackupWindow: p.backupWindow,
-    PreferredMaintenanceWindow: p.maintenanceWindow,
     AutoMinorVersionUpgrade: p.autoMinorVersionUpgrade,
     CopyTagsToSnapshot: p.copyTagsToSnapshots,
-    EnablePerformanceInsights: p.performanceInsights,
     CACertificateIdentifier: p.caCertificate,
-  };
+  } satisfies CreateDBInstanceCommandInput & RestoreDBInstanceFromDBSnapshotCommandInput;
+}
+
+/** Builds the input that only an empty instance takes. RDS requires a password even if the request has none. */
+function emptyInput(request: CreateRequest, p: RdsParameters, entropy: Entropy) {
+  return {
+    EngineVersion: request.version,
+    AllocatedStorage: request.sizeGb,
+    MaxAllocatedStorage: maxStorageFor(p, request.sizeGb),
+    MasterUsername: p.masterUsername,
+    ...(p.managedMasterPassword
+      ? { ManageMasterUserPassword: true, MasterUserSecretKmsKeyId: p.masterPasswordKmsKeyId }
+      : { MasterUserPassword: request.password ?? newPassword(entropy, request.engine) }),
+    DBName: engineOf(request.engine)?.supportsDbName ? p.databaseName : undefined,
+    StorageEncrypted: p.storageEncrypted,
+    KmsKeyId: p.kmsKeyId,
+    PreferredMaintenanceWindow: p.maintenanceWindow,
+    EnablePerformanceInsights: p.performanceInsights,
+  } satisfies Partial<CreateDBInstanceCommandInput>;
 }
 
 function rejected(why: string, code: string): ProviderError {

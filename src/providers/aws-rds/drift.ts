@@ -94,6 +94,13 @@ const SETTINGS: { readonly [Name in keyof RdsParameters]?: Setting } = {
 
 const NAMES = Object.keys(SETTINGS) as (keyof RdsParameters)[];
 
+/** The parameters that a restore request cannot set. They are sent with the instance's first password. */
+export const SET_AFTER_RESTORE: readonly (keyof RdsParameters)[] = [
+  "maxAllocatedStorage",
+  "maintenanceWindow",
+  "performanceInsights",
+];
+
 function desiredValue(name: keyof RdsParameters, parameters: RdsParameters, instance: DBInstance): Value {
   const { desired } = SETTINGS[name]!;
   return desired === undefined ? parameters[name] : desired(parameters, instance);
@@ -112,9 +119,11 @@ function valueIn(source: object | undefined, field: string): Value {
 export function parameterDriftOf(
   instance: DBInstance,
   parameters: RdsParameters,
+  restoring: boolean,
 ): Database["parameterDrift"] {
   const drift: Record<string, ParameterDrift> = {};
   for (const name of NAMES) {
+    if (restoring && SET_AFTER_RESTORE.includes(name)) continue;
     const { field, actual: read, applied } = SETTINGS[name]!;
     const wanted = desiredValue(name, parameters, instance);
     const current = read === undefined ? valueIn(instance, field) : read(instance);

@@ -20,7 +20,7 @@ import type { Call } from "./call.ts";
 /** Maps AWS error codes, without their `Fault` or `Exception` suffix, to provider error classes. */
 const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^DBInstanceAlreadyExists$/, "exists"],
-  [/^InvalidDBInstanceState$/, "busy"],
+  [/^InvalidDB(Instance|Snapshot)State$/, "busy"],
   [
     /^(Throttl(ing|ed)|RequestLimitExceeded|RequestThrottled|TooManyRequests|SlowDown|PriorRequestNotComplete|BandwidthLimitExceeded)$/,
     "throttled",

@@ -4,6 +4,7 @@
  * @module
  */
 import { type DBInstance, ModifyDBInstanceCommand } from "@aws-sdk/client-rds";
+import { TAG } from "../../api/constants.ts";
 import { ACTIONS, printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import type { Database, ModifyRequest } from "../provider.ts";
@@ -11,11 +12,11 @@ import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";
-import { type Modification, parameterInput } from "./drift.ts";
+import { type Modification, parameterInput, SET_AFTER_RESTORE } from "./drift.ts";
 import { majorOf } from "./engines.ts";
 import { groupName, type RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
-import { patchTags, requireValidTags, tagListOf, tagsOf, userTagPatches } from "./tags.ts";
+import { patchTags, requireValidTags, restoredPatch, tagListOf, tagsOf, userTagPatches } from "./tags.ts";
 
 /** Applies a change. The parameter `applyImmediately` determines when a disruptive change starts. */
 export async function modify(
@@ -33,7 +34,9 @@ export async function modify(
     throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
   let updated = instance;
-  const input = inputOf(instance, request, parameters);
+  let tags = tagsOf(instance);
+  const endsRestore = request.password !== undefined && TAG.restoring in tags;
+  const input = inputOf(instance, request, parameters, endsRestore);
   if (hasValues(input)) {
     const command = new ModifyDBInstanceCommand({ DBInstanceIdentifier: identifier, ...input });
     const { DBInstance } = await clients.rds(call, (client, options) => client.send(command, options));
@@ -42,8 +45,10 @@ export async function modify(
     }
     updated = DBInstance;
   }
-  let tags = tagsOf(instance);
-  const patches = [request.tags ?? {}, ...(request.userTags ? userTagPatches(tags, request.userTags) : [])];
+  const patches = [
+    { ...(endsRestore && restoredPatch(tags)), ...request.tags },
+    ...(request.userTags ? userTagPatches(tags, request.userTags) : []),
+  ];
   for (const patch of patches) tags = await patchTags(clients, call, arn, tags, patch);
   return databaseOf({ ...updated, TagList: tagListOf(tags) }, parameters, now());
 }
@@ -53,9 +58,15 @@ function hasValues(input: Modification): boolean {
 }
 
 /** Builds the `ModifyDBInstance` input. It has no values if only tags change. */
-function inputOf(instance: DBInstance, request: ModifyRequest, parameters: RdsParameters): Modification {
+function inputOf(
+  instance: DBInstance,
+  request: ModifyRequest,
+  parameters: RdsParameters,
+  endsRestore: boolean,
+): Modification {
   const { version, sizeGb, instanceClass, password, deletionProtection } = request;
-  const isRepaired = (name: string) => `parameters.${name}` in request;
+  const isRepaired = (name: keyof RdsParameters) =>
+    `parameters.${name}` in request || (endsRestore && SET_AFTER_RESTORE.includes(name));
   const atOnce = parameterInput(instance, parameters, "atOnce", isRepaired);
   const inWindow = {
     ...parameterInput(instance, parameters, "inWindow", isRepaired),

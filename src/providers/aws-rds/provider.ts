@@ -23,6 +23,7 @@ import { listPage } from "./list.ts";
 import { modify } from "./modify.ts";
 import { databaseOf } from "./record.ts";
 import { remove } from "./remove.ts";
+import { snapshotByName } from "./snapshot.ts";
 
 /** Options for {@linkcode createRdsProvider}. */
 export interface RdsProviderOptions extends Omit<AwsClientsOptions, "env" | "transport"> {
@@ -92,7 +93,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           snapshots: true,
           defaultDeletionPolicy: "Snapshot",
           deletionProtection: true,
-          fields: ["instanceClass", "tags"],
+          fields: ["instanceClass", "tags", "restoreFrom"],
         };
       });
     },
@@ -103,6 +104,9 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     },
     async list(options) {
       return await perform("list", options, (call) => listPage(clients, call, options, parameters, now));
+    },
+    async snapshot(name, options) {
+      return await perform("get", options, (call) => snapshotByName(clients, call, name));
     },
     async create(request, options) {
       const work = (call: Call) => create(clients, call, request, parameters, { now, entropy });

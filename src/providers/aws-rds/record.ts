@@ -13,7 +13,7 @@ import { parameterDriftOf } from "./drift.ts";
 import { engineOf } from "./engines.ts";
 import { isDerivedIdentifier, isResourceId } from "./names.ts";
 import type { RdsParameters } from "./parameters.ts";
-import { tagsOf, userTagsOf } from "./tags.ts";
+import { tagsOf, userTagsOf, withoutBlanks } from "./tags.ts";
 
 /** Statuses of an unavailable instance that does not recover without intervention. */
 const BROKEN =
@@ -60,17 +60,18 @@ export function databaseOf(instance: DBInstance, parameters: RdsParameters, now:
   if (sizeGb === undefined || !Number.isInteger(sizeGb) || sizeGb < 0) {
     throw new InvalidResponseError(`${id}: AllocatedStorage is missing or invalid`);
   }
-  const tags = tagsOf(instance);
+  const tags = withoutBlanks(tagsOf(instance));
   const identifier = need("DBInstanceIdentifier");
   const engine = need("Engine");
   const status = need("DBInstanceStatus");
   const { Address, Port } = instance.Endpoint ?? {};
-  const parameterDrift = parameterDriftOf(instance, parameters);
+  const parameterDrift = parameterDriftOf(instance, parameters, TAG.restoring in tags);
   return {
     id,
     identifier,
     original: isDerivedIdentifier(identifier, tags),
-    ...(neverCompleted(status, instance) ? {} : { mayHoldData: true }),
+    // A restored instance holds data from the start, and its snapshot may be gone by now.
+    ...(neverCompleted(status, instance) && !(TAG.restoredFrom in tags) ? {} : { mayHoldData: true }),
     name: tags[TAG.crName] ?? identifier,
     engine,
     version: need("EngineVersion"),

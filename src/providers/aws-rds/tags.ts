@@ -46,6 +46,30 @@ export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
   }
 }
 
+const OPERATOR_KEYS: readonly string[] = Object.values(TAG);
+
+/**
+ * Returns the tags for a restore request, apart from the new owner's. The instance can inherit the snapshot's
+ * tags, which may mark it as retained or as a copy. A request cannot remove tags, so it makes them blank.
+ */
+export function restoreTags(inherited: Tags): Tags {
+  const blanks = OPERATOR_KEYS.filter((key) => key in inherited).map((key) => [key, ""]);
+  return { ...Object.fromEntries(blanks), [TAG.restoring]: "true" };
+}
+
+/** Drops the operator's tags that {@linkcode restoreTags} made blank. */
+export function withoutBlanks(tags: Tags): Tags {
+  return Object.fromEntries(
+    Object.entries(tags).filter(([key, value]) => value !== "" || !OPERATOR_KEYS.includes(key)),
+  );
+}
+
+/** Returns the patch that removes what {@linkcode restoreTags} added. */
+export function restoredPatch(current: Tags): TagPatch {
+  const keys = OPERATOR_KEYS.filter((key) => key === TAG.restoring || current[key] === "");
+  return Object.fromEntries(keys.map((key) => [key, null]));
+}
+
 /** Shortens a key, so that a list of 32 keys fits in the 256 characters of a tag value. */
 function digest(key: string): string {
   return checksum(key).slice(0, 7);

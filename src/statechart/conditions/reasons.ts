@@ -77,7 +77,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "The database was not found, or is being deleted outside the operator.",
     operator:
-      "With `onMissing: Recreate`, creates a new, empty database after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
+      "With `onMissing: Recreate`, creates a new database, empty or from `spec.restoreFrom`, after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
     user:
       "To keep the data, set `spec.onMissing` to `Report`, restore a backup and set `spec.providerId` to the restored database. Otherwise, let the operator create an empty one.",
     commands: [`${PATCH} '{"spec":{"onMissing":"Recreate"}}'`],
@@ -200,7 +200,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   ImmutableFieldChanged: {
     actionBy: "user",
-    means: "A field that is fixed at creation, such as `engine` or `databaseName`, differs from the spec.",
+    means:
+      "A field that is fixed at creation, such as `engine`, `databaseName` or `restoreFrom`, differs from the spec.",
     operator: "Applies no changes except to deletion protection.",
     user: "Revert the field, or create a separate resource.",
   },
@@ -227,7 +228,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The database or snapshot belongs to another resource or cluster, `spec.databaseName` is taken, the credentials are for the wrong account, or the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
     user:
-      "Follow the condition's message. To adopt or observe a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
+      "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
   },
   Duplicate: {
     actionBy: "user",

@@ -8,8 +8,12 @@ import { TAG } from "../../api/constants.ts";
 import type { View } from "../view.ts";
 import type { ExternalState } from "./database.ts";
 
-/** Returns whether an administrator granted `database` to the namespace. */
-export function isGranted(namespace: string, { id, tags }: ExternalState, view: View): boolean {
+/** Returns whether an administrator granted a database or snapshot to the namespace. */
+export function isGranted(
+  namespace: string,
+  { id, tags }: Pick<ExternalState, "id" | "tags">,
+  view: View,
+): boolean {
   if (!view.class?.name) return view.allowAdoption === true;
   return (view.class.adoption ?? []).some((grant) => {
     if (grant.namespace !== namespace) return false;

@@ -124,6 +124,16 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         ? undefined
         : { change: { deletionProtection } },
   },
+  restoreFrom: {
+    observed: ({ tags }) => tags?.[TAG.restoredFrom] && { snapshot: tags[TAG.restoredFrom] },
+    compare: ({ restoreFrom }, { tags }) =>
+      restoreFrom === undefined || tags === undefined || tags[TAG.restoredFrom] === restoreFrom.snapshot
+        ? undefined
+        : {
+          irreparable: `cannot apply restoreFrom ${quote(restoreFrom.snapshot)} to an existing database`,
+          immutable: true,
+        },
+  },
   instanceClass: {
     observed: (database) => database.instanceClass,
     compare: ({ instanceClass }, { instanceClass: actual, pending }) => {

@@ -40,7 +40,7 @@ const MAX_REPORTED_COPIES = 10;
  * Returns the value for the `original` tag: the database's own name. On a copy, the inherited tag does not
  * match.
  */
-export function originalTag(database: ExternalState): string {
+export function originalTag(database: Pick<ExternalState, "id" | "identifier">): string {
   return database.identifier ?? database.id;
 }
 
@@ -48,7 +48,9 @@ export function originalTag(database: ExternalState): string {
  * Returns true for an original database, false for a copy that inherited its tags, and `undefined` if
  * unknown.
  */
-export function isOriginal(database: ExternalState): boolean | undefined {
+export function isOriginal(
+  database: Pick<ExternalState, "id" | "identifier" | "original" | "tags">,
+): boolean | undefined {
   const tag = database.tags[TAG.original];
   return tag === undefined ? database.original : tag === originalTag(database);
 }

@@ -30,7 +30,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
     drift: spec.driftPolicy ?? inherited?.driftPolicy ?? (adopted ? "Report" : "Repair"),
     missing: spec.providerId !== undefined
       ? "Report"
-      : spec.onMissing ?? inherited?.onMissing ?? (adopted ? "Report" : "Recreate"),
+      // Restoring the snapshot again would serve old data as if it were current, so only the spec can ask for that.
+      : spec.onMissing ?? (adopted || spec.restoreFrom ? "Report" : inherited?.onMissing ?? "Recreate"),
   };
 }
 

@@ -21,6 +21,11 @@ export function desiredSpec(object: ExternalDatabase): ExternalDatabaseSpec {
   return { ...spec, tags: { ...Object.fromEntries(own), ...tags } };
 }
 
+/** Describes the database that a create would give the resource, for use in a message. */
+export function newDatabaseText(object: ExternalDatabase): string {
+  return specOf(object).restoreFrom ? "a new database from spec.restoreFrom" : "a new, empty database";
+}
+
 /** Returns `spec.className` if it is a non-empty string. */
 export function requestedClass(object: ExternalDatabase): string | undefined {
   const { className } = specOf(object);

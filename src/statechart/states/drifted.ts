@@ -12,7 +12,7 @@ import { describeChange, type Drift, driftOf, isEmpty, quote, quoteAll } from ".
 import { asksToAdopt, mayReclaim, ownership, repointTarget } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
 import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
-import { desiredSpec, isObserveOnly, specOf } from "../model/spec.ts";
+import { desiredSpec, isObserveOnly, newDatabaseText, specOf } from "../model/spec.ts";
 import { permittedChange } from "../model/update_attempts.ts";
 import { doubtOf } from "../queries/absence.ts";
 import {
@@ -127,7 +127,7 @@ const missing: StateConfig = {
     }),
     clearingId: operation("clearId", {
       description:
-        "The database is gone and onMissing is Recreate. Clears its ID, so that an empty replacement is created.",
+        "The database is gone and onMissing is Recreate. Clears its ID, so that a replacement is created.",
       synced: notFound,
     }),
   },
@@ -285,10 +285,12 @@ function lossAdvice(ctx: Context): string {
     return "Restore it from a backup. The operator never recreates a database named in spec.providerId.";
   }
   if (policiesOf(object).missing === "Report") {
-    return "Restore it from a backup, or set spec.onMissing to Recreate for a new, empty database.";
+    return `Restore it from a backup, or set spec.onMissing to Recreate for ${newDatabaseText(object)}.`;
   }
   if (recreationWaitMs(ctx) === 0) {
-    return "An empty replacement is created after the grace period, unless you set spec.onMissing to Report.";
+    return `After the grace period, the operator creates ${
+      newDatabaseText(object)
+    }, unless you set spec.onMissing to Report.`;
   }
   const losses = recentRecreateCount(object.status, view.wallNow);
   return `Recreation is delayed after repeated losses (${losses} before this one). ` +

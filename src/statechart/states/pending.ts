@@ -10,7 +10,7 @@ import type { Context } from "../context.ts";
 import type { ExternalState } from "../model/database.ts";
 import { quote, quoteAll } from "../model/drift.ts";
 import { ownership } from "../model/ownership.ts";
-import { observedId } from "../model/spec.ts";
+import { newDatabaseText, observedId } from "../model/spec.ts";
 import { accountConflict, isCreatedElsewhere } from "../queries/account.ts";
 import {
   clamp,
@@ -195,7 +195,7 @@ function databaseExists(ctx: Context): ConditionValue {
   return no(
     "DatabaseExists",
     `A database for this namespace and name already exists: ${quoteAll(ids)}. ` +
-      `${reuse}, or set spec.ifExists to Create for a new, empty database.`,
+      `${reuse}, or set spec.ifExists to Create for ${newDatabaseText(ctx.object)}.`,
   );
 }
 

@@ -9,6 +9,7 @@ import { main } from "../../unit/cli/support.ts";
 import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import type { RdsInstance, RdsServer } from "../support/rds.ts";
+import { Administrator } from "./administrator.ts";
 import { KEYS } from "./support.ts";
 
 /** The spec of a database in the example class. */
@@ -19,7 +20,7 @@ export class ExampleCluster {
   private constructor(
     readonly cluster: TestCluster,
     readonly proxy: FaultProxy<AwsRequest>,
-    private readonly server: RdsServer,
+    readonly admin: Administrator,
     private readonly region: string,
   ) {}
 
@@ -29,7 +30,12 @@ export class ExampleCluster {
     await cluster.request("POST", SECRETS, { apiVersion: "v1", kind: "Secret", metadata });
     await cluster.setCredentials(KEYS);
     await cluster.restart();
-    return new ExampleCluster(cluster, new FaultProxy(server.port, awsProtocol), server, region);
+    return new ExampleCluster(
+      cluster,
+      new FaultProxy(server.port, awsProtocol),
+      new Administrator(server, region),
+      region,
+    );
   }
 
   /** Applies the manifests in a file, and points a class at the emulator. */
@@ -49,14 +55,9 @@ export class ExampleCluster {
     }
   }
 
-  /** Returns the instances that are tagged with a resource's name. */
-  async instances(name: string): Promise<RdsInstance[]> {
-    return (await this.server.instances(this.region)).filter((i) => i.tags["kubernetes.io/cr-name"] === name);
-  }
-
   /** Returns the only instance that is tagged with a resource's name. */
   async instance(name: string): Promise<RdsInstance> {
-    const found = await this.instances(name);
+    const found = await this.admin.tagged(name);
     assert(found.length === 1, `${name} has ${found.length} instances`);
     return found[0]!;
   }

@@ -7,70 +7,12 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
 import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
-import { waitFor } from "../../support/provider_calls.ts";
 import { SECRETS, TestCluster } from "../providers/cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import { kubeBinaries } from "../support/kube.ts";
-import { installAwsCli, type RdsInstance, type RdsServer } from "../support/rds.ts";
+import { installAwsCli, type RdsInstance } from "../support/rds.ts";
+import { Administrator } from "./administrator.ts";
 import { emptyRds, KEYS, REGION } from "./support.ts";
-
-/** Calls RDS as an administrator, bypassing the operator. */
-class Administrator {
-  constructor(private readonly server: RdsServer) {}
-
-  async call(Action: string, parameters: Record<string, string>): Promise<string> {
-    const response = await fetch(this.server.url, {
-      method: "POST",
-      headers: { authorization: `AWS4-HMAC-SHA256 Credential=AKIATEST/20260101/${REGION}/rds/aws4_request` },
-      body: new URLSearchParams({ Action, Version: "2014-10-31", ...parameters }),
-    });
-    const text = await response.text();
-    assert(response.ok, `${Action}: ${text}`);
-    return text;
-  }
-
-  /** Waits for the instance with this resource ID or identifier to be available. */
-  available(key: string): Promise<RdsInstance> {
-    return waitFor(
-      `${key} to be available`,
-      async () =>
-        (await this.server.instances()).find((i) =>
-          [i.resourceId, i.identifier].includes(key) && i.status === "available"
-        ),
-    );
-  }
-
-  /** Returns the instances that are tagged with a resource's name. */
-  async tagged(name: string): Promise<RdsInstance[]> {
-    return (await this.server.instances()).filter(({ tags }) => tags["kubernetes.io/cr-name"] === name);
-  }
-
-  async restore(source: RdsInstance, name: string): Promise<RdsInstance> {
-    await this.call("CreateDBSnapshot", {
-      DBInstanceIdentifier: source.identifier,
-      DBSnapshotIdentifier: name,
-    });
-    await this.call("RestoreDBInstanceFromDBSnapshot", {
-      DBInstanceIdentifier: name,
-      DBSnapshotIdentifier: name,
-    });
-    const copy = await this.available(name);
-    assertEquals(copy.tags, source.tags);
-    return copy;
-  }
-
-  async rename(from: string, to: string): Promise<RdsInstance> {
-    await this.call("ModifyDBInstance", { DBInstanceIdentifier: from, NewDBInstanceIdentifier: to });
-    return await this.available(to);
-  }
-
-  /** Imitates an RDS blue/green switchover: copies the instance, then gives the copy the original's name. */
-  async switchOver(blue: RdsInstance): Promise<{ old: RdsInstance; green: RdsInstance }> {
-    const { identifier } = await this.restore(blue, `green-${blue.resourceId.toLowerCase()}`);
-    const old = await this.rename(blue.identifier, `${blue.identifier}-old1`);
-    return { old, green: await this.rename(identifier, blue.identifier) };
-  }
-}
 
 Deno.test("RDS: the operator changes only the instance that a resource owns", async (t) => {
   await using cleanup = new AsyncDisposableStack();

@@ -4,6 +4,7 @@
   PendingModifiedValues after a change is accepted.
 - Validation of sizes, versions, tags, passwords and states.
 - Unique resource ids, and no endpoint or creation time until provisioning finishes.
+- Restored instances that inherit the snapshot's tags, even if the request has tags of its own.
 - Version prefixes (16 selects the newest 16.x), a minimum resize of 10%, and storage optimization.
 
 It may be stricter than AWS: it rejects deletes and changes while another operation is in progress.
@@ -57,6 +58,7 @@ Backend = models.RDSBackend
 Backend.SNAPSHOT_QUOTA = 1_000_000
 moto_create = Backend.create_db_instance
 moto_replica = Backend.create_db_instance_read_replica
+moto_restore = Backend.restore_db_instance_from_db_snapshot
 moto_describe = Backend.describe_db_instances
 moto_modify = Backend.modify_db_instance
 moto_delete = Backend.delete_db_instance
@@ -171,6 +173,15 @@ def create(self, kw):
 
         later(instance, TIMING["create"], made)
         return instance
+
+
+def restore(self, name, kw):
+    with LOCK:
+        snapshot = snapshots(self, None, name)[0]
+        if snapshot.status != "available":
+            refuse("InvalidDBSnapshotState", f"Snapshot {name} is currently {snapshot.status}")
+        tags = {tag["Key"]: tag for tag in [*snapshot.tags, *(kw.get("tags") or [])]}
+        return moto_restore(self, name, {**kw, "tags": list(tags.values())})
 
 
 def describe(self, *args, **kwargs):
@@ -329,6 +340,7 @@ def remove_tags(self, arn, keys):
 
 Backend.create_db_instance = create
 Backend.create_db_instance_read_replica = replica
+Backend.restore_db_instance_from_db_snapshot = restore
 Backend.describe_db_instances = describe
 Backend.modify_db_instance = modify
 Backend.delete_db_instance = delete
@@ -390,6 +402,7 @@ class Admin(BaseHTTPRequestHandler):
                         "multiAz": i.multi_az,
                         "backupRetentionDays": i.backup_retention_period,
                         "publiclyAccessible": i.publicly_accessible,
+                        "maintenanceWindow": i.preferred_maintenance_window,
                         "username": i.master_username,
                         "password": i.__dict__.get("_master_user_password"),
                         "deletionProtection": i.deletion_protection,

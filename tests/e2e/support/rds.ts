@@ -24,6 +24,7 @@ export interface RdsInstance {
   readonly multiAz: boolean;
   readonly backupRetentionDays: number;
   readonly publiclyAccessible: boolean;
+  readonly maintenanceWindow: string;
   readonly username: string;
   readonly password: string | null;
   readonly deletionProtection: boolean;

@@ -7,6 +7,7 @@ import {
   assertStringIncludes,
   assertThrows,
 } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
 import { instanceIdentifier, isSnapshotName } from "../../../src/providers/aws-rds/names.ts";
 import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
@@ -145,7 +146,7 @@ Deno.test("info reports the account, region and capabilities, using the configur
     passwords: "always",
     snapshots: true,
     defaultDeletionPolicy: "Snapshot",
-    fields: ["instanceClass", "tags"],
+    fields: ["instanceClass", "tags", "restoreFrom"],
     deletionProtection: true,
   });
   assertEquals(requests[0]!.url, "https://sts.eu-west-1.amazonaws.com/");
@@ -567,6 +568,31 @@ Deno.test("an instance may hold data unless RDS shows that its creation never co
     );
     assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, expected, DBInstanceStatus);
   }
+});
+
+Deno.test("a restored instance holds data even if the restore fails", async () => {
+  const failed = { DBInstanceStatus: "failed", Endpoint: undefined, InstanceCreateTime: undefined };
+  const { provider } = stubRds(() =>
+    described(instance({ ...failed, TagList: tagList({ [TAG.restoredFrom]: "s" }) }))
+  );
+  assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, true);
+});
+
+Deno.test("a repeated restore returns the instance, which has the snapshot's version and size", async () => {
+  const tags = { ...TAGS, [TAG.restoredFrom]: "s" };
+  const { provider } = stubRds(({ action, parameters }) =>
+    action === "DescribeDBInstances"
+      ? described(
+        instance({ DBInstanceIdentifier: parameters.get("DBInstanceIdentifier")!, TagList: tagList(tags) }),
+      )
+      : awsError(400, "DBInstanceAlreadyExists")
+  );
+  const restoreFrom = { id: "s", engine: "postgres", version: "16.4", sizeGb: 20, tags: {} };
+  assertEquals(
+    (await provider.create(request({ version: "17", sizeGb: 50, tags, restoreFrom }), CALL)).id,
+    "db-AAAA",
+  );
+  assertEquals((await failure(provider.create(request(), CALL)))[1], "IdempotencyMismatch");
 });
 
 Deno.test("no mutation is sent while the identifier changes", async () => {

@@ -118,6 +118,17 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
+                restoreFrom:
+                  description: Creates the database from a snapshot, on RDS only. A change after the database exists is reported and not applied.
+                  type: object
+                  properties:
+                    snapshot:
+                      type: string
+                      maxLength: 253
+                      pattern: ^[A-Za-z][A-Za-z0-9:-]*$
+                      description: Name of the snapshot, not its ARN. A snapshot of a database that this namespace did not create needs a grant on the class.
+                  required:
+                    - snapshot
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -141,13 +152,13 @@ spec:
                     - Repair
                     - Report
                 onMissing:
-                  description: "What to do when the database is deleted outside the operator. Recreate: create a new, empty database. Report: only report the loss. Default: Report for an adopted database. For a created database, the class default, else Recreate."
+                  description: "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report for an adopted database or with restoreFrom. For a created database, the class default, else Recreate."
                   type: string
                   enum:
                     - Recreate
                     - Report
                 ifExists:
-                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new, empty database. Default: the class default, else Report."
+                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
                   type: string
                   enum:
                     - Report
