@@ -177,7 +177,7 @@ spec:
                   maxLength: 253
                   pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
                 providerId:
-                  description: ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.
+                  description: ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.
                   type: string
                   minLength: 1
                   maxLength: 253
@@ -298,6 +298,21 @@ spec:
                   description: The identifier before the database was last renamed.
                   type: string
                   maxLength: 253
+                resolvedProviderId:
+                  description: Set if spec.providerId is a name or ARN. The name is resolved once, because it can pass to another database.
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 253
+                      description: The value of spec.providerId.
+                    id:
+                      type: string
+                      maxLength: 253
+                      description: ID of the database that had this name.
+                  required:
+                    - name
+                    - id
                 supersededProviderId:
                   description: The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.
                   type: string

@@ -116,7 +116,7 @@ export const specSchema = z.object({
     ),
   providerId: z.string().min(1).max(253).optional()
     .describe(
-      "ID of an existing database to adopt instead of creating one. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.",
+      "ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.",
     ),
   connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(
@@ -197,6 +197,12 @@ export const statusSchema = z.object({
   ),
   previousIdentifier: z.string().max(253).optional().describe(
     "The identifier before the database was last renamed.",
+  ),
+  resolvedProviderId: z.object({
+    name: z.string().max(253).describe("The value of spec.providerId."),
+    id: z.string().max(253).describe("ID of the database that had this name."),
+  }).optional().describe(
+    "Set if spec.providerId is a name or ARN. The name is resolved once, because it can pass to another database.",
   ),
   supersededProviderId: z.string().max(253).optional().describe(
     "The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.",

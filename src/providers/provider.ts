@@ -271,7 +271,10 @@ export interface DatabaseProvider {
   readonly name: string;
   /** Returns the account's identity and capabilities. Called again whenever credentials may have changed. */
   info(options: CallOptions): Promise<ProviderInfo>;
-  /** Returns a database, reflecting all earlier writes. Fails as `absent` if it does not exist. */
+  /**
+   * Returns a database, reflecting all earlier writes. Fails as `absent` if it does not exist. A provider may
+   * also accept a name in place of the ID. The result then has the real ID.
+   */
   get(id: string, options: CallOptions): Promise<Database>;
   /** Returns one page of the databases that have all of `tags`. */
   list(options: ListOptions): Promise<DatabasePage>;

@@ -22,6 +22,7 @@ import { readById, readRecorded } from "../requests.ts";
 import { emit } from "../status/events.ts";
 import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.ts";
 import { tagsOf } from "./create.ts";
+import { readTarget } from "./resolve.ts";
 
 /** Authorizes the adoption, writes the tags and verifies them. */
 export function adopt(run: OperationRun): Promise<void> {
@@ -129,7 +130,7 @@ export interface Adoption {
 export async function prepareAdoption(run: OperationRun, id: string): Promise<Adoption> {
   const { env, ctx: { object }, signal } = run;
   const namespaceUid = await authorizeNamespace(env, object, signal);
-  const observation = await readById(run, id);
+  const observation = await readTarget(run, id, namespaceUid);
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
   const { byGrant } = await authorizeAccess(env, object, namespaceUid, database, signal);

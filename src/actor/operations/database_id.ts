@@ -20,7 +20,7 @@ import {
 import { isAdopted, wasAdopted } from "../../statechart/model/policies.ts";
 import { recentRecreateCount } from "../../statechart/model/recreation.ts";
 import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
-import { isObserveOnly, newDatabaseText, specOf } from "../../statechart/model/spec.ts";
+import { isObserveOnly, newDatabaseText, requestedId } from "../../statechart/model/spec.ts";
 import { expectedAccount, isOtherAccount } from "../../statechart/queries/account.ts";
 import { discoveredDatabase } from "../../statechart/queries/discovery.ts";
 import { isDeleteRequested, successorOf, taggedDatabases } from "../../statechart/queries/observation.ts";
@@ -55,7 +55,7 @@ export async function recordId(run: OperationRun): Promise<void> {
   const { id } = observation.database;
   // The status was erased and the spec names another database, as during a repointing or after a switchover.
   // Choose between them by a lookup, as a restarted operator would.
-  if (previous === undefined && resource.idPublished && (specOf(planned.object).providerId ?? id) !== id) {
+  if (previous === undefined && resource.idPublished && (requestedId(planned.object) ?? id) !== id) {
     await lookup(run);
     const owned = ownedAmong(planned.object, taggedDatabases(planned))?.id ?? id;
     if (owned !== id) cache.observation = undefined;
@@ -162,7 +162,7 @@ function identityOf({ object, cache: { lookup } }: Context, database: ExternalSt
   const { id, identifier } = database;
   const { status = {} } = object;
   if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
-  const named = specOf(object).providerId;
+  const named = requestedId(object);
   // Detect a blue/green switchover, after which `spec.providerId` names the old instance and must be ignored.
   // If the status has no ID, the sign is that the spec names a tagged database other than the one selected.
   const switched = status.providerId === undefined

@@ -11,8 +11,9 @@ import { isObserveOnly, observedId } from "../../statechart/model/spec.ts";
 import { expectedAccount } from "../../statechart/queries/account.ts";
 import { isDeleteRequested } from "../../statechart/queries/observation.ts";
 import type { OperationRun } from "../env.ts";
-import { checkAccount, lookUp, readById, readRecorded, storeRead } from "../requests.ts";
+import { checkAccount, lookUp, readRecorded, storeRead } from "../requests.ts";
 import { authorizeAccess, authorizeNamespace } from "./authorize.ts";
+import { readTarget } from "./resolve.ts";
 
 /** Finds the databases tagged with the resource's UID. */
 export async function lookup(run: OperationRun): Promise<void> {
@@ -31,7 +32,7 @@ export async function observe(run: OperationRun): Promise<void> {
   env.metrics.cache(false);
   if (!isObserveOnly(object)) return void await readRecorded(run);
   const namespaceUid = await authorizeNamespace(env, object, signal);
-  const observation = await readById(run, observedId(object) ?? "");
+  const observation = await readTarget(run, observedId(object) ?? "", namespaceUid);
   if (observation.kind === "absent") return storeRead(run, observation);
   if (observation.database.tags[TAG.uid] !== object.metadata.uid) {
     await authorizeAccess(env, object, namespaceUid, observation.database, signal);

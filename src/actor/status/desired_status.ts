@@ -14,7 +14,7 @@ import { defaultDeletionPolicy, policiesOf } from "../../statechart/model/polici
 import { quotaCondition } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { SECRET_KINDS } from "../../statechart/model/secret_kind.ts";
-import { desiredSpec, specOf, specProblem } from "../../statechart/model/spec.ts";
+import { desiredSpec, requestedId, specOf, specProblem } from "../../statechart/model/spec.ts";
 import { pendingAttempts } from "../../statechart/model/update_attempts.ts";
 import { bindingStatus } from "../../statechart/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../statechart/queries/observation.ts";
@@ -107,8 +107,9 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   else drop(status, "copies");
   // After a switchover, `supersededProviderId` marks `spec.providerId` as outdated. Clear it once the spec is
   // corrected.
-  const named = specOf(object).providerId;
+  const named = requestedId(object);
   if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
+  if (before.resolvedProviderId?.name !== specOf(object).providerId) drop(status, "resolvedProviderId");
 
   for (const kind of SECRET_KINDS) {
     const binding = bindingStatus(forSecret(ctx, kind));

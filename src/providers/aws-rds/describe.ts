@@ -10,7 +10,7 @@ import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { codeOf } from "./errors.ts";
-import { isResourceId } from "./names.ts";
+import { isName, isResourceId } from "./names.ts";
 
 /** An instance with a validated identifier and ARN. */
 export interface DescribedInstance {
@@ -39,6 +39,22 @@ export async function byId(clients: AwsClients, call: Call, id: string): Promise
     );
   }
   return described(instance);
+}
+
+/** Like {@linkcode byId}, but also accepts an instance's identifier or ARN. */
+export async function byIdOrName(clients: AwsClients, call: Call, key: string): Promise<DescribedInstance> {
+  const name = key.replace(/^arn:.+:db:/, "").toLowerCase();
+  if (isResourceId(key)) {
+    // Identifiers are lowercase, so only a key such as `db-orders` can be either.
+    const found = await byId(clients, call, key).catch((error: unknown) => {
+      if (key !== name || !(error instanceof ProviderError && error.errorClass === "absent")) throw error;
+    });
+    if (found) return found;
+  }
+  const found = isName(name) && name.length <= 63 ? await byIdentifier(clients, call, name) : undefined;
+  // An ARN must also match the account and region.
+  if (found === undefined || (key.startsWith("arn:") && found.arn !== key)) throw absent(call, key);
+  return found;
 }
 
 /**

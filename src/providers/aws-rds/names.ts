@@ -46,7 +46,7 @@ export function isResourceId(id: string): boolean {
   return /^db-[0-9A-Za-z]{2,250}$/.test(id);
 }
 
-/** Returns true if RDS accepts `name` as a snapshot name. */
-export function isSnapshotName(name: string): boolean {
+/** Returns true if `name` has the format of an instance or snapshot name. */
+export function isName(name: string): boolean {
   return name.length <= 255 && /^[A-Za-z][A-Za-z0-9]*(-[A-Za-z0-9]+)*$/.test(name);
 }

@@ -17,7 +17,7 @@ import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
 import { AwsClients, type AwsClientsOptions } from "./clients.ts";
 import { create } from "./create.ts";
-import { byId } from "./describe.ts";
+import { byIdOrName } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
 import { listPage } from "./list.ts";
 import { modify } from "./modify.ts";
@@ -99,7 +99,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     },
     async get(id, options) {
       return await perform("get", options, async (call) => {
-        return databaseOf((await byId(clients, call, id)).instance, parameters, now());
+        return databaseOf((await byIdOrName(clients, call, id)).instance, parameters, now());
       });
     },
     async list(options) {

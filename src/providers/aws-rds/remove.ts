@@ -11,7 +11,7 @@ import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { byId, type DescribedInstance, forMutation } from "./describe.ts";
 import { codeOf } from "./errors.ts";
-import { isSnapshotName } from "./names.ts";
+import { isName } from "./names.ts";
 import type { RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
 
@@ -25,7 +25,7 @@ export async function remove(
   now: () => number,
   expectedIdentifier: string | undefined,
 ): Promise<void> {
-  if (snapshot !== undefined && !isSnapshotName(snapshot)) {
+  if (snapshot !== undefined && !isName(snapshot)) {
     throw rejected(
       `invalid snapshot name "${
         printable(snapshot, 255)

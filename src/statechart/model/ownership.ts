@@ -12,7 +12,7 @@ import type { Context } from "../context.ts";
 import { type ExternalState, isRenamed, isRetained } from "./database.ts";
 import { ifExistsOf } from "./policies.ts";
 import { hasFinalizer, incarnationOf } from "./resource.ts";
-import { specOf } from "./spec.ts";
+import { requestedId } from "./spec.ts";
 
 /**
  * Returns who owns a database, judging by its tags and name. The operator changes a database only if the
@@ -61,7 +61,7 @@ export function candidates(
   tagged: readonly ExternalState[],
 ): readonly ExternalState[] {
   const unretained = tagged.filter((d) => !isRetained(d));
-  const named = unretained.find((d) => d.id === specOf(object).providerId);
+  const named = unretained.find((d) => d.id === requestedId(object));
   if (named !== undefined) {
     // After a blue/green switchover, the spec still names the old instance. Prefer the instance that took
     // over its name.
@@ -110,7 +110,7 @@ export function isSuccessor({ metadata, status }: ExternalDatabase, database: Ex
 
 /** Returns `spec.providerId` if it asks the resource to switch from its current database to another one. */
 export function repointTarget(object: ExternalDatabase): string | undefined {
-  const { providerId: wanted } = specOf(object);
+  const wanted = requestedId(object);
   const { providerId: recorded, supersededProviderId } = object.status ?? {};
   return recorded === undefined || wanted === recorded || wanted === supersededProviderId
     ? undefined
@@ -119,7 +119,7 @@ export function repointTarget(object: ExternalDatabase): string | undefined {
 
 /** Returns whether the spec asks to adopt the database `id`, by naming it or through `ifExists`. */
 export function asksToAdopt(object: ExternalDatabase, id: string): boolean {
-  const { providerId } = specOf(object);
+  const providerId = requestedId(object);
   return providerId === undefined ? ifExistsOf(object) === "Adopt" : providerId === id;
 }
 

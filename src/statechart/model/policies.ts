@@ -6,7 +6,7 @@
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
 import type { ExternalState } from "./database.ts";
-import { specOf } from "./spec.ts";
+import { requestedId, specOf } from "./spec.ts";
 
 /** The effective policies. Defaults depend on whether the database was created or adopted. */
 export interface Policies {
@@ -44,7 +44,7 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
 export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
   const { status } = object;
   if (id !== undefined && id === status?.providerId) return status.adopted ?? false;
-  const wanted = specOf(object).providerId;
+  const wanted = requestedId(object);
   return wanted !== undefined && (id === undefined || id === wanted);
 }
 

@@ -68,10 +68,17 @@ export function isManagementKnown(object: ExternalDatabase): boolean {
   return management === undefined || management === "Full" || management === "ObserveOnly";
 }
 
+/** Returns `spec.providerId`, or the ID to which it was resolved if it is a name. */
+export function requestedId(object: ExternalDatabase): string | undefined {
+  const { providerId } = specOf(object);
+  const resolved = object.status?.resolvedProviderId;
+  return providerId !== undefined && resolved?.name === providerId ? resolved.id : providerId;
+}
+
 /** Returns the ID that an ObserveOnly resource reads: the database that it owns, else the one that its spec names. */
 export function observedId(object: ExternalDatabase): string | undefined {
   const { providerId, observeOnly } = object.status ?? {};
-  const named = specOf(object).providerId;
+  const named = requestedId(object);
   return observeOnly ? named ?? providerId : providerId ?? named;
 }
 

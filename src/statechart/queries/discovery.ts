@@ -10,7 +10,7 @@ import { quoteAll } from "../model/drift.ts";
 import { ownedAmong } from "../model/ownership.ts";
 import { ifExistsOf } from "../model/policies.ts";
 import { incarnationOf } from "../model/resource.ts";
-import { specOf } from "../model/spec.ts";
+import { requestedId } from "../model/spec.ts";
 import type { LogEntry } from "../stores/operation_log.ts";
 import { taggedDatabases, unrecordedDatabase } from "./observation.ts";
 
@@ -27,7 +27,7 @@ export function adoptionTarget(ctx: Context): string | undefined {
   const { object } = ctx;
   const predecessors = predecessorsOf(ctx);
   const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0] : undefined;
-  return object.status?.providerId ?? specOf(object).providerId ?? sole;
+  return object.status?.providerId ?? requestedId(object) ?? sole;
 }
 
 /** Returns whether the operator has already sent the request that tags the database to adopt. */

@@ -3,7 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { installCrd } from "../support/crd.ts";
 import { helm, parseManifests, ROOT, succeeds } from "../support/helm.ts";
 import { sharedKube } from "../support/kube.ts";
-import { Namespace } from "../support/namespace.ts";
+import { Namespace, until } from "../support/namespace.ts";
 import { fastCloud, manifest, messageOf } from "../support/operator.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
@@ -70,6 +70,19 @@ Deno.test("deployment tools wait for the database", async (t) => {
     assertEquals(cloud.get(resizing.status!.providerId!)?.sizeGb, 50);
     assertEquals(await argoHealth(resizing), "Progressing");
   });
+
+  await step(
+    "an upgrade keeps waiting if the cloud reports the new size while it is still modifying",
+    async () => {
+      const id = (await ns.get("orders"))!.status!.providerId!;
+      const reportEarly = async () => {
+        await until("the resize starts", () => cloud.get(id)?.state === "Modifying");
+        cloud.edit(id, { sizeGb: 60 });
+      };
+      await Promise.all([reportEarly(), succeeds(release("upgrade", "orders", { sizeGb: 60 }))]);
+      assertEquals(cloud.get(id)?.state, "Available");
+    },
+  );
 
   for (const [verb, name] of [["install", "invalid"], ["upgrade", "orders"]] as const) {
     await step(`an ${verb} fails if the provider rejects the version`, async () => {

@@ -122,6 +122,35 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
       assertEquals(await admin.available(old.resourceId), old);
     },
 
+    async "spec.providerId can be a name, which follows a switchover and survives a wiped status"() {
+      const blue = await create("named", { deletionPolicy: "Retain" });
+      await cluster.delete("named");
+      await cluster.apply("named", { providerId: blue.identifier.toUpperCase() });
+      assertEquals((await owns("named", blue)).adopted, true);
+      const { old, green } = await admin.switchOver(await admin.available(blue.resourceId));
+      await owns("named", green);
+      await cluster.wipeStatus("named");
+      assertEquals((await owns("named", green)).adopted, true);
+      assertEquals(await admin.available(old.resourceId), old);
+    },
+
+    async "spec.providerId can be an ARN or a name to observe, or to repoint to"() {
+      const { identifier, resourceId } = await create("by-arn", { deletionPolicy: "Retain" });
+      const target = await admin.rename(identifier, "db-legacy");
+      const arn = (region: string) => `arn:aws:rds:${region}:123456789012:db:db-legacy`;
+      await cluster.apply("watcher", { providerId: "db-legacy", managementPolicy: "ObserveOnly" });
+      assert(!JSON.stringify(await cluster.reports("watcher", "Conflict")).includes(resourceId));
+      await cluster.delete("by-arn");
+      await cluster.reconcile("watcher");
+      await owns("watcher", target);
+
+      await create("repointed");
+      await cluster.edit("repointed", { providerId: arn("us-east-1") });
+      await cluster.reports("repointed", "CreateFailed", arn("us-east-1"));
+      await cluster.edit("repointed", { providerId: arn(REGION) });
+      await owns("repointed", target);
+    },
+
     async "a switchover during deletion stops the deletion"() {
       const blue = await create("deleting");
       await cluster.edit("deleting", { paused: true });

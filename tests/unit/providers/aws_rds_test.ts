@@ -8,7 +8,7 @@ import {
   assertThrows,
 } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { instanceIdentifier, isSnapshotName } from "../../../src/providers/aws-rds/names.ts";
+import { instanceIdentifier, isName } from "../../../src/providers/aws-rds/names.ts";
 import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
 import { type CreateRequest, type ModifyRequest, ProviderError } from "../../../src/providers/provider.ts";
@@ -549,7 +549,7 @@ Deno.test("a delete handles protection, final snapshots and a deletion in progre
   assertEquals(await deleteWith({ finalSnapshot: "no.dots", responses: [] }), [
     "rejected InvalidSnapshotName",
   ]);
-  assert(isSnapshotName("orders-0b7e4c39-1") && !isSnapshotName("a--b") && !isSnapshotName("1a"));
+  assert(isName("orders-0b7e4c39-1") && !isName("a--b") && !isName("1a"));
 });
 
 Deno.test("an instance may hold data unless RDS shows that its creation never completed", async () => {

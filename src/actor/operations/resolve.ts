@@ -1,0 +1,40 @@
+/**
+ * Resolves a name in `spec.providerId` to a database ID.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { Observation } from "../../statechart/model/database.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { type OperationRun, SupersededError } from "../env.ts";
+import { readById } from "../requests.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+import { accessRefused, authorizeAccess } from "./authorize.ts";
+
+/**
+ * Reads a database that the resource asks to adopt or observe. If `target` turns out to be a name, writes the
+ * database's ID to the status and cancels the operation. The statechart then starts over with the ID.
+ *
+ * @throws {OperationError} {@linkcode accessRefused} if the resource may not learn the ID.
+ */
+export async function readTarget(
+  run: OperationRun,
+  target: string,
+  namespaceUid: string,
+): Promise<Observation> {
+  const { env, ctx: { object }, signal } = run;
+  const observation = await readById(run, target);
+  if (observation.kind === "absent" || observation.database.id === target) return observation;
+  const { database } = observation;
+  if (database.tags[TAG.uid] !== object.metadata.uid) {
+    await authorizeAccess(env, object, namespaceUid, database, signal).catch((error: unknown) => {
+      throw error instanceof OperationError && error.errorClass === "taken" ? accessRefused(target) : error;
+    });
+  }
+  const resolvedProviderId = { name: target, id: database.id };
+  const written = await new StatusWriter(run).patch(object, { resolvedProviderId });
+  if (written !== undefined && written.status?.resolvedProviderId === undefined) {
+    throw new OperationError("rejected", "The CRD lacks status.resolvedProviderId. Apply the current CRDs");
+  }
+  throw new SupersededError("spec.providerId was resolved to an ID");
+}
