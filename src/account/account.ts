@@ -124,7 +124,10 @@ export class ProviderAccount {
       callTimeoutMs,
       effectBoundMs: () => (this.identity.info?.effectBoundSeconds ?? 0) * 1_000,
       fence: options.fence,
-      assertMutable: (readAt) => this.#assertMutable(readAt),
+      assertMutable: (readAt = Infinity) => {
+        options.checkLeases?.(this, readAt);
+        this.#assertMutable(readAt);
+      },
       onCall: options.onCall,
       // Check the account again now, so that the class's status reports the rejected credentials.
       onUnauthorized: options.name === "" ? undefined : () => this.identity.requestRefresh(),
@@ -237,8 +240,7 @@ export class ProviderAccount {
     return this.client.setProvider(provider);
   }
 
-  #assertMutable(readAt = Number.POSITIVE_INFINITY): void {
-    this.#o.checkLeases?.(this, readAt);
+  #assertMutable(readAt: number): void {
     if (this.blockedReason !== undefined) {
       throw new Error(`Changes at the provider are blocked: ${this.blockedReason}`);
     }

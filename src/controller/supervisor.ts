@@ -123,7 +123,7 @@ export class Supervisor {
   }
 
   /** The runners of all resources. */
-  get runners(): IterableIterator<ActorRunner> {
+  get runners(): IteratorObject<ActorRunner> {
     return this.#runners.values();
   }
 
