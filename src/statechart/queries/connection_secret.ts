@@ -178,8 +178,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
     return `Updating connection Secret "${name}".`;
   }
   // A password for the other login does not affect the published one.
-  const switchesLogin = secret.pending !== undefined && secret.pendingAlternate !== secret.alternate;
-  if (wasReady && !restored && switchesLogin) return undefined;
+  if (wasReady && !restored && isSwitchingLogin(ctx)) return undefined;
   // If the resource was Ready, assume that its password still works while the same password is sent again.
   const assumed = wasReady && !restored && ctx.backoff.failures[kind.operations.setPassword] === undefined
     ? secret.revision
@@ -248,12 +247,20 @@ export function secretWriteDueAt(ctx: Context): number {
 export function passwordDueAt(ctx: Context): number {
   const database = boundDatabase(ctx);
   if (database?.state !== "Available" || database.unknownState) return Infinity;
+  const provisional = ctx.secret.password?.provisional;
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
-  if (isPasswordPending(ctx) || (applied && !ctx.secret.password?.provisional)) return Infinity;
+  if (isPasswordPending(ctx) || (applied && !provisional)) return Infinity;
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
   // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after a
-  // restart, the password is sent at once (`provisional`) and again after that wait.
-  return Math.max(updateSettlesAt(ctx), applied ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
+  // restart, a login's first password is sent at once (`provisional`) and again after that wait.
+  const waits = provisional && !isSwitchingLogin(ctx);
+  return Math.max(updateSettlesAt(ctx), waits ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
+}
+
+/** Returns whether the Secret's pending password is for the login that is not published. */
+function isSwitchingLogin(ctx: Context): boolean {
+  const secret = intactSecret(ctx);
+  return secret?.pending !== undefined && secret.pendingAlternate !== secret.alternate;
 }
 
 /** Returns whether the operator generates the password of the resource's database. */
