@@ -9,14 +9,15 @@
 import type { ProviderAccount } from "../account/account.ts";
 import type { ActorRunner, Slots } from "../actor/runner.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import { isAbandoned } from "../statechart/guards/deletion.ts";
 import { isEdited, isTerminating } from "../statechart/model/resource.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 
 /**
  * The kinds of work, most urgent first. `started` continues earlier work, and `resync` reevaluates a resource
- * that was Available, for example after a poll.
+ * that was Available, for example after a poll. `abandon` needs no provider call, so it must not wait for one.
  */
-const KINDS = ["edit", "started", "delete", "resync", "create"] as const;
+const KINDS = ["edit", "abandon", "started", "delete", "resync", "create"] as const;
 type Kind = typeof KINDS[number];
 
 /** Slots per account, unless it allows more concurrent provider calls than this. */
@@ -171,6 +172,7 @@ export class ReconcileQueue implements Slots {
 
 function kindOf({ object, state: current, stores }: ActorRunner): Kind {
   const state = current ?? object.status?.state ?? "Pending";
+  if (isTerminating(object) && isAbandoned({ object })) return "abandon";
   if (isTerminating(object)) return state === "Deleting" ? "started" : "delete";
   if (state === "Pending") return "create";
   // The status acknowledges an edit before a failed update is retried.

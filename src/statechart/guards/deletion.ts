@@ -44,7 +44,7 @@ export function isFinalizerRemoved({ object }: Context): boolean {
 }
 
 /** The user asked to leave the database as it is. */
-export function isAbandoned({ object: { metadata } }: Context): boolean {
+export function isAbandoned({ object: { metadata } }: Pick<Context, "object">): boolean {
   return metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
 }
 

@@ -4,8 +4,10 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { fleetRows } from "../../../src/dashboard/server/operator/rows.ts";
+import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { fleet, MINUTE, provision } from "../../support/fleet.ts";
@@ -120,3 +122,35 @@ for (
       assert(untouched(world) > 0, "the other account must still have a backlog");
     }));
 }
+
+Deno.test("an abandoned resource is removed while other deletions wait for a throttled provider", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    const [abandoned, ...rest] = await fleet(world, 100) as [string];
+    const response = { ...API_ERRORS.throttled, retryAfterSeconds: 60 };
+    world.cloud.faults.add({ fault: { response, effect: "none" } });
+    for (const name of rest) world.cluster.delete("default", name);
+    await world.run(5 * MINUTE);
+    world.cluster.annotate("default", abandoned, {
+      [ANNOTATION.abandon]: world.get(abandoned)!.metadata.uid,
+    });
+    world.cluster.delete("default", abandoned);
+    await world.waitFor(() => world.get(abandoned) === undefined, 5_000);
+  }));
+
+Deno.test("a backlog pauses while the API server throttles requests", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await world.run(1_000);
+    let requests = 0;
+    world.cluster.latencyMs = 10;
+    world.cluster.fault = () => {
+      requests++;
+      throw new KubeError("throttled", "Too many requests");
+    };
+    createBacklog(world);
+    await world.run(1_500);
+    assert(requests < BACKLOG, `${requests} requests`);
+    world.cluster.fault = () => undefined;
+    await world.waitFor(() => world.cloud.databases().length === BACKLOG);
+  }));
