@@ -174,6 +174,7 @@ export class ProviderAccount {
         return periodMs();
       },
       clusterId: options.clusterId,
+      isSynced: () => resources.synced,
       sink: {
         onInventory: (databases, sentAt, outages) => {
           const [outage] = outages;

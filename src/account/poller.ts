@@ -67,12 +67,16 @@ export interface PollerOptions {
   readonly log: Logger;
   readonly periodMs: number;
   readonly clusterId: () => string;
+  /** Returns whether all resources have been delivered to their actors. @default true */
+  readonly isSynced?: () => boolean;
   readonly sink: PollerSink;
 }
 
 /** Consecutive failures before resources are notified. A single dropped response is not an outage. */
 const REPORT_AFTER_FAILURES = 2;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
+/** The first list waits this long at most, because one unreadable namespace must not block the others. */
+const SYNC_WAIT = { stepMs: 20, maxMs: 15_000 };
 
 /** Lists the databases at each poll interval, or sooner on request. */
 export class Poller {
@@ -81,7 +85,7 @@ export class Poller {
   readonly #o: PollerOptions;
   #listedAt = Number.NEGATIVE_INFINITY;
   #listDurationMs = 0;
-  #startedAt: number | undefined;
+  #run: { readonly signal: AbortSignal; readonly startedAt: number } | undefined;
   readonly #trigger: PollTrigger;
   /** IDs that were unreadable in the previous list and have already been logged. */
   #logged: ReadonlySet<string> = new Set();
@@ -103,7 +107,7 @@ export class Poller {
 
   /** When the poller started, in monotonic milliseconds, or `undefined` if it is not running. */
   get startedAt(): number | undefined {
-    return this.#startedAt;
+    return this.#run?.signal.aborted ? undefined : this.#run?.startedAt;
   }
 
   /** Requests an early poll. Concurrent requests share one list. */
@@ -113,9 +117,17 @@ export class Poller {
 
   /** Polls until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    this.#startedAt = this.#o.clock.monotonic();
+    this.#run = { signal, startedAt: this.#o.clock.monotonic() };
+    if (this.#listedAt === -Infinity) await this.#waitForResources(signal);
     await this.#loop(signal);
-    this.#startedAt = undefined;
+  }
+
+  /** Delays the first list until there are actors to receive it. Otherwise, they would request another. */
+  async #waitForResources(signal: AbortSignal): Promise<void> {
+    const { clock, isSynced = () => true } = this.#o;
+    for (let ms = 0; ms < SYNC_WAIT.maxMs && !isSynced() && !signal.aborted; ms += SYNC_WAIT.stepMs) {
+      await sleep(clock, SYNC_WAIT.stepMs, signal).catch(() => {});
+    }
   }
 
   async #loop(signal: AbortSignal): Promise<void> {

@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { NotSentError } from "../../../src/account/client.ts";
 import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
+import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { createNoProvider } from "../../../src/providers/none.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -18,7 +19,7 @@ Deno.test("rotated class credentials are used immediately, even during backoff",
     accounts.tokens.set("gold", "first");
     classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "first" });
     classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold-token" } });
-    accounts.start();
+    const { operator } = accounts.start();
     await provision(world, "a", { className: "gold" });
     assertEquals(
       classes.watchedSecrets,
@@ -34,6 +35,11 @@ Deno.test("rotated class credentials are used immediately, even during backoff",
     await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 10_000);
     await world.waitFor(() => accounts.names("gold").length === 2, 5_000);
     await world.available("a", "b");
+    const measured = readOperator(operator, "working", world.clock).accounts;
+    assert(
+      measured.some(({ databaseClass }) => databaseClass === "gold"),
+      "the account must keep its metrics",
+    );
     classes.deleteSecret(OWN_NAMESPACE, "gold-token");
     await world.waitFor(() => classes.condition("gold", "Ready") === "False/CredentialsMissing", 10_000);
     await world.run(20_000);

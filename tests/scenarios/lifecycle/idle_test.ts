@@ -333,3 +333,15 @@ Deno.test("a stopped operator leaves no timers", () =>
     await world.run(1_000);
     assertEquals(world.clock.pending, 0);
   }));
+
+Deno.test("a restart lists the cloud once, even if the API server is slower", () =>
+  inWorld({}, async (world) => {
+    const first = world.start();
+    await provision(world);
+    first.crash();
+    const since = world.cloud.ledger.mark();
+    world.cluster.latencyMs = 3_000;
+    world.start();
+    await world.run(30_000);
+    assertEquals(world.cloud.ledger.calls({ verb: "list", since }).length, 1);
+  }));
