@@ -232,7 +232,7 @@ export const START_FLAGS: readonly Flag[] = [
     value: "name",
     default: "externaldatabase-operator",
     parse: dnsName,
-    description: "name of the leader election Lease; the same for all shards, which use it as a prefix",
+    description: "name of the leader election Lease; the same for all shards",
   },
   {
     name: "class-selector",

@@ -7,7 +7,7 @@
  * 2. One Lease per selected class, for writing to the class, its resources and their Secrets.
  * 3. One Lease per provider account and SQL server of those classes, for changing databases.
  *
- * The holder is the shard, not the process, so a shard keeps its Leases when its leader changes. Leader
+ * The holder is the shard, not the process, so a shard keeps its Leases when its leader steps down. Leader
  * election within the shard ensures that only one process uses them.
  *
  * @module

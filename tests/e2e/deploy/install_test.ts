@@ -78,7 +78,9 @@ Deno.test("installing with kubectl", async (t) => {
           });
           const [{ securityContext, env }] = spec.containers;
           assertEquals(securityContext.readOnlyRootFilesystem, true);
-          const provider = { classes: "none", namespaced: "none", everything: "aws-rds" }[example] ?? example;
+          const provider =
+            { classes: "none", namespaced: "none", shards: "none", everything: "aws-rds" }[example] ??
+              example;
           assertEquals(env.find(({ name }: { name: string }) => name === "EDB_PROVIDER").value, provider);
         },
       );

@@ -21,7 +21,7 @@ groups:
             All scraped replicas are on standby. Check /readyz for the Lease holder or the leader election error, and check the
             operator's permissions on Leases.
       - alert: ExternalDatabaseClassNotServed
-        expr: max without (instance, pod, shard) (externaldatabase_class_served) == 0
+        expr: max by (job, namespace, database_class) (externaldatabase_class_served) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
