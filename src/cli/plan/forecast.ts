@@ -327,13 +327,15 @@ function toPlannedResource(
   className: string,
 ): PlannedResource {
   const unblocked = synced.status === "True" || IN_PROGRESS.has(synced.reason);
+  // The Secret is written before a create is attempted. That write must not hide a refusal.
+  const changes = actions.some(({ action }) => unblocked || action !== "secret");
   return {
     namespace: metadata.namespace,
     name: metadata.name,
     uid: live ? metadata.uid : null,
     class: className === "" ? null : className,
     from,
-    outcome: actions.length > 0 ? "change" : unblocked ? "nothing" : "cannot",
+    outcome: changes ? "change" : unblocked ? "nothing" : "cannot",
     actions: dedupeSecretWrites(actions),
     reason: synced.reason,
     message: synced.message,
