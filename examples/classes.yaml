@@ -33,6 +33,8 @@ spec:
     subnetGroup: databases
   credentialsSecretRef:
     name: class-production
+  allowed:
+    instanceClasses: [db.m7g.large, db.m7g.xlarge]
   defaults:
     deletionPolicy: Snapshot
     onMissing: Report

@@ -15,12 +15,14 @@ import {
   type Database,
   type DatabasePage,
   type DatabaseProvider,
+  type Login,
   type ModifyRequest,
   ProviderError,
   type ProviderErrorClass,
   type ProviderInfo,
   type Snapshot,
 } from "../providers/provider.ts";
+import type { ExternalState } from "../statechart/model/database.ts";
 import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
 import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
@@ -198,6 +200,23 @@ export class ProviderClient {
   async snapshot(name: string, priority: Priority, signal: AbortSignal): Promise<Snapshot | undefined> {
     const call = async (o: CallOptions) => await this.#provider.snapshot?.(name, o);
     return (await this.#traced({ verb: "snapshot", priority, signal, call })).value;
+  }
+
+  /**
+   * Tests a password. Returns the server's message if it is refused. The user name comes from the provider and not
+   * from a Secret, so a tenant cannot test the passwords of other users.
+   */
+  async tryLogin(
+    { id, access }: Pick<ExternalState, "id" | "access">,
+    login: Login,
+    password: string,
+    priority: Priority,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const user = access?.logins?.usernames[login];
+    if (user === undefined) return undefined;
+    const call = async (o: CallOptions) => await this.#provider.tryLogin?.(id, { user, password }, o);
+    return (await this.#traced({ verb: "login", priority, signal, call })).value;
   }
 
   /** Lists one page of the databases that have the tags. */

@@ -18,6 +18,7 @@ import { isExpected } from "../account/circuit_breaker.ts";
 import { reportCrash } from "../actor/crash_report.ts";
 import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
+import { LoginChecker } from "./login_checker.ts";
 import { ReconcileQueue } from "./reconcile_queue.ts";
 import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
@@ -74,6 +75,7 @@ export class Supervisor {
   readonly #queue: WorkQueue;
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
+  readonly #logins: LoginChecker;
   readonly #tombstones = new Tombstones();
   readonly #verifier: TombstoneVerifier;
   /** Resources whose finalizer this operator removed. */
@@ -120,6 +122,7 @@ export class Supervisor {
       onFinal: (runner, ctx) => this.#final(runner, ctx),
       onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
     };
+    this.#logins = new LoginChecker(this.#env, this.#stopped.signal);
   }
 
   /** The runners of all resources. */
@@ -207,8 +210,10 @@ export class Supervisor {
 
   /** Delivers a complete list of an account's databases to its actors. */
   async onList(list: ListResult, account: ProviderAccount): Promise<void> {
-    await fanOut(list, [...this.#runnersOf(account)], account, this.#o.clock);
+    const runners = [...this.#runnersOf(account)];
+    await fanOut(list, runners, account, this.#o.clock);
     this.onAccountChanged(account);
+    this.#logins.start(account, runners);
   }
 
   /**

@@ -32,6 +32,12 @@ export interface Logins {
   readonly enabled: readonly Login[];
 }
 
+/** The credentials of one login. Never logged. */
+export interface LoginCredentials {
+  readonly user: string;
+  readonly password: string;
+}
+
 /** An external database, as read from its provider. */
 export interface Database {
   /** The opaque ID that the provider assigned. It is never reused for another database. */
@@ -280,6 +286,12 @@ export interface DatabaseProvider {
   list(options: ListOptions): Promise<DatabasePage>;
   /** Returns the snapshot with this name, if it exists. Required of providers that support `restoreFrom`. */
   snapshot?(name: string, options: CallOptions): Promise<Snapshot | undefined>;
+  /**
+   * Connects to a database as a tenant. Returns the server's message if it refuses the credentials, and
+   * `undefined` if it accepts them or refuses for another reason, such as a connection limit. Required of
+   * providers that report {@linkcode Logins}.
+   */
+  tryLogin?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /** Creates a database, or returns the database already created with the same client token. */
   create(request: CreateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database. Fails as `busy` if its current state does not allow the change. */

@@ -28,6 +28,7 @@ export type LogCode =
   | "CrdMissing"
   | "CrashReportFailed"
   | "DatabaseListFailed"
+  | "LoginCheckFailed"
   | "DatabaseUnreadable"
   | "DefaultClassChanged"
   | "UnrecordedDatabaseDeleted"

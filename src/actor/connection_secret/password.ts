@@ -29,7 +29,7 @@ import { credentialsOf, type Password, summarizeOwn } from "./secret.ts";
  * is none.
  */
 export async function readPassword(
-  { env, stores, ctx: { object }, signal }: OperationRun,
+  { env, stores, ctx: { object }, signal }: Omit<OperationRun, "report">,
   kind: SecretKind,
 ): Promise<Password> {
   const sentAt = env.clock.monotonic();
@@ -48,7 +48,10 @@ export async function readPassword(
 export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> {
   const { env, stores } = run;
   const isWanted = (ctx: Context) => isManaged(ctx.object) && takesPassword(forSecret(ctx, kind));
-  return guardedMutation(run, { priority: "urgent", isWanted }, async (mutation) => {
+  // A rotation can wait, because the published password still works.
+  const { revision: published, pending } = intactSecret(forSecret(run.ctx, kind)) ?? {};
+  const priority = published !== undefined && pending !== undefined ? "followUp" : "urgent";
+  return guardedMutation(run, { priority, isWanted }, async (mutation) => {
     const { id, state, unknownState, access } = await mutation.readOwned();
     precondition(state === "Available" && !unknownState);
     const { password, revision, alternate } = await readPassword(run, kind);
@@ -65,6 +68,12 @@ export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> 
       );
     }
     const updated = await mutation.update(id, login === "primary" ? { password } : { password, login });
+    if (ctx.secret.suspect && !rotates) {
+      const refusal = await env.client.tryLogin(updated, login, password, priority, run.signal);
+      if (refusal !== undefined) {
+        throw new OperationError("rejected", `The server still refuses the Secret's credentials: ${refusal}`);
+      }
+    }
     ctx.secret.accept({
       id,
       revision,

@@ -27,6 +27,8 @@ export const ERRORS = {
   forbidden: [1044, 1142, 1227, 1410],
   /** Wrong password or host, expired password, locked account, or TLS required. */
   unauthorized: [1045, 1130, 1698, 1820, 1862, 3118, 3159, 4151],
+  /** Wrong or expired password, locked account, or no access to the database. */
+  loginRefused: [1044, 1045, 1698, 1820, 1862, 3118, 4151],
   lockTimeout: [1205],
   /** Out of disk space or connections, deadlock, or read-only. */
   transient: [1021, 1040, 1114, 1203, 1213, 1226, 1290, 1836],
@@ -47,6 +49,12 @@ export function isError(error: unknown, meaning: keyof typeof ERRORS): boolean {
 /** Returns true if the server rejected the statement and kept the session open. */
 export function isStatementError(error: unknown): boolean {
   return errorNumber(error) !== undefined && !isError(error, "interrupted");
+}
+
+/** Returns the message of a connection error that any client would get. Rethrows errors that are not the server's. */
+export function loginRefusal(error: unknown): string | undefined {
+  if (errorNumber(error) === undefined) throw error;
+  return isError(error, "loginRefused") ? printable(messageOf(error)) : undefined;
 }
 
 /** Returns a provider error whose message starts with the name of the operation that failed. */

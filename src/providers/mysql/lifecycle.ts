@@ -19,7 +19,7 @@ import {
   type ModifyRequest,
   type ProviderErrorClass,
 } from "../provider.ts";
-import { READERS, recordedAfter, revokesReaders } from "../sql/logins.ts";
+import { READERS, recordedAfter, requestingField, revokesReaders } from "../sql/logins.ts";
 import { type DatabaseId, nameTaken } from "../sql/names.ts";
 import { failure, isError, isStatementError } from "./errors.ts";
 import { hashPassword, PLUGINS } from "./passwords.ts";
@@ -136,7 +136,7 @@ export class Lifecycle {
     if ((password ?? disableLogins) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
-      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored);
+      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login);
       // The record is saved after a login is disabled and before one is enabled, so it never omits a working login.
       await this.#disable(stored, request);
     }
@@ -246,7 +246,7 @@ export class Lifecycle {
    * Throws if stored code in the database runs as another user (its DEFINER). The tenant could gain that user's
    * privileges by replacing a table or function that the code uses.
    */
-  async #refuseOtherDefiners(record: DatabaseRecord): Promise<void> {
+  async #refuseOtherDefiners(record: DatabaseRecord, login: Login): Promise<void> {
     const { user } = record;
     const own = [user, userOf(record, "alternate")].map((name) => literal(`${name}@%`));
     const queries = [
@@ -262,7 +262,7 @@ export class Lifecycle {
     await this.session.mutate(`CREATE USER ${this.#definition(user, this.#hash(undefined))}`, "user");
     const text =
       "has views, routines, triggers or events that run as another user, whose privileges a login could gain. " +
-      `Recreate them with DEFINER = ${user}, or remove spec.connectionSecretRef`;
+      `Recreate them with DEFINER = ${user}, or remove spec.${requestingField(login)}`;
     throw this.#error("rejected", "UnsafeLogin", text);
   }
 

@@ -14,7 +14,7 @@ import { listPage } from "../sql/list.ts";
 import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
-import { asProviderError, failure } from "./errors.ts";
+import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
@@ -44,11 +44,7 @@ export function createMysqlProvider(
     open: (address, peers) => new Server(address, peers, { ...options, timeoutMs }),
   });
 
-  async function withDatabase<T>(
-    call: Call,
-    text: string,
-    work: (database: Lifecycle) => Promise<T>,
-  ): Promise<T> {
+  async function locate(call: Call, text: string) {
     const id = parseId(text);
     if (id === undefined || !isManageable(id.name)) {
       throw failure(
@@ -58,7 +54,15 @@ export function createMysqlProvider(
         `id "${text}" does not name a user database as server/database`,
       );
     }
-    const server = await servers.byIdentity(call, id.server);
+    return { id, server: await servers.byIdentity(call, id.server) };
+  }
+
+  async function withDatabase<T>(
+    call: Call,
+    text: string,
+    work: (database: Lifecycle) => Promise<T>,
+  ): Promise<T> {
+    const { id, server } = await locate(call, text);
     return await server.pool.run(call, (session) => work(new Lifecycle(server, session, id)));
   }
 
@@ -82,6 +86,11 @@ export function createMysqlProvider(
         (call) =>
           listPage(servers, call, options.pageToken, (server, after) => server.page(call, after, options)),
       ),
+    tryLogin: (text, credentials, options) =>
+      servers.perform("get", options, async (call) => {
+        const { id, server } = await locate(call, text);
+        return await server.pool.connectAs(call, id.name, credentials).then(() => undefined, loginRefusal);
+      }),
     create: (request, options) =>
       servers.perform("create", options, async (call) => {
         const engine = request.engine.toLowerCase();

@@ -9,7 +9,7 @@
 import { connect, type Socket } from "node:net";
 import { abortable } from "@std/async";
 import type { createPool, Pool, PoolConnection, SslOptions } from "mysql2/promise";
-import { ProviderError } from "../provider.ts";
+import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, statementMs } from "../sql/call.ts";
 import type { ServerAddress } from "../sql/servers_file.ts";
 import { tlsOptions } from "../sql/tls.ts";
@@ -107,6 +107,19 @@ export class ServerPool {
     const result = this.#run(call, work).finally(() => this.#running.delete(result));
     this.#running.add(result);
     return result;
+  }
+
+  /** Opens and closes a connection to a database as another user. Rejects if that fails. */
+  async connectAs(call: Call, database: string, credentials: LoginCredentials): Promise<void> {
+    // Repeat this pool's choice, so that there is neither a downgrade nor an aborted TLS handshake.
+    const sslmode = this.encrypted === false ? "disable" : this.address.sslmode;
+    const pool = new ServerPool({ ...this.address, ...credentials, sslmode }, this.options);
+    pool.encrypted = this.encrypted;
+    try {
+      await pool.run(call, (session) => session.query(`USE ${identifier(database)}`));
+    } finally {
+      await pool.close();
+    }
   }
 
   /** Closes all connections, waiting for the calls that use them. */

@@ -27,6 +27,20 @@ export function isStatementError(error: unknown): boolean {
   return state !== undefined && !endsSession(state);
 }
 
+/**
+ * Returns the message of a connection error that any client would get: a wrong password, a role that cannot log in,
+ * or no CONNECT privilege. `pg_hba.conf` refusals have the same SQLSTATE as the second, but apply only to this host.
+ * Rethrows errors that did not come from the server.
+ */
+export function loginRefusal(error: unknown): string | undefined {
+  const state = sqlState(error);
+  if (state === undefined) throw error;
+  const { message, routine } = error as Error & { routine?: string };
+  const refused = state === "28P01" || state === "42501" ||
+    (state === "28000" && routine === "InitializeSessionUserId");
+  return refused ? printable(message) : undefined;
+}
+
 /** Error classes by SQLSTATE (see appendix A of the PostgreSQL manual). The first match wins. */
 const CLASSES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^(42P04|42710|23505)$/, "exists"], // duplicate database, duplicate object, unique violation

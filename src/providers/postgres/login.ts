@@ -9,7 +9,7 @@
  */
 import { ACTIONS, printable } from "../classify.ts";
 import { type Login, LOGINS, type ModifyRequest, ProviderError } from "../provider.ts";
-import { READERS, revokesReaders } from "../sql/logins.ts";
+import { READERS, requestingField, revokesReaders } from "../sql/logins.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
 import {
@@ -38,6 +38,12 @@ WHERE d.datname = $1 AND o.rolname = $2 AND o.oid >= 16384
 /** Selects a schema in which every role can create objects, such as `public` before PostgreSQL 15. */
 const OPEN_SCHEMA = `SELECT nspname FROM pg_namespace
 WHERE nspname !~ '^pg_' AND has_schema_privilege('public', oid, 'CREATE') LIMIT 1`;
+
+/** Selects a table that every role can change. OIDs below 16384 belong to the system catalogs. */
+const OPEN_TABLE =
+  `SELECT oid::regclass::text AS name FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v', 'f')
+AND (has_any_column_privilege('public', oid, 'INSERT, UPDATE') OR has_table_privilege('public', oid, 'DELETE, TRUNCATE'))
+LIMIT 1`;
 
 /** A login role that the operator created. */
 interface LoginRole {
@@ -84,9 +90,7 @@ export async function prepareLogin(
       `the owner role "${
         printable(owner)
       }" has privileges outside this database, which a login would share. ` +
-        `Give the database a dedicated owner, or remove spec.${
-          reads ? "readOnlySecretRef" : "connectionSecretRef"
-        }`,
+        `Give the database a dedicated owner, or remove spec.${requestingField(login)}`,
     );
   }
   const [role] = await loginRoles(session, found, [login]);
@@ -100,7 +104,7 @@ export async function prepareLogin(
     : [];
   if (!reads) return [...create, setPassword(user, verifier), actAsOwner(user, owner, name)].join("; ");
 
-  await session.mutate([...create, defaultToReadOnly(user), grantConnect(user, owner, name)].join("; "));
+  await session.mutate([...create, defaultToReadOnly(user), grantConnect(owner, name, user)].join("; "));
   await session.inDatabase(name, async (inner) => {
     const [open] = await inner.query<{ nspname: string }>(OPEN_SCHEMA);
     if (open !== undefined) {
@@ -108,6 +112,14 @@ export async function prepareLogin(
       throw unsafe(
         `a read-only login could create objects in schema "${schema}". As the schema's owner, ` +
           `grant CREATE on it to "${printable(owner)}" and revoke CREATE from PUBLIC`,
+      );
+    }
+    const [table] = await inner.query<{ name: string }>(OPEN_TABLE);
+    if (table !== undefined) {
+      throw unsafe(
+        `a read-only login could change table ${
+          printable(table.name)
+        }. Revoke write privileges on it from PUBLIC`,
       );
     }
     await inner.mutate(grantRead(user, owner));

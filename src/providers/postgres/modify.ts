@@ -16,7 +16,7 @@ import type { DatabaseRecord } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
-import { commentOnDatabase, commentOnRole, limitConnections } from "./statements.ts";
+import { commentOnDatabase, commentOnRole, grantConnect, limitConnections } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
 
 const ACTION = ACTIONS.modify;
@@ -44,6 +44,7 @@ export async function modify(
     const found = await read();
     let record = applyChange(found, request, server.address.database);
     if (request.extensions !== undefined) {
+      await session.mutate(grantConnect(found.owner, found.name));
       const extensions = await installExtensions(call, session, found, request.extensions);
       record = { ...record ?? found.record!, extensions };
     }

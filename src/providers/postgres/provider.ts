@@ -19,7 +19,7 @@ import { listPage, type ServerPage } from "../sql/list.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
 import { create, finish } from "./create.ts";
-import { asProviderError } from "./errors.ts";
+import { asProviderError, loginRefusal } from "./errors.ts";
 import { modify } from "./modify.ts";
 import { type DatabaseId, parseId } from "../sql/names.ts";
 import { tagFragment } from "./record.ts";
@@ -102,6 +102,13 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
           options.pageToken,
           (server, after) => readPage(server, after, options, call),
         );
+      });
+    },
+    async tryLogin(id, credentials, options) {
+      const parsed = idOf("get", id);
+      return await servers.perform("get", options, async (call) => {
+        const { pool } = await serverOf(call, parsed);
+        return await pool.connectAs(call, parsed.name, credentials).then(() => undefined, loginRefusal);
       });
     },
     async create(request, options) {

@@ -49,7 +49,7 @@ export class Server extends SqlServer<ServerInfo> {
 
   constructor(
     address: ServerAddress,
-    readonly pool: Pick<ServerPool, "run" | "close" | "encrypted">,
+    readonly pool: Pick<ServerPool, "run" | "connectAs" | "close" | "encrypted">,
     clock: Pick<Clock, "monotonic">,
     peers?: () => readonly SqlServer[],
     readonly parameters: PostgresParameters = {},

@@ -12,7 +12,7 @@ import { abortable } from "@std/async";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { withDeadline } from "../../util/wait.ts";
-import { ProviderError } from "../provider.ts";
+import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, statementMs } from "../sql/call.ts";
 import { isStatementError, sqlState } from "./errors.ts";
 import type { ServerAddress } from "../sql/servers_file.ts";
@@ -25,7 +25,7 @@ export const IDLE_SECONDS = 10;
 const POOL_IDLE_MS = 4_000;
 /** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
-/** How many of those connections are reserved for {@linkcode Session.inDatabase}. */
+/** How many of those connections are reserved for tenants' databases. */
 const TENANT_CONNECTIONS = 2;
 
 /**
@@ -159,9 +159,14 @@ export class ServerPool {
     return this.#slots.run(() => this.#run(call, work), call.signal);
   }
 
-  #runIn<T>(call: Call, database: string, work: Work<T>): Promise<T> {
+  /** Opens and closes a connection to a database as another user. Rejects if that fails. */
+  connectAs(call: Call, database: string, credentials: LoginCredentials): Promise<void> {
+    return this.#runWith(call, { database, ...credentials }, () => Promise.resolve());
+  }
+
+  #runWith<T>(call: Call, changes: Partial<ServerAddress>, work: Work<T>): Promise<T> {
     return this.#tenantSlots.run(async () => {
-      const pool = new ServerPool({ ...this.options, address: { ...this.options.address, database } });
+      const pool = new ServerPool({ ...this.options, address: { ...this.options.address, ...changes } });
       try {
         return await pool.run(call, work);
       } finally {
@@ -183,7 +188,7 @@ export class ServerPool {
       client,
       call,
       this.options.onStatement,
-      (database, work) => this.#runIn(call, database, work),
+      (database, work) => this.#runWith(call, { database }, work),
     );
     let clean = false;
     try {

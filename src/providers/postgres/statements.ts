@@ -51,12 +51,10 @@ export function actAsOwner(login: string, owner: string, database: string): stri
     `ALTER ROLE ${role} IN DATABASE ${identifier(database)} SET role = ${literal(owner)}`;
 }
 
-/** Lets a role and the operator connect to a database. */
-export function grantConnect(login: string, owner: string, database: string): string {
-  return asRole(
-    owner,
-    `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(login)}, SESSION_USER`,
-  );
+/** Lets the operator, and optionally a login, connect to a database. */
+export function grantConnect(owner: string, database: string, login?: string): string {
+  const roles = login === undefined ? "SESSION_USER" : `SESSION_USER, ${identifier(login)}`;
+  return asRole(owner, `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${roles}`);
 }
 
 /**

@@ -51,3 +51,8 @@ export function revokesReaders(enabled: readonly Login[] | undefined, request: M
   const hasReader = (logins: readonly Login[] = []) => logins.some((login) => READERS.includes(login));
   return hasReader(request.disableLogins) && !hasReader(enabledAfter(enabled, request));
 }
+
+/** Returns the spec field that requests a login. */
+export function requestingField(login: Login): string {
+  return READERS.includes(login) ? "readOnlySecretRef" : "connectionSecretRef";
+}

@@ -14,7 +14,6 @@ import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { STEP_DUE_AT } from "../secret_machine.ts";
-import type { Failure } from "../stores/backoff.ts";
 import { type ConditionValue, no, providerError, storedCondition, unknown } from "./condition.ts";
 import { failureCondition } from "./failure.ts";
 
@@ -145,10 +144,9 @@ export function inSyncCondition(ctx: Context): ConditionValue {
         "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
       );
   }
-  const failure = secretFailure(ctx);
   const emulated = object.spec.deletionProtection === true &&
     presentDatabase(ctx)?.deletionProtection === undefined;
-  return classLimit(ctx) ?? (failure && failureCondition(failure)) ?? full ?? nothingToRotate(ctx) ??
+  return classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
     synced(
       emulated
         ? " Only the operator enforces deletion protection, because the provider does not support it."
@@ -156,14 +154,16 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     );
 }
 
-/** Returns the failure of a step of the Secret machine that is still needed. */
-function secretFailure(ctx: Context): Failure | undefined {
+/** Returns the condition for a failed step of the Secret machine, if the step is still needed. */
+export function secretFailure(ctx: Context): ConditionValue | undefined {
   // A retry waits for at most the effect bound. A later deadline belongs to the next rotation.
   const horizon = ctx.view.now + (ctx.view.provider?.effectBoundMs ?? 0);
   for (const kind of SECRET_KINDS) {
     for (const [step, operation] of Object.entries(kind.operations)) {
       const failure = ctx.backoff.failures[operation];
-      if (failure && STEP_DUE_AT[step as SecretStep](forSecret(ctx, kind)) <= horizon) return failure;
+      if (failure && STEP_DUE_AT[step as SecretStep](forSecret(ctx, kind)) <= horizon) {
+        return failureCondition(failure);
+      }
     }
   }
   return undefined;

@@ -148,7 +148,7 @@ function acceptedRevision(ctx: Context): string | undefined {
   const set = ctx.secret.password;
   if (set?.id === id) return set.pendingSince === undefined ? set.revision : undefined;
   const binding = status?.[ctx.secret.kind.binding];
-  return binding?.id === id && !ctx.secret.restored ? binding.revision : undefined;
+  return binding?.id === id && !ctx.secret.suspect ? binding.revision : undefined;
 }
 
 /** Returns whether the provider accepted the Secret's password and is still applying it. */
@@ -162,7 +162,7 @@ export function isPasswordPending(ctx: Context): boolean {
 export function secretProblem(ctx: Context, wasReady: boolean): string | undefined {
   // After a restart, a ready resource stays ready until the Secret and the provider have both been read.
   if (wasReady && (ctx.secret.observed === undefined || ctx.view.provider === undefined)) return undefined;
-  const { object, secret: { kind, restored } } = ctx;
+  const { object, secret: { kind, suspect } } = ctx;
   const name = secretName(object, kind) ?? "";
   const secret = intactSecret(ctx);
   if (secret === undefined) return `Writing connection Secret "${name}".`;
@@ -178,9 +178,9 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
     return `Updating connection Secret "${name}".`;
   }
   // A password for the other login does not affect the published one.
-  if (wasReady && !restored && isSwitchingLogin(ctx)) return undefined;
+  if (wasReady && !suspect && isSwitchingLogin(ctx)) return undefined;
   // If the resource was Ready, assume that its password still works while the same password is sent again.
-  const assumed = wasReady && !restored && ctx.backoff.failures[kind.operations.setPassword] === undefined
+  const assumed = wasReady && !suspect && ctx.backoff.failures[kind.operations.setPassword] === undefined
     ? secret.revision
     : undefined;
   return secret.pending === undefined && (appliedRevision(ctx) ?? assumed) === secret.revision

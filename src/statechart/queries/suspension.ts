@@ -18,6 +18,8 @@ import { policiesOf } from "../model/policies.ts";
 import { hasFinalizer, isNew } from "../model/resource.ts";
 import { isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
 import { accountConflict, isOtherAccount } from "./account.ts";
+import { passwordSupport } from "./connection_secret.ts";
+import { presentDatabase } from "./observation.ts";
 
 /** Returns the problem that suspends a live resource, if there is one. */
 export function suspensionOf(ctx: Context): ConditionValue | undefined {
@@ -64,15 +66,25 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
     (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) : undefined);
 }
 
-function unsupportedSpec({ object, view: { provider } }: Context): ConditionValue | undefined {
+function unsupportedSpec(ctx: Context): ConditionValue | undefined {
+  const { object, view: { provider } } = ctx;
   if (provider === undefined) return undefined;
-  // The operator rotates passwords itself, so the provider only has to set them.
-  const { fields = [], passwords } = provider;
-  const field = unsupportedField(object.spec, passwords === undefined ? fields : [...fields, "rotation"]);
+  const { fields = [] } = provider;
+  const field = unsupportedField(object.spec, mayTakePassword(ctx) ? [...fields, "rotation"] : fields);
   return field && no(
     "InvalidSpec",
     `spec.${field} is not supported by provider ${quote(provider.name ?? "")}. Remove the field.`,
   );
+}
+
+/**
+ * Returns whether the provider may accept a password, which is all that a rotation needs. An existing or restored
+ * database can accept one even if the provider manages the passwords of new databases.
+ */
+function mayTakePassword(ctx: Context): boolean {
+  const { spec: { restoreFrom, providerId }, status } = ctx.object;
+  return passwordSupport(ctx) !== undefined ||
+    (presentDatabase(ctx) === undefined && (status?.providerId ?? restoreFrom ?? providerId) !== undefined);
 }
 
 function providerProblem({ log, view }: Context): ConditionValue | undefined {

@@ -6,7 +6,7 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import { failureCondition } from "../conditions/failure.ts";
-import { polledReadiness } from "../conditions/readiness.ts";
+import { polledReadiness, secretFailure } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { describeChange, type Drift, driftOf, isEmpty, quote, quoteAll } from "../model/drift.ts";
 import { asksToAdopt, mayReclaim, ownership, repointTarget } from "../model/ownership.ts";
@@ -78,7 +78,7 @@ const spec: StateConfig = {
     reported: operation("observe", {
       ...IDLE,
       description: "Reports the drift and changes nothing.",
-      synced: driftReported,
+      synced: (ctx) => secretFailure(ctx) ?? driftReported(ctx),
       ready: stillServing,
     }),
     unrepairable: operation("observe", {
@@ -90,7 +90,7 @@ const spec: StateConfig = {
           unreadAt(ctx),
           ctx.view.now + (permittedChange(ctx, currentDrift(ctx).change).retryInMs ?? Infinity),
         ),
-      synced: unrepairable,
+      synced: (ctx) => secretFailure(ctx) ?? unrepairable(ctx),
       ready: stillServing,
     }),
   },

@@ -40,8 +40,11 @@ export class SecretStore {
   #watchedAt = -Infinity;
   #gone: { readonly uid: string; readonly at: number } | undefined;
 
-  /** `restored` means that the Secret may come from a backup, so its password must be set again. */
-  constructor(readonly kind: SecretKind, public restored = false) {}
+  /**
+   * `suspect` means that the password must be set again, because the Secret may come from a backup or the server
+   * refused the login.
+   */
+  constructor(readonly kind: SecretKind, public suspect = false) {}
 
   /** Applies a watch event. `name` is the name that the resource's Secret should have. */
   watched({ secret, restored, gone }: SecretEvent, name: string | undefined, now: number): void {
@@ -74,7 +77,13 @@ export class SecretStore {
   /** Records that the provider accepted a password. */
   accept(password: AcceptedPassword): void {
     this.password = password;
-    this.restored = false;
+    this.suspect = false;
+  }
+
+  /** Records that the server refused the published password. */
+  refuse(): void {
+    this.password = undefined;
+    this.suspect = true;
   }
 
   /**

@@ -79,7 +79,7 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   await ns.waitFor("shop", ({ status }) => status?.readOnlyBinding?.overlapEndTime !== undefined);
   const reader = (await ns.secret("orders-reporting"))!;
   for (const secret of [second, (await ns.secret("shop-connection"))!]) await write(kube.dir, secret);
-  await assertRejects(() => write(kube.dir, reader), Error, "ER_TABLEACCESS_DENIED_ERROR");
+  await assertRejects(() => write(kube.dir, reader), Error, "CREATE command denied");
 
   await using preview = new Child(["plan", "--file=examples/mysql.yaml", `--kubeconfig=${kube.kubeconfig}`], [
     "-ENR",

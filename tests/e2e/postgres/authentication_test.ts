@@ -15,7 +15,7 @@ for (const major of MAJORS) {
     await sql(server, "SELECT pg_reload_conf()");
     const { id, access } = await provider.create(requestFor(server, { password: FIRST }), CALL);
     const role = access!.username;
-    assertEquals(access, { type: "postgresql", database: role, username: role });
+    assertEquals([access?.type, access?.database], ["postgresql", role]);
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [true, false]);
     await provider.modify(id, { password: SECOND }, CALL);
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [false, true]);

@@ -69,7 +69,12 @@ Deno.test("a template supplies untrusted extensions, and its name injects nothin
 
   await sql(server, `CREATE DATABASE ${quoted} IS_TEMPLATE true`);
   await sql(server, "CREATE EXTENSION pageinspect", { database: template });
+  await sql(server, "CREATE TABLE seeded (); ALTER TABLE seeded OWNER TO pg_database_owner", {
+    database: template,
+  });
   const made = await create(["pageinspect", "citext"]);
+  await provider.modify(made.id, { login: "readOnly", password }, CALL);
+  await sql(server, "TABLE seeded", { ...tenantOf(made), user: made.access!.logins!.usernames.readOnly });
   assertEquals(made.extensions, ["citext", "pageinspect", "plpgsql"]);
   // The database is usable without the extension, so the refusal is left to drift repair.
   const partial = await create([HOSTILE[0]!]);

@@ -59,9 +59,12 @@ test("an adopted database gets limited logins, and its owner keeps working", asy
   await inLegacy("GRANT CREATE ON SCHEMA public TO PUBLIC; CREATE TABLE of_admin (n int)");
   const id = `${(await f.provider.info(CALL)).account!.split("/")[1]}/legacy`;
   const database = await f.provider.modify(id, { tags: { adopted: "yes" } }, CALL);
+  await f.provider.modify(id, { extensions: ["citext"] }, CALL);
 
   assertEquals((await failure(logIn(f, database, "readOnly"))).code, "UnsafeLogin");
-  await inLegacy(closePublicSchema("legacy"));
+  await inLegacy(`${closePublicSchema("legacy")}; GRANT DELETE ON of_admin TO PUBLIC`);
+  assertEquals((await failure(logIn(f, database, "readOnly"))).code, "UnsafeLogin");
+  await inLegacy("REVOKE DELETE ON of_admin FROM PUBLIC");
   using _primary = await logIn(f, database, "primary");
   using alternate = await logIn(f, database, "alternate");
   using reader = await logIn(f, database, "readOnly");

@@ -34,7 +34,7 @@ export async function newServer(major: PostgresMajor, build?: Build): Promise<Po
   const server = await startPostgres(major, build);
   await sql(
     server,
-    `CREATE ROLE "${OPERATOR.user}" LOGIN CREATEDB CREATEROLE PASSWORD '${OPERATOR.password}'`,
+    `CREATE ROLE "${OPERATOR.user}" LOGIN NOINHERIT CREATEDB CREATEROLE PASSWORD '${OPERATOR.password}'`,
   );
   return server;
 }

@@ -60,6 +60,25 @@ async function assertDeletes(f: SqlFixture, { id }: Database): Promise<void> {
   assertEquals(await f.leftovers(), []);
 }
 
+/** Starts the operator as a process, and creates the resource `orders`. */
+async function startOperator({ provider: { name }, url, spec }: SqlFixture): Promise<TestCluster> {
+  const cluster = await TestCluster.open();
+  await Deno.writeTextFile(`${cluster.dir}/servers`, url);
+  cluster.launch.flags = [`--provider=${name}`, `--${name}-url-file=${cluster.dir}/servers`];
+  await using stack = new AsyncDisposableStack();
+  stack.use(cluster);
+  await cluster.restart();
+  await cluster.create("orders", spec);
+  stack.move();
+  return cluster;
+}
+
+const CHANGE_PASSWORD: Readonly<Record<string, string>> = {
+  postgres: "ALTER ROLE CURRENT_USER PASSWORD 'changed'",
+  mysql: "SET PASSWORD = 'changed'",
+  mariadb: "SET PASSWORD = PASSWORD('changed')",
+};
+
 /** Tests of a provider, by name. */
 export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void>>> = {
   async "each login can use and change the objects of the other, even after that one is disabled"(f) {
@@ -141,6 +160,30 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
     await assertDeletes(f, database);
   },
 
+  async "a test login reports a wrong password and a disabled login"(f) {
+    const database = await f.create();
+    const refuses = async ({ username: user, password }: Credentials) =>
+      await f.provider.tryLogin!(database.id, { user, password }, CALL) !== undefined;
+    using primary = await logIn(f, database, "primary");
+    using reader = await logIn(f, database, "readOnly");
+    assertEquals([await refuses(primary), await refuses(reader)], [false, false]);
+    await f.provider.modify(database.id, { disableLogins: ["readOnly"] }, CALL);
+    assertEquals([await refuses({ ...primary, password: "wrong" }), await refuses(reader)], [true, true]);
+    await assertDeletes(f, database);
+  },
+
+  async "the operator restores a password that the tenant changed"(f) {
+    await using cluster = await startOperator(f);
+    const credentials = await cluster.secret("orders") as Credentials;
+    using tenant = await f.connect(credentials);
+    await tenant!.sql("CREATE TABLE t (n INT)");
+    await tenant!.sql(CHANGE_PASSWORD[f.spec.engine]!);
+    await cluster.until("the Secret works again", () => works(f, credentials));
+    await cluster.ready("orders");
+    await cluster.delete("orders");
+    await cluster.stop([credentials.password]);
+  },
+
   async "the published login works while a rotation is interrupted after any statement"(f) {
     for (let n = 0, reached = true; reached; n++) {
       // Use a new database each time, so that the statements that create a login are interrupted too.
@@ -180,12 +223,7 @@ const OVERLAP_MS = 2_000;
  * continuously with credentials that it read half an overlap earlier.
  */
 export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
-  await using cluster = await TestCluster.open();
-  const { name: provider } = f.provider;
-  await Deno.writeTextFile(`${cluster.dir}/servers`, f.url);
-  cluster.launch.flags = [`--provider=${provider}`, `--${provider}-url-file=${cluster.dir}/servers`];
-  await cluster.restart();
-  await cluster.create("orders", f.spec);
+  await using cluster = await startOperator(f);
   const read = async () => ({
     at: performance.now(),
     credentials: await cluster.secret("orders") as Credentials,

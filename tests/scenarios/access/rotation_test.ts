@@ -31,6 +31,10 @@ class Rig {
   /** The password of each enabled login. */
   readonly passwords = new Map<string, string>();
   readonly requests: ModifyRequest[] = [];
+  /** When each test login was made, in monotonic milliseconds. */
+  readonly logins: number[] = [];
+  /** Makes every test login fail. */
+  locked = false;
   refuses: (request: ModifyRequest) => boolean = () => false;
   process: Process;
 
@@ -84,6 +88,10 @@ class Rig {
       }),
       get: (id, call) => cloud.get(id, call).then(withLogins),
       list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(withLogins) })),
+      tryLogin: (_id, { user: username, password }) => {
+        this.logins.push(this.world.clock.monotonic());
+        return Promise.resolve(!this.locked && this.works({ username, password }) ? undefined : "denied");
+      },
       create: (request, call) => {
         this.passwords.clear();
         this.passwords.set("primary", request.password!);
@@ -118,7 +126,7 @@ function test(
 }
 
 test(
-  "logins alternate on time, with no work in between, while the actor hibernates",
+  "logins alternate on time, with no writes in between, while the actor hibernates",
   { rotation: ROTATION },
   async (rig, world) => {
     const binding = () => world.get("orders")!.status!.binding!;
@@ -129,7 +137,7 @@ test(
       const previous = rig.secret();
       const calls = () => [
         rig.requests.length,
-        world.secrets.calls.filter((call) => call !== "list *").length,
+        world.secrets.calls.filter((call) => !/^(list|get) /.test(call)).length,
       ];
       const before = calls();
       await assertQuiet(world, 4 * HOUR);
@@ -381,3 +389,53 @@ for (
       await assertQuiet(world, 2 * HOUR);
     }));
 }
+
+test(
+  "a password that was changed at the server is set again",
+  { readOnlySecretRef: {} },
+  async (rig, world) => {
+    await world.run(HOUR);
+    const before = [rig.secret(), rig.secret(READER)];
+    for (const login of rig.passwords.keys()) rig.passwords.set(login, "changed");
+    await world.run(6 * MINUTE);
+    assertEquals([rig.secret(), rig.secret(READER)], before);
+    assert(before.every((secret) => rig.works(secret)));
+    await world.reaches("orders", "Ready", "True/Available");
+  },
+);
+
+test("a resource is not Ready while its credentials are refused", {}, async (rig, world) => {
+  rig.locked = true;
+  await world.run(6 * MINUTE);
+  const requests = rig.requests.length;
+  for (let minutes = 0; minutes < 60; minutes++) {
+    await world.run(MINUTE);
+    assertStringIncludes(message(world, "orders", "Ready"), "denied");
+  }
+  assert(rig.requests.length - requests < 20, "the password is set with a backoff");
+  rig.locked = false;
+  await world.run(HOUR);
+  await world.reaches("orders", "Ready", "True/Available");
+});
+
+test("a working login is tested once per poll, and a paused one is left alone", {}, async (rig, world) => {
+  await world.run(MINUTE);
+  rig.logins.length = 0;
+  await world.run(HOUR);
+  assert(rig.logins.length >= 10 && rig.logins.length <= 14, `${rig.logins.length} logins`);
+  rig.edit({ paused: true });
+  rig.passwords.set("primary", "changed");
+  await world.run(HOUR);
+  assertEquals(rig.requests, []);
+});
+
+test(
+  "reported drift does not hide a failing rotation",
+  { rotation: ROTATION, driftPolicy: "Report" },
+  async (rig, world) => {
+    rig.edit({ sizeGb: 500 });
+    rig.refuses = ({ password }) => password !== undefined;
+    await world.run(8 * HOUR);
+    assertStringIncludes(message(world, "orders", "Synced"), "refused");
+  },
+);

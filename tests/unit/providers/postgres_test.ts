@@ -265,6 +265,7 @@ class StubServer {
     { host: "pg", port: 5432, user: "operator", database: "postgres", line: 1 } as never,
     {
       run: (_call, work) => work(new Proxy({}, { get: () => this.#query }) as never),
+      connectAs: () => Promise.resolve(),
       encrypted: false,
       close: () => Promise.resolve(),
     },

@@ -1,0 +1,57 @@
+/**
+ * Detects a published password that no longer works, for example because the tenant changed it or a failover
+ * lost a rotation.
+ *
+ * @module
+ */
+import { type Context, forSecret } from "../../statechart/context.ts";
+import { isTerminating } from "../../statechart/model/resource.ts";
+import { loginOf, type SecretKind } from "../../statechart/model/secret_kind.ts";
+import {
+  appliedRevision,
+  intactSecret,
+  isSecretInSync,
+  needsSecret,
+  ownedDatabase,
+} from "../../statechart/queries/connection_secret.ts";
+import { suspensionOf } from "../../statechart/queries/suspension.ts";
+import { type OperationRun, precondition } from "../env.ts";
+import { emit } from "../status/events.ts";
+import { readPassword } from "./password.ts";
+
+/** Returns whether the published password is expected to work, and no change to it is in progress. */
+export function isLoginCheckable(context: Context, kind: SecretKind): boolean {
+  const ctx = forSecret(context, kind);
+  const secret = intactSecret(ctx);
+  return secret !== undefined && secret.pending === undefined && secret.revision === appliedRevision(ctx) &&
+    needsSecret(ctx) === true && isSecretInSync(ctx) && ownedDatabase(ctx)?.state === "Available" &&
+    ctx.cache.error === undefined && !isTerminating(ctx.object) && suspensionOf(ctx) === undefined;
+}
+
+/**
+ * Logs in with the published password. If the server refuses it, marks the password as not applied and returns
+ * false. The statechart then sets it again.
+ */
+export async function checkLogin(run: Omit<OperationRun, "report">, kind: SecretKind): Promise<boolean> {
+  const { env, stores, signal } = run;
+  const { password, revision, alternate } = await readPassword(run, kind);
+  const requireUnchanged = () => {
+    const ctx = forSecret(stores.context(), kind);
+    precondition(isLoginCheckable(ctx, kind) && intactSecret(ctx)?.revision === revision);
+    return ctx;
+  };
+  const database = ownedDatabase(requireUnchanged())!;
+  const refusal = await env.client.tryLogin(database, loginOf(kind, alternate), password, "poll", signal);
+  if (refusal === undefined) return true;
+  const ctx = requireUnchanged();
+  ctx.secret.refuse();
+  emit(env, ctx.object, {
+    type: "Warning",
+    reason: "LoginRefused",
+    action: "Bind",
+    note: `The server refused the credentials in Secret "${
+      intactSecret(ctx)?.name
+    }" (${refusal}). Setting the password again.`,
+  });
+  return false;
+}

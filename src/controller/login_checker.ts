@@ -1,0 +1,62 @@
+/**
+ * Tests the published credentials of SQL databases after each poll, without waking their actors.
+ *
+ * @module
+ */
+import type { ProviderAccount } from "../account/account.ts";
+import { checkLogin, isLoginCheckable } from "../actor/connection_secret/login_check.ts";
+import { SupersededError } from "../actor/env.ts";
+import type { ActorRunner, RunnerEnv } from "../actor/runner.ts";
+import { SECRET_KINDS } from "../statechart/model/secret_kind.ts";
+import { messageOf } from "../util/text.ts";
+import { sleep } from "../util/wait.ts";
+
+/** Pause before each login, in milliseconds. */
+const LOGIN_GAP_MS = 1_000;
+/** Pause after each round, in milliseconds. It limits the rate while an account is polled more often than usual. */
+const ROUND_GAP_MS = 8_000;
+
+/** Runs at most one round of logins per account at a time. */
+export class LoginChecker {
+  readonly #busy = new WeakSet<ProviderAccount>();
+
+  constructor(private readonly env: RunnerEnv, private readonly signal: AbortSignal) {}
+
+  /** Starts a round over the account's runners, unless one is in progress. */
+  start(account: ProviderAccount, runners: readonly ActorRunner[]): void {
+    if (this.#busy.has(account)) return;
+    const withLogins = runners.filter(({ stores: { cache: { observation } } }) =>
+      observation?.kind === "present" && observation.database.access?.logins !== undefined
+    );
+    if (withLogins.length === 0) return;
+    this.#busy.add(account);
+    this.#round(withLogins).finally(() => this.#busy.delete(account)).catch((error: unknown) => {
+      if (!this.signal.aborted) throw error;
+    });
+  }
+
+  async #round(runners: readonly ActorRunner[]): Promise<void> {
+    const { env: { clock, operationEnv }, signal } = this;
+    for (const runner of runners) {
+      await sleep(clock, LOGIN_GAP_MS, signal);
+      for (const kind of SECRET_KINDS) {
+        const { stores, object } = runner;
+        const env = operationEnv(object);
+        try {
+          if (runner.finished || !isLoginCheckable(stores.context(), kind)) continue;
+          if (!await checkLogin({ env, stores, ctx: stores.context(), signal }, kind)) runner.resync();
+        } catch (error) {
+          if (error instanceof SupersededError || signal.aborted) continue;
+          const { namespace, name } = object.metadata;
+          env.log.log("warn", "Failed to test the credentials in a connection Secret", {
+            code: "LoginCheckFailed",
+            namespace,
+            name,
+            error: messageOf(error),
+          });
+        }
+      }
+    }
+    await sleep(clock, ROUND_GAP_MS, signal);
+  }
+}
