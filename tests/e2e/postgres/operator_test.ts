@@ -195,7 +195,12 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       for (const change of changes) {
         await change();
         await cluster.edit("orders", { sizeGb: ++sizeGb });
-        await cluster.reports("orders", ["ProviderUnavailable", "ObserveFailed"], `:${copy.port}`);
+        // If the cache is still fresh, the first request that fails belongs to the update.
+        await cluster.reports(
+          "orders",
+          ["ProviderUnavailable", "ObserveFailed", "UpdateFailed"],
+          `:${copy.port}`,
+        );
         assertEquals(await cluster.secret("orders"), secret);
         if (change === changes.at(-1)) await original.start();
         await cluster.setCredentials(listing(original));
