@@ -78,7 +78,7 @@ const spec: StateConfig = {
     reported: operation("observe", {
       ...IDLE,
       description: "Reports the drift and changes nothing.",
-      synced: (ctx) => secretFailure(ctx) ?? driftReported(ctx),
+      synced: (ctx) => withSecretFailure(ctx, driftReported(ctx)),
       ready: stillServing,
     }),
     unrepairable: operation("observe", {
@@ -90,7 +90,7 @@ const spec: StateConfig = {
           unreadAt(ctx),
           ctx.view.now + (permittedChange(ctx, currentDrift(ctx).change).retryInMs ?? Infinity),
         ),
-      synced: (ctx) => secretFailure(ctx) ?? unrepairable(ctx),
+      synced: (ctx) => withSecretFailure(ctx, unrepairable(ctx)),
       ready: stillServing,
     }),
   },
@@ -236,6 +236,12 @@ function awaitingUpdate(ctx: Context): ConditionValue {
       ? "The provider is updating the database."
       : `The update is scheduled for the maintenance window (${window} UTC).`,
   );
+}
+
+/** Adds a failed rotation to a condition about lasting drift. `Ready` does not show that failure. */
+function withSecretFailure(ctx: Context, drift: ConditionValue): ConditionValue {
+  const failure = secretFailure(ctx);
+  return failure === undefined ? drift : { ...drift, message: `${drift.message} ${failure.message}` };
 }
 
 function driftReported(ctx: Context): ConditionValue {

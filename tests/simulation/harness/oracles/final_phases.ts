@@ -151,7 +151,9 @@ export class FinalPhases {
       this.until = this.world.time + STEP_MS;
       return;
     }
-    const changes = store.since(before.rv).filter((c) => !this.retries.isRetrying(c.before))
+    const changes = store.since(before.rv).filter((c) =>
+      ![c.before, c.object].some((o) => this.retries.isRetrying(o))
+    )
       .map((c) => `${c.object.metadata.name} by ${c.by}`);
     if (changes.length > 0) this.fail("S5", `resources written while in sync: ${changes.join(", ")}`);
     const secrets = this.world.kube.secrets.since(before.secrets).map((c) =>
