@@ -49,6 +49,8 @@ export interface AccountEnv {
 /** All dependencies of an operation. */
 export interface OperationEnv extends AccountEnv {
   readonly cluster: Cluster;
+  /** Reads a namespace. Concurrent operations can share the request. */
+  readonly readNamespace: Cluster["namespace"];
   /** The cached state of the CRD. Databases are never deleted while the CRD is terminating. */
   readonly crd: CrdStateCache;
   /** The Secret client, if the operator has access to Secrets. */

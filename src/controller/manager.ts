@@ -24,6 +24,7 @@ import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
 import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { type AccountResources, type AccountSettings, ProviderAccount } from "../account/account.ts";
+import { sharedNamespaceReads } from "./shared_namespace_reads.ts";
 import { Supervisor } from "./supervisor.ts";
 import { listByProviderId } from "./shards/recorded_by.ts";
 import { Shard } from "./shards/shard.ts";
@@ -122,6 +123,7 @@ export class Operator {
       cluster,
       secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), deps.fence),
       entropy: deps.entropy ?? systemEntropy,
+      readNamespace: sharedNamespaceReads(cluster, clock, this.#stop.signal),
       crd: new CrdStateCache(cluster, clock, this.#stop.signal),
       recorder: deps.recorder,
       clock,

@@ -4,17 +4,15 @@
  *
  * @module
  */
-import { abortable } from "@std/async";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 import type { Cluster, CrdState } from "./port.ts";
+import { SharedRead } from "./shared_read.ts";
 
 /** Maximum age of the cached CRD state when a delete is sent, in milliseconds. */
 const MAX_AGE_MS = 10_000;
 /** Refresh interval while deletes are queued, in milliseconds. */
 const REFRESH_MS = 4_000;
-/** Minimum interval between reads, in milliseconds. The response holds the whole CRD, so it is expensive. */
-const READ_INTERVAL_MS = 200;
 
 /**
  * Holds the latest CRD state. It is refreshed while database deletes wait in the rate limiter, so that they
@@ -22,9 +20,7 @@ const READ_INTERVAL_MS = 200;
  */
 export class CrdStateCache {
   #cached: { readonly state: CrdState; readonly sentAt: number } | undefined;
-  /** The read that has not been sent yet. */
-  #nextRead: Promise<CrdState> | undefined;
-  #lastSentAt = -Infinity;
+  readonly #shared: SharedRead<CrdState>;
   #waiting = 0;
   #refreshing = new AbortController();
 
@@ -33,23 +29,20 @@ export class CrdStateCache {
     private readonly cluster: Pick<Cluster, "crdState">,
     private readonly clock: Clock,
     private readonly stopped: AbortSignal = new AbortController().signal,
-  ) {}
+  ) {
+    this.#shared = new SharedRead(() => this.#send(), clock, stopped);
+  }
 
   /**
    * Reads the state from the API server and caches it. Concurrent callers share a request, but never one that
    * was sent before their call, because it could predate the deletion of the CRD.
    */
   read(signal: AbortSignal): Promise<CrdState> {
-    signal.throwIfAborted();
-    const waitMs = this.#lastSentAt + READ_INTERVAL_MS - this.clock.monotonic();
-    if (this.#nextRead === undefined && waitMs <= 0) return abortable(this.#send(), signal);
-    this.#nextRead ??= sleep(this.clock, waitMs, this.stopped).then(() => this.#send());
-    return abortable(this.#nextRead, signal);
+    return this.#shared.read(signal);
   }
 
   async #send(): Promise<CrdState> {
-    this.#nextRead = undefined;
-    const sentAt = this.#lastSentAt = this.clock.monotonic();
+    const sentAt = this.clock.monotonic();
     const state = await this.cluster.crdState({ signal: this.stopped });
     if (this.#cached === undefined || sentAt >= this.#cached.sentAt) this.#cached = { state, sentAt };
     return state;

@@ -27,7 +27,7 @@ export async function authorizeNamespace(
   signal: AbortSignal,
 ): Promise<string> {
   const { namespace, uid } = object.metadata;
-  const found = await env.cluster.namespace(namespace, { signal });
+  const found = await env.readNamespace(namespace, { signal });
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
   // Keep retrying: the operator does not watch namespaces, so only a retry notices that the labels now match.

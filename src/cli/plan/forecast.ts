@@ -185,6 +185,7 @@ export class Forecast {
     return {
       cluster: cluster.cluster,
       secrets: cluster.secrets,
+      readNamespace: (name, options) => cluster.cluster.namespace(name, options),
       crd: new CrdStateCache(cluster.cluster, clock),
       entropy: systemEntropy,
       recorder: { record: () => {} },

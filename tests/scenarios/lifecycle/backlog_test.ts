@@ -154,3 +154,15 @@ Deno.test("a backlog pauses while the API server throttles requests", () =>
     world.cluster.fault = () => undefined;
     await world.waitFor(() => world.cloud.databases().length === BACKLOG);
   }));
+
+Deno.test("a burst of creates shares its namespace reads", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await world.run(1_000);
+    let reads = 0;
+    const read = world.cluster.namespace.bind(world.cluster);
+    world.cluster.namespace = (...args) => (reads++, read(...args));
+    createBacklog(world);
+    await world.waitFor(() => world.cloud.databases().length === BACKLOG);
+    assert(reads > 0 && reads <= BACKLOG / 10, `${reads} reads`);
+  }));

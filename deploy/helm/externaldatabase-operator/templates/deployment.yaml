@@ -98,6 +98,7 @@ spec:
             - run
             - --cached-only
             - --no-prompt
+            - --v8-flags=--heap-growing-percent=30,--max-semi-space-size=16
             - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE
             - --ignore-env
             - --allow-read={{ join "," $read }}

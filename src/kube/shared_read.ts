@@ -1,0 +1,40 @@
+/**
+ * Lets concurrent callers share a read without ever getting a stale result.
+ *
+ * @module
+ */
+import { abortable } from "@std/async";
+import type { Clock } from "../util/clock.ts";
+import { sleep } from "../util/wait.ts";
+
+/** Minimum interval between requests, in milliseconds. */
+const INTERVAL_MS = 200;
+
+/** Sends at most one request per interval. Callers never share a request that was sent before their call. */
+export class SharedRead<T> {
+  /** The request that has not been sent yet. */
+  #next: Promise<T> | undefined;
+  #sentAt = -Infinity;
+
+  /** A request that has not been sent is canceled when `stopped` aborts. */
+  constructor(
+    private readonly request: () => Promise<T>,
+    private readonly clock: Clock,
+    private readonly stopped: AbortSignal,
+  ) {}
+
+  /** Returns the result of the next request. `signal` ends only this caller's wait. */
+  read(signal: AbortSignal): Promise<T> {
+    signal.throwIfAborted();
+    const waitMs = this.#sentAt + INTERVAL_MS - this.clock.monotonic();
+    if (this.#next === undefined && waitMs <= 0) return abortable(this.#send(), signal);
+    this.#next ??= sleep(this.clock, waitMs, this.stopped).then(() => this.#send());
+    return abortable(this.#next, signal);
+  }
+
+  #send(): Promise<T> {
+    this.#next = undefined;
+    this.#sentAt = this.clock.monotonic();
+    return this.request();
+  }
+}
