@@ -24,7 +24,7 @@ import { OrphanDetector } from "./orphan_detector.ts";
 import { RateLimiter } from "./rate_limiter.ts";
 import { Inventory } from "./inventory.ts";
 
-/** The interface through which an account notifies and queries its resources. */
+/** The callbacks through which a provider account notifies and queries the resources that use it. */
 export interface AccountResources {
   /** Returns the number of databases that should exist in the account. */
   expectedCount(account: ProviderAccount): number;
@@ -32,7 +32,9 @@ export interface AccountResources {
   onList(list: ListResult, account: ProviderAccount): Promise<void>;
   /** Notifies the resources that reads from the provider are failing. */
   onUnreadable(error: ProviderError, account: ProviderAccount, once?: boolean): void;
-  /** Reports a change in the account's state. */
+  /**
+   * Notifies the resources that the provider account's state changed, for example its ID or circuit breaker.
+   */
   onAccountChanged(account: ProviderAccount, all?: boolean): void;
   /** Whether all resources have been listed and delivered to their actors. */
   readonly synced: boolean;
@@ -65,7 +67,10 @@ export interface ProviderAccountOptions extends AccountSettings {
   readonly clusterId: () => string;
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  /** Throws unless this shard has held the account's Leases since `readAt`. Omit without shards. */
+  /**
+   * Throws unless this shard has held the provider account's Leases since the time `readAt`. Omit if the
+   * operator is not sharded.
+   */
   readonly checkLeases?: ((account: ProviderAccount, readAt: number) => void) | undefined;
   readonly resources: AccountResources;
   /** Called after each provider call. @default nothing is kept */
@@ -97,7 +102,7 @@ export class ProviderAccount {
    */
   blockedReason: string | undefined;
   #periodMs: number;
-  /** Send time of the last list that reached every server. */
+  /** When the last database list that reached all of the provider's servers was requested. */
   #completeAt = Number.NEGATIVE_INFINITY;
   #listError: ProviderError | undefined;
 
@@ -129,7 +134,7 @@ export class ProviderAccount {
         this.#assertMutable(readAt);
       },
       onCall: options.onCall,
-      // Check the account again now, so that the class's status reports the rejected credentials.
+      // Verify the credentials again now, so that the class's status reports that they were rejected.
       onUnauthorized: options.name === "" ? undefined : () => this.identity.requestRefresh(),
       // Report throttling to the resources directly. The poller normally reports failures, but its calls have
       // the lowest priority and may not run while the account is throttled.
@@ -180,7 +185,8 @@ export class ProviderAccount {
           const [outage] = outages;
           const wasBlocked = !this.listed && this.#listError !== undefined;
           this.#listError = outage && new ProviderError("retryable", outage.message);
-          // A server that was never listed may hold the database of an earlier resource with the same name.
+          // Creates wait until every server has been listed, because an unlisted server may hold the database
+          // of an earlier resource with the same name.
           if (outage === undefined) this.#completeAt = sentAt;
           else if (outages.some((o) => o.unreachable === "always")) {
             this.#completeAt = Number.NEGATIVE_INFINITY;
@@ -248,7 +254,8 @@ export class ProviderAccount {
     if (this.identity.infoAt < this.identity.replacedAt) {
       throw new Error("The class changed and its provider account has not been verified yet");
     }
-    // A read from before the account changed may describe a different database that has the same ID.
+    // If the provider account changed after the database was read, the same ID may now name a different
+    // database.
     if (readAt <= Math.max(this.identity.replacedAt, this.identity.changedAt)) {
       throw new Error("The provider account may have changed since the database was read");
     }

@@ -111,7 +111,8 @@ export class CircuitBreaker {
     for (const { since } of this.#absent.values()) if (since >= from) recent++;
     if (!this.isOpen && recent <= this.#threshold()) return;
     const before = this.#blocked.size;
-    // Block only the recent losses. Older ones are unrelated and must not keep the breaker open.
+    // Block recreation only for databases that went missing recently. Older losses are unrelated and must not
+    // keep the breaker open.
     for (const [uid, { since }] of this.#absent) if (since >= from) this.#blocked.add(uid);
     if (before === 0) onChange(true, this.#blocked.size);
   }

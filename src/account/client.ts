@@ -50,7 +50,10 @@ export interface ProviderCall {
   readonly response?: unknown;
 }
 
-/** A call was not sent, because this process is not the leader or the account is blocked. */
+/**
+ * The error for a provider call that was not sent, because this process is not the leader or changes to the
+ * provider account are blocked.
+ */
 export class NotSentError extends Error {
   override readonly name = "NotSentError";
 }
@@ -101,7 +104,7 @@ interface PendingCall<T> {
   readonly call: (options: CallOptions) => Promise<T>;
   /** Set for mutations. Runs immediately before sending, and throws to cancel the call. */
   readonly precondition?: () => void;
-  /** The request, for the call history. */
+  /** The create or modify request, which is passed to `onCall` for the call history. */
   readonly request?: CreateRequest | ModifyRequest;
   /** Awaited after the call leaves the queue and before it is sent. */
   readonly prepare?: (() => Promise<void>) | undefined;
@@ -267,7 +270,8 @@ export class ProviderClient {
 
   /**
    * Creates a database. `prepare` is awaited when the call leaves the queue, and `precondition` runs
-   * immediately before sending. The caller must have ruled out an earlier database with the same token.
+   * immediately before sending. The caller must ensure that no earlier create used the same idempotency
+   * token.
    */
   create(
     request: CreateRequest,
@@ -432,8 +436,8 @@ export class ProviderClient {
           );
         }
       }),
-      // `info` takes no concurrency slot. Operations hold slots while they wait for its result, which could
-      // deadlock.
+      // The `info` call takes no concurrency slot. Otherwise, operations that hold all slots while they wait
+      // for its result would deadlock.
       { needsSlot: verb !== "info" },
     ).catch(retryIfFull);
   }

@@ -15,14 +15,17 @@ import { mergeInfo, reportsNothing } from "../providers/info.ts";
 import { ProviderError, type ProviderErrorClass, type ProviderInfo } from "../providers/provider.ts";
 import type { ProviderClient } from "./client.ts";
 
-/** Interval between successful checks, in milliseconds. */
+/** Interval between requests for the provider account ID while they succeed, in milliseconds. */
 const REFRESH_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
-/** Minimum interval between account checks when callers request an early one, in milliseconds. */
+/**
+ * Minimum interval between requests for the provider account ID, even if a caller asks for an early one, in
+ * milliseconds.
+ */
 const MIN_INTERVAL_MS = 1_000;
 /**
- * Number of successful account checks whose timestamps are kept. They must reach back further than a resource
- * waits in the reconcile queue, or it would have to repeat its last read every time.
+ * How many timestamps of successful provider account checks are kept. They must span the longest wait in the
+ * reconcile queue. Otherwise, a queued resource could not verify its last read and would repeat it.
  */
 const MAX_CONFIRMATIONS = 2_048;
 
@@ -36,16 +39,16 @@ export class AccountIdentity {
   #confirmations: readonly number[] = [];
   #previous: { readonly account: string | undefined; readonly sentAt: number } | undefined;
   #pending: Promise<boolean> | undefined;
-  /** Number of consecutive failed checks. */
+  /** Number of consecutive failed requests for the provider account ID. */
   #failures = 0;
   /** Earliest time at which a failed account check can be retried. */
   #retryAt = Number.NEGATIVE_INFINITY;
-  /** Send time of the last check that returned a non-empty response. */
+  /** When the last `info` request that got a non-empty response was sent. */
   #describedAt = Number.NEGATIVE_INFINITY;
   #replacedAt = Number.NEGATIVE_INFINITY;
   /**
-   * The signal passed to `run`. A check that several callers share uses it, so that no single caller can
-   * cancel it.
+   * The signal passed to `run`. Shared `info` requests use this signal, so that one caller cannot cancel a
+   * request that others are waiting for.
    */
   #running: AbortSignal | undefined;
   readonly #trigger: PollTrigger;
@@ -57,8 +60,8 @@ export class AccountIdentity {
       readonly random: Random;
       readonly log: Logger;
       /**
-       * Called when the account ID or capabilities change. Until a check first succeeds, also called for each
-       * new error.
+       * Called when the provider account's ID or capabilities change. Until the provider first responds, also
+       * called for each new error.
        */
       readonly onChange: () => void;
     },
@@ -92,15 +95,16 @@ export class AccountIdentity {
   }
 
   /**
-   * Requests an early account check, for example to rule out a wrong account when a database is not found.
+   * Asks for the provider account ID to be read again soon, for example to rule out wrong credentials when a
+   * database is not found.
    */
   requestRefresh(): void {
     this.#trigger.request();
   }
 
   /**
-   * Waits until an account check that started at or after `since` succeeds. Also resolves if a check fails or
-   * the signal aborts. Concurrent callers share one request.
+   * Waits until the provider returns its account ID for a request sent at or after `since`. Also resolves if
+   * a request fails or the signal aborts. Concurrent callers share one request.
    */
   async confirmSince(since: number, signal: AbortSignal): Promise<void> {
     while (this.#infoAt < since && !signal.aborted) {
@@ -121,19 +125,19 @@ export class AccountIdentity {
     return this.#replacedAt;
   }
 
-  /** The error message, if the last check failed. */
+  /** The error message, if the last request for the provider account ID failed. */
   get error(): string | undefined {
     return this.#error;
   }
 
-  /** The class of {@linkcode error}. */
+  /** The category of {@linkcode error}, such as `unauthorized`. */
   get errorClass(): ProviderErrorClass | undefined {
     return this.#errorClass;
   }
 
   /**
-   * Checks periodically until the signal aborts. Each run resets the backoff, because the credentials may be
-   * new.
+   * Reads the provider account ID periodically until the signal aborts. Each run resets the backoff, because
+   * the credentials may be new.
    */
   async run(signal: AbortSignal): Promise<void> {
     this.#running = signal;
@@ -213,7 +217,7 @@ export class AccountIdentity {
   }
 
   /**
-   * Fills in the fields that a response omits from the previous response.
+   * Returns `response` with its missing fields copied from the provider's previous response.
    *
    * Throws if the response is suddenly empty, because it then probably comes from a proxy. Accepting it would
    * discard the provider's timing guarantees, which the operator needs to avoid creating a database twice.

@@ -20,7 +20,10 @@ const MAX_CHECKS = 20;
 export class OrphanDetector {
   /** IDs of the databases that had no resource in the previous poll. */
   #suspects = new Set<string>();
-  /** Suspects whose resource exists, for example in another shard. They wait until the others are checked. */
+  /**
+   * IDs of suspected orphans whose resource turned out to exist, for example in another shard. They are not
+   * checked again until all other suspects have been.
+   */
   readonly #owned = new Set<string>();
   readonly #orphans = new Map<string, Database>();
 

@@ -1,36 +1,41 @@
 /**
- * Decides when one list of the account is cheaper than the separate requests of the resources that are waiting
- * for the provider.
+ * Decides when listing all databases of a provider account is cheaper than letting each waiting resource poll
+ * its own database.
  *
  * @module
  */
 import type { PollNeed } from "../statechart/view.ts";
 
-/** Minimum interval between lists that come before the regular poll, in milliseconds. */
+/** Minimum interval between database lists when an early poll is requested, in milliseconds. */
 export const MIN_INTERVAL_MS = 2_000;
 
-/** Fewer resources than this always make their own requests, which return sooner than a list. */
+/**
+ * If fewer resources than this are waiting, each polls its own database, which is faster than a full list.
+ */
 const MIN_WAITERS = 10;
 
-/** Tracks the resources of one account that repeat a read or a search. */
+/** Tracks the resources that repeatedly read or search for their database in one provider account. */
 export class PollDemand {
-  /** Whether the poller lists the account often, so that waiting resources need no requests of their own. */
+  /** True while the poller lists all databases so often that waiting resources need not poll their own. */
   active = false;
   #listCost = 1;
   readonly #needs = new Map<object, PollNeed>();
   #searches = 0;
 
-  /** `onActive` is called when lists become cheaper. */
+  /** `onActive` is called when listing all databases becomes cheaper than polling each one. */
   constructor(private readonly onActive: () => void) {}
 
-  /** The interval between lists that matches the average request rate of the waiters, in milliseconds. */
+  /**
+   * The interval between lists that refreshes the waiting resources as often, on average, as their own
+   * polling would, in milliseconds.
+   */
   get intervalMs(): number {
     let rate = 0;
     for (const { intervalMs } of this.#needs.values()) rate += 1 / Math.max(intervalMs, MIN_INTERVAL_MS);
     return this.#needs.size === 0 ? Infinity : Math.floor(this.#needs.size / rate);
   }
 
-  /** Adds, updates or, without `need`, removes a waiter. */
+  /** Records how a waiting resource polls the provider. An undefined `need` removes the resource. */
   set(waiter: object, need: PollNeed | undefined): void {
     if (this.#needs.get(waiter)?.kind === "search") this.#searches--;
     if (need?.kind === "search") this.#searches++;
@@ -43,8 +48,9 @@ export class PollDemand {
   }
 
   /**
-   * Stops frequent lists if they no longer pay. Call this just before a list is delivered, because the delivery
-   * makes the waiters resume their own requests. `listCost` is the number of provider calls that the list causes.
+   * Stops the frequent lists if they cost more than polling each database. Call this just before delivering a
+   * list, because resources resume their own polling on delivery. `listCost` is the number of provider calls
+   * that one list causes.
    */
   review(listCost: number): void {
     this.#listCost = listCost;

@@ -75,12 +75,15 @@ export interface PollerOptions {
 /** Consecutive failures before resources are notified. A single dropped response is not an outage. */
 const REPORT_AFTER_FAILURES = 2;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
-/** The first list waits this long at most, because one unreadable namespace must not block the others. */
+/**
+ * How long the first poll waits for all resources to load. The wait is limited, so that one unreadable
+ * namespace cannot block the others.
+ */
 const SYNC_WAIT = { stepMs: 20, maxMs: 15_000 };
 
 /** Lists the databases at each poll interval, or sooner on request. */
 export class Poller {
-  /** The resources whose requests a list can replace. */
+  /** Tracks the waiting resources, to decide when frequent lists should replace their individual polling. */
   readonly demand: PollDemand = new PollDemand(() => this.requestPoll());
   readonly #o: PollerOptions;
   #listedAt = Number.NEGATIVE_INFINITY;
@@ -122,7 +125,9 @@ export class Poller {
     await this.#loop(signal);
   }
 
-  /** Delays the first list until there are actors to receive it. Otherwise, they would request another. */
+  /**
+   * Delays the first list until the resources have loaded. A resource that missed it would request another.
+   */
   async #waitForResources(signal: AbortSignal): Promise<void> {
     const { clock, isSynced = () => true } = this.#o;
     for (let ms = 0; ms < SYNC_WAIT.maxMs && !isSynced() && !signal.aborted; ms += SYNC_WAIT.stepMs) {
@@ -144,11 +149,14 @@ export class Poller {
     }
   }
 
-  /** Waits for `ms`, for a request, or until the waiting resources would have repeated their own requests. */
+  /**
+   * Waits `ms` until the next poll. Returns sooner if an early poll is requested, or if waiting resources
+   * rely on frequent lists and the next one is due.
+   */
   async #wait(ms: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#o;
     const start = clock.monotonic();
-    // The demand changes as resources come and go, so check it at every step.
+    // Resources start and stop waiting at any time, so check `demand` again in each iteration.
     for (let waitedMs = 0; waitedMs < ms && !signal.aborted; waitedMs = clock.monotonic() - start) {
       if (!this.demand.active) return await this.#trigger.wait(ms - waitedMs, signal);
       await this.#trigger.wait(Math.min(MIN_INTERVAL_MS, Math.ceil(ms - waitedMs)), signal);

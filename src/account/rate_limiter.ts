@@ -64,7 +64,7 @@ export class RateLimiter {
   readonly #clock: Clock;
   #concurrency: number;
   #configuredRate: number;
-  /** The rate at the end of the latest pause, in calls per second. */
+  /** The reduced rate limit that applies when the latest throttling pause ends, in calls per second. */
   #reducedRate = Infinity;
   /** A moving average of the calls per second, and the time of its last update. */
   #measured = { perSecond: 0, at: 0 };
@@ -199,7 +199,8 @@ export class RateLimiter {
     if (now >= this.#pausedUntil) {
       this.#window = Math.max(1, Math.floor(this.#window / THROTTLE_DIVISOR));
       const measured = this.#measure(0);
-      // Throttling at a very low rate has another cause, such as other clients of the account.
+      // If the operator was making few calls, the throttling has another cause, such as other clients of the
+      // provider account. Keep the current rate in that case.
       if (measured >= SLOWDOWN.minPerSecond) {
         this.#reducedRate = Math.max(SLOWDOWN.minPerSecond, measured / 2);
       } else this.#reducedRate = this.#rate || Infinity;
@@ -394,7 +395,7 @@ class Queue {
   shift(): Job | undefined {
     while (this.#head < this.#jobs.length) {
       const job = this.#jobs[this.#head];
-      // A job holds its result, which can be a whole page of databases.
+      // Clear the entry to free memory. A job references its result, which can be a whole page of databases.
       this.#jobs[this.#head++] = undefined;
       if (this.#head > 1_024 && this.#head * 2 > this.#jobs.length) {
         this.#jobs = this.#jobs.slice(this.#head);

@@ -47,9 +47,11 @@ export const SECRET_ANNOTATION = {
   login: "db.my.domain/password-login",
   /** How long the previous login keeps working, if the last rotation switched logins. */
   overlap: "db.my.domain/password-overlap",
-  /** The start of the overlap and of the rotation interval. */
+  /** When the password was published. The rotation interval and the overlap are measured from this time. */
   publishedAt: "db.my.domain/password-published-at",
-  /** The same facts about a new password that is stored but not yet published to applications. */
+  /**
+   * The `pending*` annotations mirror those above, for a new password that is stored but not yet published.
+   */
   pendingRevision: "db.my.domain/pending-password-revision",
   pendingChecksum: "db.my.domain/pending-password-checksum",
   pendingRotation: "db.my.domain/pending-password-rotation",
@@ -88,8 +90,8 @@ export const TAG = {
    */
   className: "db.my.domain/class",
   /**
-   * The database's own identifier, written when it is retained or adopted. This tells the original from a
-   * replica or restored snapshot, which inherits the tag but has a different identifier.
+   * The database's own identifier, written when it is retained or adopted. This distinguishes the original
+   * from a replica or restored snapshot, which inherits the tag but has a different identifier.
    */
   original: "db.my.domain/original",
   /**
@@ -101,7 +103,10 @@ export const TAG = {
   restoredFrom: "db.my.domain/restored-from",
   /** Marks a restored database that still has the password and some settings of its snapshot. */
   restoring: "db.my.domain/restoring",
-  /** Lists checksums of the tag keys that came from the resource and its class. */
+  /**
+   * Lists checksums of the tag keys that the resource and its class set, so that removed tags can be
+   * detected.
+   */
   userTags: "db.my.domain/user-tags",
 } as const;
 

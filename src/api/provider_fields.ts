@@ -5,7 +5,10 @@
  */
 import { valueAt } from "./validate.ts";
 
-/** Paths in the spec. A provider lists the ones that it supports in `ProviderInfo.fields`. */
+/**
+ * Paths of the spec fields that only some providers support. Each provider lists those that it supports in
+ * `ProviderInfo.fields`.
+ */
 export const PROVIDER_FIELDS = [
   "databaseName",
   "extensions",

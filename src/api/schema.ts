@@ -193,7 +193,7 @@ export const statusSchema = z.object({
     "UID of the resource that recorded providerId. It differs from metadata.uid after a restore from a backup.",
   ),
   identifier: z.string().max(253).optional().describe(
-    "Name of the database at the provider, such as the RDS DB instance identifier. The resource follows this name in a switchover.",
+    "Name of the database at the provider, such as the RDS DB instance identifier. If a blue/green switchover gives this name to another database, the resource switches to that database.",
   ),
   previousIdentifier: z.string().max(253).optional().describe(
     "The identifier before the database was last renamed.",
@@ -205,7 +205,7 @@ export const statusSchema = z.object({
     "Set if spec.providerId is a name or ARN. The name is resolved once, because it can pass to another database.",
   ),
   supersededProviderId: z.string().max(253).optional().describe(
-    "The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.",
+    "The value of spec.providerId that a blue/green switchover made obsolete. The operator ignores this value in the spec.",
   ),
   defaultDeletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
     "The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.",

@@ -6,7 +6,10 @@
 import { MANAGED_BY } from "./constants.ts";
 import type { ExternalDatabaseSpec } from "./schema.ts";
 
-/** The keys that an extra key can reference. `ca.crt` is excluded because a few copies could fill a Secret. */
+/**
+ * The Secret keys that an `extraKeys` value can reference as `$(NAME)`. `ca.crt` is excluded, because a few
+ * copies of it could exceed the size limit of a Secret.
+ */
 const VARIABLES = [
   "type",
   "provider",

@@ -5,7 +5,10 @@
  */
 import { escapeUnsafe } from "../util/text.ts";
 
-/** Maximum number of tags on a resource, and on a class. With the operator's own, they fit in RDS's 50. */
+/**
+ * Maximum number of tags that a resource or a class can set. Both sets and the operator's own tags must fit
+ * in the RDS limit of 50.
+ */
 const MAX_TAGS = 16;
 
 const CHARACTERS = /^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u;

@@ -40,7 +40,7 @@ export function validateSpec(value: unknown): SpecValidation {
   if (rotation !== undefined && parseDuration(rotation.interval) === 0) {
     return invalid(["rotation", "interval"], rotation.interval, "must be at least 1s");
   }
-  // Check the stored value, because parsing drops a key named __proto__.
+  // Check the raw spec instead of the parsed one, because parsing drops a tag named __proto__.
   const message = tagsProblem((value as ExternalDatabaseSpec).tags);
   if (message !== undefined) return { ok: false, message };
   for (const ref of ["connectionSecretRef", "readOnlySecretRef"] as const) {

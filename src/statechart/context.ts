@@ -22,7 +22,10 @@ export interface Stores {
   readonly cache: ExternalStateCache;
   readonly log: OperationLog;
   readonly backoff: Backoff;
-  /** The Secret that queries refer to: the read-write one, unless {@linkcode forSecret} selected the other. */
+  /**
+   * The connection Secret that queries refer to: the read-write one, unless {@linkcode forSecret} selected
+   * the read-only one.
+   */
   readonly secret: SecretStore;
   readonly readOnlySecret: SecretStore;
 }

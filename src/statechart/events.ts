@@ -31,7 +31,7 @@ export const EVENTS = {
   "resource.removed": "The resource no longer exists.",
   "resource.deleting": "The resource has a deletion timestamp.",
   "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
-  "resource.suspended": "The resource is paused or invalid, or its class or account is unavailable.",
+  "resource.suspended": "The resource is paused or invalid, or its class or provider account is unavailable.",
   "resource.repointed": "spec.providerId names a database other than the recorded one.",
   "cache.empty": "The recorded database has not been read.",
   "cache.stale":
@@ -105,7 +105,8 @@ export function classifyDatabase(ctx: Context): EventType {
   if (specProblem(object) !== undefined) return "database.drifted";
 
   const { change, pending, irreparable, reported } = driftOf(desiredSpec(object), database);
-  // Wait for a scheduled change only if nothing else needs attention. Its maintenance window can be days away.
+  // Report drift from class parameters even if an update is scheduled, because the maintenance window for
+  // that update can be days away.
   const hidesDrift = reported.length > 0 && database.pending?.window !== undefined;
   if (pending && isEmpty(change) && !hidesDrift) return "database.modifying";
   if (!isEmpty(change) || irreparable.length > 0 || reported.length > 0) return "database.drifted";

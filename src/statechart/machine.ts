@@ -11,7 +11,10 @@ import { Drifted } from "./states/drifted.ts";
 import { Finalized } from "./states/finalized.ts";
 import { Pending } from "./states/pending.ts";
 
-/** Every actor starts in `Pending.recovering`. Snapshots are never persisted. */
+/**
+ * The statechart of one resource. Every actor starts in `Pending.recovering`, because its state is never
+ * persisted.
+ */
 export const databaseMachine = chart.createMachine({
   id: "database",
   context: ({ input }) => input.context(),
@@ -23,7 +26,8 @@ export const databaseMachine = chart.createMachine({
     "resource.removed": [{ guard: "leftUnrecordedCreate", target: ".Deleting" }, { target: ".Finalized" }],
   },
   states: { Pending, Creating, Available, Drifted, Deleting, Finalized },
-  // A cycle of transitions crashes the actor instead of hanging the process.
+  // Limit the iterations, so that an endless cycle of transitions crashes the actor instead of hanging the
+  // process.
   options: { maxIterations: 100 },
 });
 

@@ -19,7 +19,7 @@ export function isWithin(path: string, ancestor: string): boolean {
   return path === ancestor || path.startsWith(`${ancestor}.`);
 }
 
-/** The children that every operation state has. */
+/** The child states that every operation state has. */
 const OPERATION_PHASES: ReadonlySet<string> = new Set(["starting", "waiting", "backoff", "running"]);
 
 /** Returns the path of a snapshot's value, without the phase of an operation: `Drifted.spec.updating`. */

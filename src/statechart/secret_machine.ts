@@ -1,8 +1,10 @@
 /**
- * The child machine that updates one connection Secret and its logins. It exists only while it has work.
+ * The child machine that updates one connection Secret and its database users. It exists only while it has
+ * work.
  *
  * A new password is stored as pending, applied at the provider and then published, so a crash never loses it.
- * With `spec.rotation.overlap`, the password goes to a second login, so the published one always works.
+ * With `spec.rotation.overlap`, the password is set on a second user, so the published credentials always
+ * work.
  *
  * @module
  */
@@ -74,11 +76,20 @@ export const secretMachine = setup({
   types: { context: {} as SecretTask, input: {} as Host },
   actors: { operation: operationActor },
   guards: {
-    /** A login is still enabled although its overlap has ended, or the spec no longer requests it. */
+    /**
+     * A database user can still log in although its rotation overlap has ended, or the spec no longer
+     * requests it.
+     */
     isLoginExpired: isDue("disableLogin"),
-    /** The interval has passed or a user requested a rotation, and the last overlap has ended. */
+    /**
+     * The rotation interval has passed or a user requested a rotation, and the previous rotation's overlap
+     * has ended.
+     */
     isRotationDue: isDue("write", (ctx) => ctx.view.now >= rotationDueAt(ctx)),
-    /** The Secret does not record when its password was published, and the schedule needs that time. */
+    /**
+     * The Secret does not record when its password was published, and the rotation interval or overlap needs
+     * that time.
+     */
     isPublicationUnrecorded: isDue("write", isPublicationUnrecorded),
     /** The connection Secret must be written, and the write is not backing off. */
     isSecretOutdated: isDue("write"),
@@ -93,7 +104,8 @@ export const secretMachine = setup({
   initial: "checking",
   states: {
     checking: {
-      description: "Compares the Secret with the resource, its database and the clock.",
+      description:
+        "Checks whether the Secret is outdated, a rotation is due or a database user must be disabled.",
       tags: "choice",
       always: [
         { guard: "isLoginExpired", target: "disablingLogin" },
@@ -105,7 +117,7 @@ export const secretMachine = setup({
     },
     rotating: {
       description:
-        "Stores the next password as pending. With an overlap, the password is for the login that is not in use.",
+        "Stores the next password as pending. With spec.rotation.overlap, the password is for the database user that is not in use.",
       tags: "mutating",
       invoke: {
         ...run("write"),
@@ -121,7 +133,8 @@ export const secretMachine = setup({
       },
     },
     settingPassword: {
-      description: "Sends the stored password to the provider, which enables its login.",
+      description:
+        "Sends the stored password to the provider, which sets it and lets the database user log in.",
       tags: "mutating",
       invoke: {
         ...run("setPassword"),
@@ -130,7 +143,7 @@ export const secretMachine = setup({
     },
     publishing: {
       description:
-        "Makes the new password and its login the current ones in the Secret, now that the provider has applied them.",
+        "Publishes the new password and its username in the Secret, now that the provider has applied the password.",
       tags: "mutating",
       invoke: {
         ...run("write"),
@@ -139,13 +152,13 @@ export const secretMachine = setup({
     },
     startingClock: {
       description:
-        "Records the time in the Secret, which starts the overlap and the interval. A slow publication therefore never shortens the overlap.",
+        "Records in the Secret when the password was published. The rotation interval and overlap start then, so a slow write never shortens them.",
       tags: "mutating",
       invoke: { ...run("write"), onDone: "done" },
     },
     disablingLogin: {
       description:
-        "Disables the previous login after the overlap, or a read-only login that is no longer requested.",
+        "Disables the previous database user once the rotation overlap ends, or a read-only user that the spec no longer requests.",
       tags: "mutating",
       invoke: { ...run("disableLogin"), onDone: "done" },
     },

@@ -30,7 +30,7 @@ export interface StateMeta {
   readonly ready?: (ctx: Context, synced: ConditionValue) => ConditionValue;
   /** Returns when to reevaluate the state even if nothing changes. Times in the past are ignored. */
   readonly wakeAt?: (ctx: Context) => number;
-  /** Returns the repeated request of this state that an account-wide poll can replace, if there is one. */
+  /** Returns how this state polls the provider, if a list of all databases could replace that polling. */
   readonly pollNeed?: (ctx: Context) => PollNeed | undefined;
   readonly operation?: Operation;
   /** Returns when to run the operation. By default, it runs at once. */
@@ -88,8 +88,8 @@ export function operation(
   { description, on = {}, next, ...meta }: Options & { readonly next?: string },
 ): StateConfig {
   const read = READS.has(name);
-  // Most reads start as soon as their timer fires. Before a search by tag, the guards run again, because the
-  // wait for an earlier create may be over.
+  // Most reads start as soon as their timer fires. A search by tag reevaluates the guards first, because by
+  // then an earlier create may be ruled out, which makes the search unnecessary.
   const polls = read && name !== "lookup";
   return {
     description,

@@ -19,11 +19,11 @@ export interface ClassView {
   readonly defaults?: ClassDefaults | undefined;
   readonly tags?: ClassSpec["tags"];
   readonly adoption?: readonly AdoptionGrant[] | undefined;
-  /** When its spec last changed, in monotonic milliseconds. */
+  /** When the class's spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;
   /**
-   * Set if the resource has no class although a default class exists. It may not create a database, because
-   * that would bypass the default class's limits.
+   * Set if the resource has no class although a default class exists. Such a resource may not create a
+   * database, because that would bypass the default class's limits.
    */
   readonly closed?: boolean | undefined;
   /** When the class's credentials last changed, in monotonic milliseconds. */
@@ -41,7 +41,10 @@ export interface PollNeed {
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
   readonly now: number;
-  /** Wall time in milliseconds since the epoch. Use it only to compare with timestamps in the status. */
+  /**
+   * Wall time in milliseconds since the epoch. Use it only to compare with timestamps in the status or a
+   * Secret.
+   */
   readonly wallNow: number;
   /** The provider's account and capabilities, or `undefined` until it first responds. */
   readonly provider: {
@@ -64,19 +67,27 @@ export interface View {
     /** The provider-specific spec fields that the provider supports. */
     readonly fields?: readonly ProviderField[] | undefined;
   } | undefined;
-  /** When the last successful account check was sent, or -Infinity if there was none. */
+  /**
+   * When the last successful request for the provider account ID was sent, or -Infinity if there was none.
+   */
   readonly accountCheckedAt: number;
-  /** Response times of recent checks that returned the current account, oldest first. */
+  /** Recent times at which the provider confirmed the current account ID, oldest first. */
   readonly accountCheckTimes: readonly number[];
-  /** When a check first returned the current account, or -Infinity if the account never changed. */
+  /**
+   * When the credentials were first seen to belong to the current provider account, or -Infinity if the
+   * account never changed.
+   */
   readonly accountSince: number;
-  /** The previous account, and when the last check that returned it was sent. */
+  /** The provider account that the credentials belonged to before, and when that was last verified. */
   readonly previousAccount?: { readonly account: string | undefined; readonly sentAt: number } | undefined;
-  /** The error message of the failed account check. */
+  /** The error message, if the last request for the provider account ID failed. */
   readonly providerError: string | undefined;
-  /** The error class of the failed account check. */
+  /** The category of `providerError`, such as `unauthorized`. */
   readonly providerErrorClass?: string | undefined;
-  /** When this process started, became leader or acquired the account's Leases, whichever is latest. */
+  /**
+   * When this process started, became leader or acquired its shard's Leases for the provider account,
+   * whichever is latest.
+   */
   readonly leaderSince: number;
   readonly clusterId: string;
   /** The account's poll interval, or the duration of a poll if that is longer. */
@@ -85,11 +96,16 @@ export interface View {
   readonly cacheTtlMs: number;
   /** How long a database must be missing before it counts as gone. */
   readonly missingGraceMs: number;
-  /** Every namespace may adopt databases in the account configured by flags. */
+  /**
+   * Whether every namespace may adopt databases in the provider account that the operator's flags configure.
+   */
   readonly allowAdoption?: boolean | undefined;
-  /** IDs of live databases with this resource's namespace and name but another UID. Undefined until the account is listed. */
+  /**
+   * IDs of live databases tagged with this resource's namespace and name but another UID. Undefined until the
+   * provider's databases have been listed.
+   */
   readonly predecessors: readonly string[] | undefined;
-  /** Why the last list of the account failed, if it did. */
+  /** Why the last attempt to list the provider's databases failed, if it did. */
   readonly listError?: { readonly errorClass: string; readonly message: string } | undefined;
   /** This resource's database is one of many that disappeared at once. */
   readonly heldByBreaker: boolean;
@@ -112,7 +128,7 @@ export interface View {
   readonly class?: ClassView | undefined;
 }
 
-/** Retry interval while waiting for an account check, in milliseconds. */
+/** How often a resource rechecks whether its provider account has been verified, in milliseconds. */
 export const ACCOUNT_WAIT_MS = 500;
 
 /**

@@ -17,7 +17,7 @@ export interface ConditionValue {
   readonly fromProvider?: true | undefined;
   /** A retry is likely to succeed without user action. */
   readonly retrying?: boolean | undefined;
-  /** The situation normally ends within moments, so it is not worth a status write. */
+  /** The condition normally clears within moments, so it does not trigger a status write. */
   readonly transient?: true | undefined;
 }
 

@@ -104,7 +104,7 @@ const HINTS: Readonly<Record<string, string>> = {
 /** Error classes that usually clear without user action. */
 export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
 
-/** Returns the condition for a failed operation: the error, advice and the backoff step. */
+/** Returns the condition for a failed operation. Its message has the error, advice and the retry delay. */
 export function failureCondition(failure: Failure): ConditionValue {
   const reason = failureReason(failure);
   if (isRefusal(failure) && stepOf(failure.operation) !== "write") {

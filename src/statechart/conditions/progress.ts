@@ -10,13 +10,15 @@ import type { Conditions } from "./condition.ts";
 export function progressOf(
   conditions: Conditions,
 ): { readonly type: "Reconciling" | "Stalled"; readonly cause: keyof Conditions } | undefined {
-  // Synced comes first, because an update in progress can be the fix for a database that is not ready.
+  // Check Synced before Ready, because an update in progress may be about to fix a database that is not
+  // ready.
   const cause = conditions.synced.status === "True" ? "ready" : "synced";
   const { status, reason, retrying } = conditions[cause];
   if (status === "True" || reason === "Paused") return undefined;
-  // A class that is applied together with the resource can arrive a moment later.
+  // A missing class is not Stalled, because a class applied together with the resource can arrive a moment
+  // later.
   if (reason === "ClassMissing") return { type: "Reconciling", cause };
-  // Stalled can trigger a rollback, so an outage or a lost response must not cause it.
+  // Stalled can make Helm or Flux roll back a release, so do not report it for an outage or a lost response.
   const definite = reason === "Unauthorized" || (status === "False" && !retrying);
   return { type: definite && needsUserAction(reason) ? "Stalled" : "Reconciling", cause };
 }

@@ -44,7 +44,8 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
 }
 
 /**
- * Returns `Ready` for a resource that relies on the account-wide poll alone, for example while it is paused.
+ * Returns `Ready` for a resource that does not poll its own database, for example while it is paused. The
+ * result is based on the periodic list of all databases.
  */
 export function polledReadiness(ctx: Context, otherwise: ConditionValue): ConditionValue {
   const { object, cache, view } = ctx;
@@ -75,7 +76,10 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
   };
 }
 
-/** A full database keeps the state `Available`, so that it can be resized. */
+/**
+ * Returns a `StorageFull` condition if the database is out of space. Its state stays `Available`, so that it
+ * can be resized.
+ */
 function storageFull(database: ExternalState | undefined): ConditionValue | undefined {
   return database && /^storage[-_ ]?full$/i.test(database.providerState)
     ? no("StorageFull", `The database has used all of its ${database.sizeGb} GiB. Increase its size.`)
@@ -154,9 +158,10 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     );
 }
 
-/** Returns the condition for a failed step of the Secret machine, if the step is still needed. */
+/** Returns the condition for a failed Secret write, password change or login removal that is still needed. */
 export function secretFailure(ctx: Context): ConditionValue | undefined {
-  // A retry waits for at most the effect bound. A later deadline belongs to the next rotation.
+  // Report only steps that are due within `effectBoundMs`, the longest that a retry waits for an earlier
+  // request. A step that is due later belongs to the next password rotation.
   const horizon = ctx.view.now + (ctx.view.provider?.effectBoundMs ?? 0);
   for (const kind of SECRET_KINDS) {
     for (const [step, operation] of Object.entries(kind.operations)) {

@@ -102,7 +102,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ProviderUnavailable: {
     actionBy: "operator",
     means:
-      "The operator cannot read the database or verify the account. The database may still be healthy, and the status keeps its endpoint.",
+      "The operator cannot read the database or verify which provider account its credentials belong to. The database may still be healthy, and the status keeps its endpoint.",
     operator: "Retries with a backoff of up to 30 seconds.",
     user: "If the condition persists, check the provider's health and the operator's network access to it.",
   },
@@ -216,7 +216,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DriftReported: {
     actionBy: "user",
     means:
-      "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`. Or it differs from a class parameter that the class does not repair.",
+      "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`. This reason also appears if the database differs from a class parameter that the operator may not repair.",
     operator: "Reports the differences and leaves them in place.",
     user:
       "Let the operator repair the drift, or edit the spec to match the database. For a class parameter, ask an administrator.",

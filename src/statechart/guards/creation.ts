@@ -44,12 +44,12 @@ export function hasNoId({ object }: Context): boolean {
   return object.status?.providerId === undefined;
 }
 
-/** The status says that the recorded database was being provisioned. */
+/** The status has a database ID and the state Creating. */
 export function wasCreating(ctx: Context): boolean {
   return !hasNoId(ctx) && ctx.object.status?.state === "Creating";
 }
 
-/** The status says that the recorded database had drifted. */
+/** The status has a database ID and the state Drifted. */
 export function wasDrifted(ctx: Context): boolean {
   return !hasNoId(ctx) && ctx.object.status?.state === "Drifted";
 }
@@ -76,8 +76,8 @@ export function holdsUnrecordedId(ctx: Context): boolean {
 export function foundOwned(ctx: Context): boolean {
   if (holdsUnrecordedId(ctx)) return true;
   const { object, cache, log, view } = ctx;
-  // During a deletion, trust only a search in the right account. Another account can hold a copy with the
-  // same tags.
+  // During a deletion, trust a search by tag only if it ran in the provider account that holds the database.
+  // Another account can hold a copy with the same tags.
   const trusted = isTerminating(object)
     ? isAccountConfirmed(view, log.account, cache.lookedUpAt)
     : !observesOnly(ctx) && unrecordedDatabase(ctx) === undefined;
@@ -94,7 +94,7 @@ export function foundTagged(ctx: Context): boolean {
     (specOf(ctx.object).providerId === undefined && blockingDatabases(ctx).length > 0);
 }
 
-/** A recent, authorized read found the database that an ObserveOnly resource names. */
+/** The database that an ObserveOnly resource names was found recently, and the resource may observe it. */
 export function foundObserved(ctx: Context): boolean {
   const { object, cache, view } = ctx;
   return observesOnly(ctx) && cache.observation?.kind === "present" &&
@@ -122,7 +122,9 @@ export function needsSecretFirst(ctx: Context): boolean {
   return mayCreate(ctx) && takesPassword(ctx) && !isSecretInSync(ctx);
 }
 
-/** The resource asks to adopt a database, and no earlier create request can have given it one already. */
+/**
+ * The resource asks to adopt a database, and no earlier create request can have produced a database for it.
+ */
 export function mayAdopt(ctx: Context): boolean {
   if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
   return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);

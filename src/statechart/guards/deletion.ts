@@ -22,13 +22,16 @@ import { isNotFound } from "./drift.ts";
  */
 const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
 
-/** After this many failed attempts to write `status.deletingProviderId`, the delete is sent anyway. */
+/** If writing `status.deletingProviderId` fails this many times, the database is deleted anyway. */
 const MAX_INTENT_ATTEMPTS = 3;
 
 /** Backoff for repeating a delete that the provider accepted but did not carry out. */
 const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
-/** The resource vanished during its first create, so nothing else would clean up that database. */
+/**
+ * The resource was removed while its first database was being created, so this actor must clean up that
+ * database.
+ */
 export function leftUnrecordedCreate({ object, resource }: Context): boolean {
   return isTerminating(object) && !isTerminating(resource.object);
 }
@@ -43,7 +46,7 @@ export function isFinalizerRemoved({ object }: Context): boolean {
   return !hasFinalizer(object);
 }
 
-/** The user asked to leave the database as it is. */
+/** The user set the abandon annotation, which removes the resource and leaves the database untouched. */
 export function isAbandoned({ object: { metadata } }: Pick<Context, "object">): boolean {
   return metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
 }
@@ -60,7 +63,8 @@ export function nothingToCleanUp(ctx: Context): boolean {
   if (object.status?.providerId !== undefined && forbiddenDeletion(object) !== undefined) return false;
   if (isAbandoned(ctx)) return true;
   if (specOf(object).paused) return false;
-  // Missing tags prove that an adoption failed only once a delayed tag request can no longer be applied.
+  // A delayed request could still tag the database. Conclude that the adoption failed only if the tags are
+  // still missing once that is no longer possible.
   const neverAdopted = isAdoptionUnfinished(ctx) && ctx.cache.readAt >= consistentAt(ctx) &&
     !isReadDue(ctx) && !isCleanupSuspended(ctx);
   return isObserveOnly(object) || wasNeverCreated(ctx) || neverAdopted;
@@ -75,8 +79,8 @@ export function isAdoptionUnfinished(ctx: Context): boolean {
 }
 
 /**
- * Deletion must wait for a pause to end, for a usable policy, class and account, or for a tag request to
- * settle.
+ * Deletion must wait, because the resource is paused, its policy, class or provider account is unusable, or
+ * an earlier tag request may still be applied.
  */
 export function isCleanupSuspended(ctx: Context): boolean {
   return deletionSuspensionOf(ctx) !== undefined || ctx.view.now < repointingSettlesAt(ctx);
@@ -98,8 +102,8 @@ export function isDatabaseRetained(ctx: Context): boolean {
 }
 
 /**
- * The database is being kept and still needs the retained tag. If it is missing, tagging waits until it
- * reappears.
+ * The database is being kept and still needs the retained tag. If the database is missing, tagging waits
+ * until it reappears.
  */
 export function shouldRetain(ctx: Context): boolean {
   const tried =
@@ -130,7 +134,7 @@ export function isProtected(ctx: Context): boolean {
 }
 
 /**
- * The status announces the delete, so that a restarted operator does not mistake it for data loss.
+ * The status records the upcoming delete, so that a restarted operator does not mistake it for data loss.
  *
  * After repeated write failures, the guard passes anyway. A final snapshot's name must always be written,
  * because the snapshot could not be found without it.
@@ -145,7 +149,7 @@ export function isIntentRecorded(ctx: Context): boolean {
   return recorded || (backoff.failures.recordIntent?.attempt ?? 0) >= MAX_INTENT_ATTEMPTS;
 }
 
-/** The policy is to delete the database, nothing protects it, and the status already announces the delete. */
+/** The policy is to delete the database, nothing protects it, and the status records the upcoming delete. */
 export function mayDelete(ctx: Context): boolean {
   return isTerminating(ctx.object) && presentDatabase(ctx) !== undefined && !keepsDatabase(ctx) &&
     !isAbandoned(ctx) &&

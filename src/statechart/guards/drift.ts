@@ -60,13 +60,17 @@ export function isMaintenance(ctx: Context): boolean {
   const spec = desiredSpec(ctx.object);
   const database = databaseOf(ctx);
   const { change, pending, immutable } = driftOf(spec, database);
-  // Some providers report new values before an update ends. After a restart, only the status has the old values.
+  // Some providers report the new values before an update ends. Also compare the spec with `status.observed`,
+  // which keeps the old values across operator restarts.
   const { sizeGb = database.sizeGb, version = database.version, instanceClass } = status?.observed ?? {};
   const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version, instanceClass }).change);
   return isEmpty(change) && !pending && !immutable && !updating;
 }
 
-/** The policy is to report drift instead of repairing it, or only class parameters differ that are not repaired. */
+/**
+ * Drift must only be reported: the policy forbids repairing it, or it affects only class parameters that the
+ * operator may not repair.
+ */
 export function reportsDrift(ctx: Context): boolean {
   if (isObserveOnly(ctx.object)) return true;
   const { change, irreparable } = driftOf(desiredSpec(ctx.object), databaseOf(ctx));
@@ -126,15 +130,16 @@ export function mayRetag(ctx: Context): boolean {
 }
 
 /**
- * The last search by tag predates the last read, so it may have missed a database that took over the name.
+ * The last search by tag is older than the last read by ID, so it may have missed another database that took
+ * over this database's name.
  */
 export function needsLookup({ cache }: Context): boolean {
   return cache.lookedUpAt < cache.readAt;
 }
 
 /**
- * The database was simply renamed, or another database took over its name and the resource is not being
- * deleted.
+ * The status can be updated after a name change: either the database was simply renamed, or another database
+ * took over its name and the resource is not being deleted.
  */
 export function mayFollowIdentifier(ctx: Context): boolean {
   if (successorOf(ctx) !== undefined) return !isTerminating(ctx.object);
@@ -144,8 +149,8 @@ export function mayFollowIdentifier(ctx: Context): boolean {
 }
 
 /**
- * The database's name changed or moved. This is handled before a new `spec.providerId`, so the right database
- * is retained.
+ * The database was renamed, or another database took over its name. This is handled before a new
+ * `spec.providerId`, so that the operator retains the database that is actually in use.
  */
 export function isSwitchingOver(ctx: Context): boolean {
   return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&

@@ -122,7 +122,7 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   if (closed) {
     return "This resource has the operator's finalizer but no class, and new databases must use a class. Delete the resource and apply it again without metadata.finalizers.";
   }
-  // Unlike the other limits, this one applies even if the class does not set it.
+  // The extension allowlist applies even if the class does not set it. In that case, no extension is allowed.
   const extension = name === ""
     ? undefined
     : specOf(object).extensions?.find((e) => !allowed?.extensions?.includes(e));

@@ -31,7 +31,10 @@ export interface ConnectionDetails {
   readonly caCert?: string | undefined;
 }
 
-/** The last observed state of a connection Secret. The rotation record describes the published password. */
+/**
+ * The last observed state of a connection Secret. The `RotationRecord` fields describe the published
+ * password.
+ */
 export type ObservedSecret =
   | RotationRecord & {
     readonly kind: "ours";
@@ -52,7 +55,10 @@ export type ObservedSecret =
      * rewrite.
      */
     readonly facts: string;
-    /** The {@linkcode extrasVersion} of the optional entries; absent if they are missing or were edited. */
+    /**
+     * The {@linkcode extrasVersion} of the Secret's TLS keys and user-defined entries. Absent if they are
+     * missing or were edited.
+     */
     readonly extras?: string | undefined;
   }
   /** The resource owns no Secret. */
@@ -106,7 +112,10 @@ export function serializeDetails(
   return JSON.stringify([type, provider, host ?? null, port ?? null, database ?? null, username ?? null]);
 }
 
-/** Many databases share one CA bundle, which can be too large to hash on every reconcile. */
+/**
+ * Caches checksums of CA bundles. Many databases share one bundle, which can be too large to hash on every
+ * reconcile.
+ */
 const caChecksums = new LRUCache<string, string>({ max: 64, memoMethod: (pem) => checksum(pem) });
 
 /** Returns a value that changes with the TLS settings and with the entries that the spec adds to the Secret. */

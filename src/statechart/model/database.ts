@@ -37,7 +37,7 @@ export interface ExternalState {
   readonly instanceClass?: string | undefined;
   /** The entries of `tags` that came from the resource and its class. */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
-  /** The class parameters from which the database differs, by name. */
+  /** The class parameters whose value differs on the database, by parameter name. */
   readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
   readonly pending?: Database["pending"];
   /** The login details other than the endpoint and password. */
@@ -51,7 +51,9 @@ export interface ExternalState {
       readonly logins?: Logins | undefined;
     }
     | undefined;
-  /** Whether the provider manages this database's password itself. If set, overrides the account's `passwords`. */
+  /**
+   * Whether the provider manages this database's password itself. If set, overrides `ProviderInfo.passwords`.
+   */
   readonly managedPassword?: boolean | undefined;
   /** Whether the provider refuses deletes. Absent if it has no such feature. */
   readonly deletionProtection?: boolean | undefined;
@@ -63,7 +65,7 @@ export type Observation =
     readonly kind: "present";
     readonly database: ExternalState;
     readonly sentAt: number;
-    /** The read was authorized for an ObserveOnly resource. It does not make that resource the owner. */
+    /** The database was read for an ObserveOnly resource, which may observe it but does not own it. */
     readonly onlyObserved?: true;
   }
   | { readonly kind: "absent"; readonly id: string; readonly sentAt: number };
@@ -74,7 +76,7 @@ export interface Lookup {
   readonly found: readonly ExternalState[];
 }
 
-/** Returns the ID that was read. */
+/** Returns the ID of the database that was read, whether or not it was found. */
 export function idOf(observation: Observation): string {
   return observation.kind === "present" ? observation.database.id : observation.id;
 }

@@ -81,7 +81,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         immutable: true,
       },
   },
-  // Additional extensions are not drift, because dropping one could drop data.
+  // Installed extensions that the spec does not list are not drift, because dropping one could drop data.
   extensions: {
     observed: (database) => database.extensions,
     compare: ({ extensions = [] }, { extensions: actual }) =>
@@ -146,7 +146,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
     observed: (database) => database.userTags,
     compare: ({ tags = {}, managementPolicy }, database) => {
       const missing = Object.entries(tags).some(([key, value]) => database.tags?.[key] !== value);
-      // The tags of an observed database were set by its owner.
+      // For an ObserveOnly resource, extra tags are not drift, because the database's owner set them.
       const obsolete = managementPolicy !== "ObserveOnly" &&
         Object.keys(database.userTags ?? {}).some((key) => !Object.hasOwn(tags, key));
       return missing || obsolete ? { change: { tags } } : undefined;
@@ -154,12 +154,13 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   },
 };
 
-/** The prefix of the names under which class parameters are compared. */
+/** Prefix that distinguishes class parameters from spec fields in drift reports. */
 const PARAMETER = "parameters.";
 
 /**
- * Returns {@linkcode COMPARED_FIELDS} and a row for each class parameter that differs. The parameters do not
- * apply to a database that is only observed or was created by hand, or if the spec has a field of that name.
+ * Returns {@linkcode COMPARED_FIELDS} plus an entry for each class parameter that differs on the database.
+ * Parameters are skipped if the database is only observed or was created by hand. A spec field overrides the
+ * parameter of the same name.
  */
 export function comparedFields(
   spec: Partial<ExternalDatabaseSpec>,
@@ -202,7 +203,7 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const immutable = differences.some((d) => d.immutable);
   const { deletionProtection } = change;
   return {
-    // If an immutable field differs, the spec describes another database. Apply only its protection.
+    // If an immutable field differs, the spec describes another database, so change only deletion protection.
     change: !immutable ? change : deletionProtection === undefined ? {} : { deletionProtection },
     pending: differences.some((d) => d.pending),
     irreparable: differences.flatMap((d) => d.irreparable ?? []),

@@ -37,8 +37,8 @@ export function belongsToOther(ctx: Context, database: ExternalState): boolean {
 const MAX_REPORTED_COPIES = 10;
 
 /**
- * Returns the value for the `original` tag: the database's own name. On a copy, the inherited tag does not
- * match.
+ * Returns the value for the `original` tag: the database's own name. A copy inherits the tag but has another
+ * name, so it can be recognized.
  */
 export function originalTag(database: Pick<ExternalState, "id" | "identifier">): string {
   return database.identifier ?? database.id;
@@ -91,8 +91,8 @@ export function ownedAmong(
 }
 
 /**
- * Returns the IDs of the other databases with the resource's tags, except those it used earlier and then
- * retained.
+ * Returns the IDs of the other databases that carry the resource's tags. Omits databases that the resource
+ * used earlier and then retained.
  */
 export function copiesOf(id: string, tagged: readonly ExternalState[]): readonly string[] {
   return tagged

@@ -22,7 +22,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   const { status } = object;
   const spec = specOf(object);
   const adopted = isAdopted(object, id);
-  const inherited = adopted ? undefined : object.class?.defaults; // Class defaults must not delete adopted data.
+  // Ignore the class's defaults for an adopted database, because they could delete its data.
+  const inherited = adopted ? undefined : object.class?.defaults;
   return {
     deletion: status?.repointingTo !== undefined
       ? "Retain"
@@ -30,7 +31,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
     drift: spec.driftPolicy ?? inherited?.driftPolicy ?? (adopted ? "Report" : "Repair"),
     missing: spec.providerId !== undefined
       ? "Report"
-      // Restoring the snapshot again would serve old data as if it were current, so only the spec can ask for that.
+      // With `restoreFrom`, recreating would serve the snapshot's old data as current, so ignore the class
+      // default.
       : spec.onMissing ?? (adopted || spec.restoreFrom ? "Report" : inherited?.onMissing ?? "Recreate"),
   };
 }
@@ -38,8 +40,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
 /**
  * Returns whether the database `id` was adopted rather than created.
  *
- * Until the ID is in the status, it must equal `spec.providerId`. Otherwise, setting that field during a
- * create would make the new database look adopted.
+ * If `id` is not in the status yet, the database counts as adopted only if `id` equals `spec.providerId`.
+ * Otherwise, setting that field during a create would make the new database look adopted.
  */
 export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
   const { status } = object;

@@ -27,7 +27,8 @@ export function recentRecreateCount(status: ExternalDatabaseStatus | undefined, 
 export function recreationWaitMs(ctx: Context): number {
   const { status } = ctx.object;
   const losses = recentRecreateCount(status, ctx.view.wallNow);
-  // The status can acknowledge a user's request before the absence is confirmed again.
+  // A user's change skips the delay. Check the backoff reset time too, because the status can mark the change
+  // as handled before the database is recreated.
   const changedSinceLoss = ctx.backoff.resetAt > ctx.cache.phaseSince;
   if (losses === 0 || changedSinceLoss || reconcileDue(ctx.object) || isEdited(ctx.object)) return 0;
   const wait = exponentialMs(WAIT, losses - 1);

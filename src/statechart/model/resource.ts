@@ -12,8 +12,8 @@ export function hasFinalizer(object: ExternalDatabase): boolean {
 }
 
 /**
- * Returns whether work on the resource has not started: it has no finalizer, and at most a class error in its
- * status.
+ * Returns whether work on the resource has not started: it has no finalizer, and its status is empty or only
+ * reports a problem with its class.
  */
 export function isNew(object: ExternalDatabase): boolean {
   return !hasFinalizer(object) && (hasDefaultStatus(object) || isBlockedByClass(object));

@@ -18,7 +18,10 @@ export interface RotationRecord {
   readonly alternate?: boolean | undefined;
   /** The value of `spec.rotation.overlap`, if the rotation switched logins. */
   readonly overlap?: string | undefined;
-  /** A time just after the password was published, in RFC 3339 format. Recorded only if a schedule needs it. */
+  /**
+   * A time just after the password was published, in RFC 3339 format. Recorded only if a rotation interval or
+   * overlap needs it.
+   */
   readonly publishedAt?: string | undefined;
 }
 
@@ -28,14 +31,18 @@ export function isRotationRequested(object: ExternalDatabase, { rotation }: Rota
   return asked !== undefined && asked !== rotation;
 }
 
-/** Returns whether an interval or an overlap depends on a publication time that is not recorded yet. */
+/**
+ * Returns whether the Secret lacks the password's publication time, which a rotation interval or overlap
+ * needs.
+ */
 export function needsPublicationTime(object: ExternalDatabase, record: RotationRecord): boolean {
   return record.publishedAt === undefined && (specOf(object).rotation ?? record.overlap) !== undefined;
 }
 
 /**
- * Returns when the previous login must stop working, or -Infinity if there is none. The spec can shorten or
- * extend a running overlap, but removing it from the spec does not end it.
+ * Returns when the previous database user must be disabled after a rotation, or -Infinity if the rotation had
+ * no overlap. Editing `spec.rotation.overlap` changes an overlap in progress, but removing the field does not
+ * end it.
  */
 export function overlapEnd(object: ExternalDatabase, record: RotationRecord): number {
   if (record.overlap === undefined) return -Infinity;
@@ -50,7 +57,10 @@ export function nextRotation(object: ExternalDatabase, record: RotationRecord): 
   return Math.max(due, overlapEnd(object, record));
 }
 
-/** Returns the record of a new password. With an overlap, it is for the login that is not in use. */
+/**
+ * Returns the rotation details for a new password. With `spec.rotation.overlap`, the password is for the
+ * database user that is not in use.
+ */
 export function nextRecord(object: ExternalDatabase, published: RotationRecord | undefined): RotationRecord {
   const overlap = published && specOf(object).rotation?.overlap;
   return {

@@ -13,18 +13,18 @@ export interface SecretKind {
   readonly field: "connectionSecretRef" | "readOnlySecretRef";
   /** The status field that describes the Secret. */
   readonly binding: "binding" | "readOnlyBinding";
-  /** Follows the resource's name in the Secret's default name. */
+  /** Appended to the resource's name to form the Secret's default name. */
   readonly suffix: string;
-  /** The login that the Secret starts with, and the one that it alternates with. */
+  /** The two database users that the Secret alternates between in rotations. It starts with the first. */
   readonly logins: readonly [Login, Login];
   /** Each kind has its own operations, so that a failure of one Secret never delays the other. */
   readonly operations: Readonly<Record<SecretStep, Operation>>;
 }
 
-/** The things that the Secret machine does. */
+/** The steps that keep a connection Secret and its database users up to date. */
 export type SecretStep = "write" | "setPassword" | "disableLogin";
 
-/** The Secret whose login owns the data. */
+/** The main connection Secret, whose database user owns the data. */
 export const READ_WRITE: SecretKind = {
   readOnly: false,
   field: "connectionSecretRef",
@@ -34,7 +34,7 @@ export const READ_WRITE: SecretKind = {
   operations: { write: "writeSecret", setPassword: "setPassword", disableLogin: "disableLogin" },
 };
 
-/** The Secret whose login can only read. */
+/** The read-only connection Secret, whose database user cannot write. */
 export const READ_ONLY: SecretKind = {
   readOnly: true,
   field: "readOnlySecretRef",
@@ -48,10 +48,10 @@ export const READ_ONLY: SecretKind = {
   },
 };
 
-/** Both kinds, in the order in which they are updated. */
+/** Both kinds of connection Secret, in the order in which they are updated. */
 export const SECRET_KINDS: readonly SecretKind[] = [READ_WRITE, READ_ONLY];
 
-/** Returns the first or the alternate login of a kind of Secret. */
+/** Returns which of its two database users a kind of Secret uses. */
 export function loginOf({ logins }: SecretKind, alternate: boolean | undefined): Login {
   return logins[alternate ? 1 : 0];
 }

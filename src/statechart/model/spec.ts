@@ -12,7 +12,10 @@ export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> 
   return (object.spec as ExternalDatabaseSpec | undefined | null) ?? {};
 }
 
-/** Returns the spec with the class's tags, which replace the resource's tags of the same key in any case. */
+/**
+ * Returns the spec with the class's tags merged in. A class tag overrides a resource tag with the same key,
+ * ignoring case.
+ */
 export function desiredSpec(object: ExternalDatabase): ExternalDatabaseSpec {
   const { spec, class: { tags } = {} } = object;
   if (tags === undefined || isObserveOnly(object)) return spec;

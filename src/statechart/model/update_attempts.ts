@@ -16,15 +16,15 @@ export const MAX_UPDATE_ATTEMPTS = 3;
 export const UPDATE_RETRY_MS = 4 * 3_600_000;
 
 /**
- * Returns the part of a change that is within the attempt limit, and how long until a held-back field can be
- * retried.
+ * Returns the fields of `change` that have not reached the attempt limit, and the time until one of the other
+ * fields can be retried.
  */
 export function permittedChange(
   ctx: Context,
   change: Change,
 ): { readonly change: Change; readonly retryInMs: number | undefined } {
-  // A spec edit or reconcile annotation allows a few more attempts. They are limited too, because the user's
-  // request stays pending for as long as status writes fail.
+  // A spec edit or reconcile annotation allows a few more attempts. Limit those too: while status writes
+  // fail, the edit or annotation is never marked as handled.
   const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
   const sent: Record<string, unknown> = {};

@@ -1,5 +1,5 @@
 /**
- * The one check that a database is really gone. It guards recreation and finalizer removal.
+ * Decides whether a missing database is really gone. Recreation and finalizer removal both depend on this.
  *
  * @module
  */
@@ -68,19 +68,20 @@ export function doubtOf(ctx: Context): Doubt | undefined {
 }
 
 /**
- * Returns a reason to distrust the request sent at `at`, unless checks before and after it both showed
- * `account`.
+ * Returns a reason to distrust the response to a provider request sent at `at`. There is none if the
+ * credentials were seen to belong to `account` both before and after that time.
  */
 export function accountDoubt(view: View, account: string | undefined, at: number): Doubt | undefined {
   if (isAccountConfirmed(view, account, at)) return undefined;
-  // If the account was confirmed after the request but not before it, repeat the request. Otherwise, wait for
-  // a check.
+  // If the provider account was verified only after the request, repeat the request now. Otherwise, wait for
+  // the next verification.
   return { kind: "account", recheckAt: isAccountVerifiedSince(view, account, at) ? -Infinity : Infinity };
 }
 
 /**
- * Returns the time from which "not found" can be trusted. Reads can lag behind recent changes, so there is
- * normally a wait. The operator's own delete needs none, because lag cannot make it appear early.
+ * Returns the time from which "not found" can be trusted. Provider reads can lag behind recent changes, so
+ * there is normally a wait. No wait follows the operator's own delete, because lag can only delay the
+ * database's disappearance.
  */
 function absenceConsistentAt(ctx: Context): number {
   const { object, log, view } = ctx;

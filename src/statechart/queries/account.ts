@@ -1,5 +1,6 @@
 /**
- * Determines whether a response came from the account that holds the database. Credentials can change at any time.
+ * Determines whether a response came from the provider account that holds the database. The credentials can
+ * switch to another account at any time.
  *
  * @module
  */
@@ -8,7 +9,9 @@ import type { Context } from "../context.ts";
 import { quote } from "../model/drift.ts";
 import { MAX_ACCOUNT_CHECK_GAP_MS, type View } from "../view.ts";
 
-/** Returns the account that holds the database, or that received a create with an unknown outcome. */
+/**
+ * Returns the provider account that holds the database, or that received a create with an unknown outcome.
+ */
 export function expectedAccount({ log }: Context): string | undefined {
   return log.account ?? log.unrecorded?.account;
 }
@@ -24,8 +27,8 @@ export function isAccountVerifiedSince(view: View, account: string | undefined, 
 }
 
 /**
- * Returns whether a request sent at `at` reached `account`, judging by the account checks before and after
- * it.
+ * Returns whether a request sent at `at` reached the provider account `account`. That requires the
+ * credentials to have been verified shortly before the request and again after it.
  */
 export function isAccountConfirmed(view: View, account: string | undefined, at: number): boolean {
   return account === undefined ||

@@ -80,7 +80,7 @@ export function rotationDueAt(ctx: Context): number {
   return fromWallTime(ctx, nextRotation(ctx.object, secret));
 }
 
-/** Returns whether the time at which the password was published must be recorded in the Secret. */
+/** Returns whether the Secret still needs an annotation with the time at which its password was published. */
 export function isPublicationUnrecorded(ctx: Context): boolean {
   const secret = intactSecret(ctx);
   return secret !== undefined && secret.pending === undefined && needsPublicationTime(ctx.object, secret);
@@ -133,7 +133,8 @@ export function appliedRevision(ctx: Context): string | undefined {
   const secret = intactSecret(ctx);
   const logins = presentDatabase(ctx)?.access?.logins;
   if (secret === undefined || logins === undefined) return revision;
-  // After a failover or a restore, the server and the Secret can disagree about which login is in use.
+  // After a failover or a restore, the database user that the Secret names may be disabled on the server. The
+  // password counts as applied only if that user is enabled.
   const login = loginOf(
     ctx.secret.kind,
     revision === secret.pending ? secret.pendingAlternate : secret.alternate,
@@ -177,7 +178,7 @@ export function secretProblem(ctx: Context, wasReady: boolean): string | undefin
   if (presentDatabase(ctx) !== undefined && outdated) {
     return `Updating connection Secret "${name}".`;
   }
-  // A password for the other login does not affect the published one.
+  // During a rotation to the other database user, the published credentials keep working.
   if (wasReady && !suspect && isSwitchingLogin(ctx)) return undefined;
   // If the resource was Ready, assume that its password still works while the same password is sent again.
   const assumed = wasReady && !suspect && ctx.backoff.failures[kind.operations.setPassword] === undefined
@@ -251,13 +252,14 @@ export function passwordDueAt(ctx: Context): number {
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return Infinity;
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
-  // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after a
-  // restart, a login's first password is sent at once (`provisional`) and again after that wait.
+  // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after an
+  // operator restart, a database user's first password is sent at once (`provisional`) and again after that
+  // wait.
   const waits = provisional && !isSwitchingLogin(ctx);
   return Math.max(updateSettlesAt(ctx), waits ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
 }
 
-/** Returns whether the Secret's pending password is for the login that is not published. */
+/** Returns whether the Secret's pending password is for a different database user than the published one. */
 function isSwitchingLogin(ctx: Context): boolean {
   const secret = intactSecret(ctx);
   return secret?.pending !== undefined && secret.pendingAlternate !== secret.alternate;

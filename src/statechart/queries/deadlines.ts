@@ -17,7 +17,7 @@ export const POLL_CAP_MS = 30_000;
 /** Shortest interval between lookups by tag, in milliseconds. */
 export const LOOKUP_MIN_MS = 2_000;
 
-/** The need of a resource that repeats a lookup by tag. */
+/** The polling rate of a resource that repeatedly searches for its database by tag. */
 export const SEARCH: PollNeed = { kind: "search", intervalMs: LOOKUP_MIN_MS };
 
 /** Conditions become Unknown after this many poll intervals without a successful read. */
@@ -34,7 +34,8 @@ export function fromWallTime({ view }: Context, time: number): number {
 }
 
 /**
- * Returns `spec.pollInterval` clamped to between 10 s and 24 h, or the operator's default, in milliseconds.
+ * Returns `spec.pollInterval` clamped to between 10 s and 24 h, in milliseconds. Defaults to the poll
+ * interval of the provider account.
  */
 export function pollMs(ctx: Context): number {
   const text: unknown = specOf(ctx.object).pollInterval;
@@ -60,8 +61,8 @@ export function unreadAt(ctx: Context, periodMs = pollMs(ctx)): number {
 }
 
 /**
- * Returns the time by which any earlier create must be visible at the provider. Only then does "not found"
- * count.
+ * Returns the time by which any earlier create must be visible at the provider. Before then, "not found"
+ * cannot be trusted.
  */
 export function consistentAt({ resource, log, view }: Context): number {
   const otherProcess = resource.seenSinceNew

@@ -15,8 +15,8 @@ import type { LogEntry } from "../stores/operation_log.ts";
 import { taggedDatabases, unrecordedDatabase } from "./observation.ts";
 
 /**
- * Returns the IDs of databases left by earlier resources with this name. Undefined until the account is
- * listed.
+ * Returns the IDs of databases left by earlier resources with this namespace and name. Undefined until the
+ * provider's databases have been listed.
  */
 export function predecessorsOf({ object, view }: Context): readonly string[] | undefined {
   return ifExistsOf(object) === "Create" ? [] : view.predecessors;

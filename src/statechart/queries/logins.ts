@@ -1,7 +1,7 @@
 /**
- * Determines which logins of a database must be disabled.
+ * Determines which database users must be disabled.
  *
- * The provider reports the enabled logins and the Secret names the one in use, so no other state is needed.
+ * The provider reports the enabled users and the Secret names the one in use, so no other state is needed.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { appliedRevision, intactSecret, needsSecret, ownedDatabase } from "./con
 import { fromWallTime, updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** Returns the Secret's logins that are enabled but not published. */
+/** Returns the database users of this kind of Secret that can still log in but are not published in it. */
 export function unusedLogins(ctx: Context): readonly Login[] {
   const { kind } = ctx.secret;
   const published = needsSecret(ctx) ? loginOf(kind, intactSecret(ctx)?.alternate) : undefined;
@@ -22,14 +22,15 @@ export function unusedLogins(ctx: Context): readonly Login[] {
   return enabled.filter((login) => login !== published && kind.logins.includes(login));
 }
 
-/** Returns when the unused logins must be disabled, ignoring backoff. */
+/** Returns when the database users that the Secret no longer publishes must be disabled, ignoring backoff. */
 export function disableDueAt(ctx: Context): number {
   if (unusedLogins(ctx).length === 0 || isObserveOnly(ctx.object)) return Infinity;
   const database = ownedDatabase(ctx);
   if (database?.state !== "Available") return Infinity;
-  // Clients of an adopted database can depend on a read-write login for which this resource has no Secret.
+  // If no Secret is needed, disable only read-only users. Clients of an adopted database may still depend on
+  // its read-write user.
   if (!needsSecret(ctx)) return ctx.secret.kind.readOnly ? updateSettlesAt(ctx) : Infinity;
-  // Keep the other login until the published one is known to work.
+  // Keep the previous database user enabled until the published credentials are known to work.
   const secret = intactSecret(ctx);
   if (secret?.providerId !== database.id || secret.pending !== undefined) return Infinity;
   if (secret.revision !== appliedRevision(ctx)) return Infinity;

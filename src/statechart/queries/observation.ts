@@ -128,7 +128,9 @@ export function wasJustDeleted({ log, view }: Context, id: string): boolean {
   return view.now - (log.sent("delete", id)?.at ?? -Infinity) <= consistencyWindowMs(view);
 }
 
-/** Returns the tagged database that took over the recorded identifier, as in a blue/green switchover. */
+/**
+ * Returns the tagged database that took over the name in `status.identifier`, as in a blue/green switchover.
+ */
 export function successorOf(ctx: Context): ExternalState | undefined {
   const current = presentDatabase(ctx)?.identifier;
   return taggedDatabases(ctx).find((d) => isSuccessor(ctx.object, d) && d.identifier !== current);

@@ -38,7 +38,7 @@ export function deletionSuspensionOf(ctx: Context): ConditionValue | undefined {
 }
 
 /**
- * Returns whether the finalizer must be added. If someone removed it, it is restored even on a paused
+ * Returns whether the finalizer must be added. A finalizer that someone removed is restored even on a paused
  * resource.
  */
 export function needsFinalizer(ctx: Context): boolean {

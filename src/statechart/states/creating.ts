@@ -39,7 +39,7 @@ const failed: StateConfig = {
       { target: "recordingIntent" },
     ]),
     recordingIntent: operation("recordIntent", {
-      description: "Notes in the status that the failed database is about to be deleted.",
+      description: "Records in the status that the failed database is about to be deleted.",
       synced: replacing,
       next: "#Creating.failed.deleting",
     }),
@@ -56,7 +56,7 @@ const failed: StateConfig = {
     }),
     exhausted: operation("observe", {
       ...IDLE,
-      description: "Stops after three failures in a row, until a user retries.",
+      description: "Provisioning failed three times in a row. Waits for a spec edit or a reconcile request.",
       synced: (ctx) =>
         failure(
           ctx,

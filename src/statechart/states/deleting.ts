@@ -92,7 +92,7 @@ export const Deleting: StateConfig = {
     }),
     recordingIntent: operation("recordIntent", {
       description:
-        "Notes in the status that the database is about to be deleted, with the name of any final snapshot.",
+        "Records in the status that the database is about to be deleted, with the name of any final snapshot.",
       synced: deleting,
       next: "#Deleting.requesting",
     }),
@@ -154,7 +154,7 @@ export const Deleting: StateConfig = {
     }),
     suspended: operation("confirm", {
       description:
-        "Changes nothing while the resource is paused, or its policy, class or account is unusable.",
+        "Changes nothing while the resource is paused, or its policy, class or provider account is unusable.",
       dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? -Infinity : Infinity,
       wakeAt: repointingSettlesAt,
       synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(),
@@ -183,8 +183,8 @@ function nextDiscoveryAt(ctx: Context): number {
 }
 
 /**
- * Returns when to check the tags again, at growing intervals. Polls cannot do this, as they omit untagged
- * databases.
+ * Returns when to check the database's tags again, at growing intervals. The account-wide poll cannot detect
+ * the change, because it omits untagged databases.
  */
 function nextOwnerCheckAt(ctx: Context): number {
   const { cache: { readAt, phaseSince }, backoff } = ctx;
@@ -234,7 +234,11 @@ function doubtCondition(ctx: Context): ConditionValue {
       const error = view.providerError ??
         (view.provider?.account === undefined ? "the response has no account ID" : undefined);
       if (error !== undefined) {
-        return providerError(undefined, "Deletion is waiting for the provider to confirm the account", error);
+        return providerError(
+          undefined,
+          "Deletion is waiting for the provider to confirm the account ID",
+          error,
+        );
       }
     }
   }

@@ -145,7 +145,10 @@ const notOwned: StateConfig = {
       description: "Authorizes the adoption and restores the tags.",
       synced: conflict,
     }),
-    reported: waiting({ description: "Reports the conflict and changes nothing.", synced: conflict }),
+    reported: waiting({
+      description: "Reports that the resource does not own the database, and changes nothing.",
+      synced: conflict,
+    }),
   },
 };
 
@@ -238,7 +241,10 @@ function awaitingUpdate(ctx: Context): ConditionValue {
   );
 }
 
-/** Adds a failed rotation to a condition about lasting drift. `Ready` does not show that failure. */
+/**
+ * Appends any connection Secret failure, such as a failed password rotation, to a drift condition. Otherwise,
+ * lasting drift would hide that failure.
+ */
 function withSecretFailure(ctx: Context, drift: ConditionValue): ConditionValue {
   const failure = secretFailure(ctx);
   return failure === undefined ? drift : { ...drift, message: `${drift.message} ${failure.message}` };

@@ -89,7 +89,7 @@ export const Pending: StateConfig = {
     ),
     awaitingConsistency: operation("lookup", {
       description:
-        "An earlier create may have succeeded. Searches by tag until its database appears or no longer can.",
+        "An earlier create may have succeeded. Searches by tag until the database appears or that create can no longer take effect.",
       dueAt: (ctx) => nextLookupAt(ctx, consistentAt(ctx)),
       pollNeed: () => SEARCH,
       synced: ({ backoff: { failures } }) =>
@@ -139,7 +139,8 @@ export const Pending: StateConfig = {
       synced: blockedCondition,
     }),
     observing: operation("observe", {
-      description: "Authorizes and reads the database that an ObserveOnly resource names.",
+      description:
+        "Reads the database that an ObserveOnly resource names, and checks that the resource may observe it.",
       dueAt: (ctx) => isObservedMissing(ctx) ? ctx.cache.readAt + pollMs(ctx) : -Infinity,
       synced: (ctx) => {
         const id = quote(observedId(ctx.object) ?? "");

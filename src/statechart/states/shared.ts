@@ -20,7 +20,7 @@ import { suspensionOf } from "../queries/suspension.ts";
 import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
 import { ACCOUNT_WAIT_MS } from "../view.ts";
 
-/** Interval between checks while the credentials are for another account, in milliseconds. */
+/** How often to recheck credentials that belong to the wrong provider account, in milliseconds. */
 export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
 
 /**
@@ -30,8 +30,8 @@ export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
 const MAX_SILENT_DELETES = 3;
 
 /**
- * Timers for an idle state. It reads the database itself only if `spec.pollInterval` is shorter than the
- * account's.
+ * Timers for an idle state. The state reads the database itself only if `spec.pollInterval` is shorter than
+ * the interval of the account-wide poll.
  */
 export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
 
@@ -70,7 +70,7 @@ export function stillServing(ctx: Context): ConditionValue {
  */
 export const suspended: StateConfig = operation("observe", {
   description:
-    "Changes nothing while the resource is paused or invalid, or its class or account is unavailable.",
+    "Changes nothing while the resource is paused or invalid, or its class or provider account is unavailable.",
   dueAt: (ctx) =>
     isReadDue(ctx) && ["Paused", "InvalidSpec", "NotAllowed"].includes(suspensionOf(ctx)!.reason)
       ? -Infinity
@@ -94,7 +94,7 @@ export const refreshing: StateConfig = operation("observe", {
  * first.
  */
 export const syncingSecret: StateConfig = {
-  description: "Runs the connection Secret machine.",
+  description: "Updates a connection Secret and applies its password to the database.",
   tags: "mutating",
   meta: {
     synced: () => no("SecretPending", "Updating the connection Secret."),
@@ -116,7 +116,7 @@ export const held: StateConfig = waiting({
     no(
       "MassAbsence",
       `Database ${quotedId(ctx)} and many others disappeared at once, so the operator takes no action. ` +
-        `Check the account, region and credentials. If it no longer exists, set the ${ANNOTATION.confirmAbsence} annotation.`,
+        `Check the provider account, region and credentials. If the database no longer exists, set the ${ANNOTATION.confirmAbsence} annotation.`,
     ),
 });
 
@@ -126,8 +126,8 @@ export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
     description:
       "Keeps looking for the database until provider lag, a brief outage and wrong credentials are ruled out.",
     dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
-    // Use a timer while waiting for an account check or poll, because their completion may not wake this
-    // actor.
+    // Use a timer while waiting for a poll or for the provider account to be verified, because neither is
+    // guaranteed to wake the resource when it completes.
     wakeAt: (ctx) => doubtOf(ctx)?.recheckAt === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
     pollNeed: (ctx) =>
       isTerminating(ctx.object) && doubtOf(ctx)?.kind === "consistencyWindow" ? SEARCH : undefined,
@@ -162,7 +162,7 @@ function isDeleteIgnored(ctx: Context): boolean {
   return (presentDatabase(ctx)?.state ?? "Deleting") !== "Deleting";
 }
 
-/** Follows a rename or a blue/green switchover. */
+/** The state that updates the status after a database rename or an RDS blue/green switchover. */
 export const renamed: StateConfig = {
   description: "The database was renamed, or another database took over its name in a blue/green switchover.",
   initial: "checking",
@@ -174,17 +174,17 @@ export const renamed: StateConfig = {
       { target: "reported" },
     ]),
     searching: operation("lookup", {
-      description: "Searches by tag for a database that took over the name.",
+      description: "Searches by tag for another database that took over the name in status.identifier.",
       synced: identifierChanged,
     }),
     recordingId: operation("recordId", {
       description:
         "Updates the status with the new name, or with the ID of the database that took over the old name.",
-      synced: () => no("Updating", "Recording the new identity of the database."),
+      synced: () => no("Updating", "Recording the database's new name or ID in the status."),
     }),
     reported: operation("confirm", {
       description:
-        "Waits for the switchover to finish. If the resource is being deleted, a user must resolve the conflict.",
+        "Waits for a blue/green switchover to finish. If the resource is being deleted, a user must decide what happens to the two databases.",
       dueAt: ({ cache }) => cache.readAt + POLL_CAP_MS,
       synced: switchoverConflict,
     }),
@@ -206,7 +206,7 @@ function switchoverConflict(ctx: Context): ConditionValue {
     successor === undefined
       ? `Database ${quotedId(ctx)} was retired as ${quote(databaseOf(ctx).identifier ?? "")}. ` +
         `Waiting for an instance named ${quote(status?.identifier ?? "")} with this resource's tags. ` +
-        "Finish the switchover, or rename the database back."
+        "Finish the blue/green switchover, or rename the database back."
       : `Deletion is blocked because the identifier of database ${quotedId(ctx)} ` +
         `moved to ${quote(successor.id)}. ` +
         `To keep both and remove the resource, annotate it with ${ANNOTATION.abandon}=${metadata.uid}.`,

@@ -58,8 +58,8 @@ export interface Failure extends Pick<OperationError, "errorClass" | "code" | "m
 }
 
 /**
- * Limits each resource's operations, in case a bug makes them loop. Normal reconciliation stays below this
- * rate.
+ * Maximum rate of operations for one resource, in case a bug makes them loop. Normal reconciliation stays
+ * below this rate.
  */
 const MAX_OPERATIONS_PER_SECOND = 20;
 
@@ -146,7 +146,7 @@ function mayBeResolved(
 
 const SECOND = 1_000;
 
-/** Backoff for reads and deletes. */
+/** Backoff for reads, deletes and any other operation without its own policy. */
 const READ: BackoffPolicy = { baseMs: SECOND, capMs: 30 * SECOND };
 
 /** Backoff for creates and updates. */

@@ -19,11 +19,11 @@ export class ExternalStateCache {
   /** Why the last poll failed. The next successful read clears it. */
   error: { readonly errorClass: string; readonly message: string } | undefined;
   /**
-   * When the database last became missing, stable or busy. The longer ago that was, the less often it is
+   * When the database last became missing, stable or busy. The longer it stays that way, the less often it is
    * read.
    */
   phaseSince: number;
-  /** When the provider last responded. */
+  /** When the provider last returned a result for this resource, or when the cache was created. */
   lastReadAt: number;
   /** When a poll last omitted the database. Only a read by ID shows whether it is missing. */
   unlistedAt = -Infinity;

@@ -41,15 +41,15 @@ export class OperationLog {
   /** When the provider last accepted a create, update or delete. */
   mutatedAt = -Infinity;
   /**
-   * When this process added the finalizer to a new resource, which proves that it had no database. Any
-   * mutation resets it.
+   * When this process added the finalizer to a new resource, which cannot have had a database yet. Any
+   * mutation resets this to -Infinity.
    */
   provenNewAt = -Infinity;
   /** The last value of `status.account`. It is kept even if someone clears the status. */
   account: string | undefined;
   /**
-   * The account that received a create whose ID is not in the status yet. `seen` means that the database was
-   * found there.
+   * The provider account that received a create request, until the database's ID is in the status. `seen`
+   * means that the database was found in that account.
    */
   unrecorded: { readonly account: string; readonly seen: boolean } | undefined;
   /** Updates that the provider accepted but has not applied. */

@@ -11,7 +11,10 @@ import { hasFinalizer, isBlockedBeforeStart, isNew, isTerminating } from "../mod
 /** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
 export type Discontinuity = "crashed" | "restored" | "reappeared" | "idChanged" | "finalizerStripped";
 
-/** Where a copy came from. A watch can lag; a read or write returns the API server's current copy. */
+/**
+ * Where a copy of the resource came from. A watch can lag; a read or write returns the API server's current
+ * copy.
+ */
 export type Source = "watch" | "read" | "write";
 
 /** The newest copy of one resource, and what its earlier copies showed. */
@@ -46,7 +49,8 @@ export class ResourceStore {
   /** Whether the resource is being deleted because its CRD is. */
   crdTerminating = false;
   /**
-   * The last status change sent. After it succeeds, holds only the fields that an older CRD dropped, if any.
+   * The last status change sent to the API server. Once the write succeeds, this keeps only the fields that
+   * an older CRD pruned, if any.
    */
   lastWrite: { readonly change: ExternalDatabaseStatus; readonly resourceVersion?: string } | undefined;
 
@@ -62,11 +66,11 @@ export class ResourceStore {
     const { resourceVersion } = object.metadata;
     if (source !== "watch") this.confirmed = true;
     if (object.status?.providerId !== undefined) this.idPublished = true;
-    // A stale list can make a resource look deleted, so a later watch event brings it back. That does not
-    // apply if a direct request showed that it is gone.
+    // A stale list can make a resource look deleted, so let a later watch event bring it back. Do not do so
+    // if a direct read or write showed that the resource is gone.
     if (this.removed === "watch" && source === "watch") this.reappear();
-    // The write that seemed to come from another process was this one's: its watch event arrived before the
-    // response.
+    // This process made the write that `foreignWrite` attributed to another process. The watch event simply
+    // arrived before the response.
     if (source === "write" && resourceVersion === this.foreignWrite?.resourceVersion) {
       this.seenSinceNew = true;
       this.foreignWrite = undefined;

@@ -41,8 +41,8 @@ export class SecretStore {
   #gone: { readonly uid: string; readonly at: number } | undefined;
 
   /**
-   * `suspect` means that the password must be set again, because the Secret may come from a backup or the server
-   * refused the login.
+   * `suspect` means that the password must be set again, because the Secret may come from a backup or the
+   * database server rejected the password.
    */
   constructor(readonly kind: SecretKind, public suspect = false) {}
 
@@ -87,8 +87,8 @@ export class SecretStore {
   }
 
   /**
-   * Marks the pending password as applied, if the read that showed the database as available was sent after
-   * it was set.
+   * Marks the pending password as applied. Call this when a read sent at `sentAt` shows the database as
+   * available. A read sent before the password change is ignored.
    */
   databaseAvailable(id: string, sentAt: number): void {
     const { password } = this;
