@@ -20,8 +20,8 @@ export interface CrashEnv {
 }
 
 /**
- * Logs a crash and sets the reason `ActorFailed`. A failed write is not retried, because the actor restarts
- * soon.
+ * Logs an actor crash and sets the reason `ActorFailed` on the resource's conditions. A failed status write
+ * is not retried, because the actor restarts soon.
  */
 export function reportCrash(
   env: CrashEnv,

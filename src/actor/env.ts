@@ -30,19 +30,27 @@ export interface AccountEnv {
   /** Requests an early list of all databases, which shows whether one database is missing or many are. */
   readonly requestPoll: () => void;
   /**
-   * Requests a check of which account the credentials belong to. "Not found" from the wrong account proves
-   * nothing.
+   * Starts a check of which provider account the credentials belong to. "Not found" from the wrong account
+   * does not prove that a database is gone.
    */
   readonly requestAccountCheck: () => void;
-  /** Resolves when an account check sent at or after `since` succeeds or fails. */
+  /**
+   * Resolves when the provider was asked, at or after `since`, which account the credentials belong to, and
+   * that call has succeeded or failed.
+   */
   readonly awaitAccountCheck: (since: number, signal: AbortSignal) => Promise<void>;
   /** Reports to the circuit breaker that a read by ID did not find the resource's database. */
   readonly noteAbsent: (uid: string) => void;
   /** Reports that a read by ID found the resource's database, which overrides a poll that missed it. */
   readonly notePresent: (uid: string) => void;
-  /** Removes a deleted database from the account's index without waiting for the next poll. */
+  /**
+   * Removes a deleted database from the cached list of the provider account's databases, before the next
+   * poll.
+   */
   readonly noteDeleted: (id: string) => void;
-  /** Returns the resources that manage the database `id` in this account. Rejects with a `KubeError`. */
+  /**
+   * Returns the resources that manage the database `id` in this provider account. Rejects with a `KubeError`.
+   */
   readonly recordedBy: (id: string, signal: AbortSignal) => Promise<readonly ExternalDatabase[]>;
 }
 
@@ -68,7 +76,10 @@ export interface OperationEnv extends AccountEnv {
   readonly requestRelist: () => void;
   /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
-  /** Returns the name of the resource's class, or "" for the account configured by flags. */
+  /**
+   * Returns the name of the resource's class, or "" if it uses the provider account that `--provider`
+   * configures.
+   */
   readonly classOf: (object: ExternalDatabase) => string;
 }
 
@@ -82,7 +93,7 @@ export function timestamp(clock: Clock): string {
   return rfc3339(clock.now());
 }
 
-/** One run of an operation. */
+/** The inputs of one run of an operation, such as a create or a status write. */
 export interface OperationRun {
   readonly env: OperationEnv;
   readonly stores: ActorStores;
@@ -93,7 +104,7 @@ export interface OperationRun {
   readonly signal: AbortSignal;
 }
 
-/** A top-level state and its conditions. */
+/** A top-level statechart state, such as Available, with its `Ready` and `Synced` conditions. */
 export interface StateReport extends Conditions {
   readonly state: TopState;
 }

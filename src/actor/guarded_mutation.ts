@@ -1,7 +1,7 @@
 /**
  * Sends every change to a database, after checking again that the change is still wanted.
  *
- * The statechart's own check can be outdated by then, because a call can wait minutes in the rate limiter and
+ * The statechart's earlier decision can be outdated, because a call can wait minutes in the rate limiter and
  * a watch can lag.
  *
  * @module
@@ -74,7 +74,7 @@ export function requireUnchanged({ stores, ctx: { object: planned } }: Operation
   return ctx;
 }
 
-/** Sends the requests of one guarded mutation and logs their outcomes. */
+/** Sends the provider requests for one change to a database, and adds their outcomes to the operation log. */
 export class Mutation {
   #readAt: number;
 
@@ -92,7 +92,10 @@ export class Mutation {
     this.#check();
   }
 
-  /** Reads the recorded database. Cancels the operation unless the database exists and the resource owns it. */
+  /**
+   * Reads the database in `status.providerId`. Cancels the operation unless the database exists and the
+   * resource owns it.
+   */
   async readOwned(): Promise<ExternalState> {
     const database = await readRecorded(this.run);
     precondition(database && ownership(this.#check(), database) === "ours");
@@ -113,7 +116,7 @@ export class Mutation {
     );
   }
 
-  /** Updates the recorded database and caches the response. */
+  /** Updates the resource's database and caches the response. */
   async update(id: string, request: ModifyRequest): Promise<ExternalState> {
     return this.#cache(
       await this.#send("update", id, (...args) => this.run.env.client.modify(id, request, ...args)),
@@ -130,7 +133,9 @@ export class Mutation {
     await this.#send(kind, id, (...args) => this.run.env.client.modify(id, { tags }, ...args), isAllowed);
   }
 
-  /** Deletes the recorded database and drops it from the cache. `isAllowed` is an additional precondition. */
+  /**
+   * Deletes the resource's database and drops it from the cache. `isAllowed` is an additional precondition.
+   */
   async delete(id: string, finalSnapshot?: string, isAllowed?: (ctx: Context) => boolean): Promise<void> {
     const { env, stores } = this.run;
     const { receivedAt } = await this.#send(
@@ -184,7 +189,8 @@ export class Mutation {
   ): Promise<T> {
     const { run } = this;
     let sentAt: number | undefined;
-    // The client calls this synchronously just before it sends, so nothing can change after the check.
+    // The provider client calls this synchronously just before it sends the request, so the preconditions
+    // cannot change in between.
     const beforeSend = () => {
       precondition(isAllowed(this.#check()));
       sentAt = run.env.clock.monotonic();

@@ -33,7 +33,8 @@ export function placeholderFor(ctx: Context): ExternalDatabase | undefined {
   const id = observation
     ? idOf(observation)
     : log.sent("delete")?.id ?? ownedAmong(object, lookup?.found ?? [])?.id;
-  // No resource is left on which a user could choose between several candidates.
+  // Several databases carry the resource's tags. Keep them all, because a user can no longer select one in
+  // the deleted resource's spec.
   if (id === undefined && candidates(object, lookup?.found ?? []).length > 1) return undefined;
   const { deletion } = policiesOf(object, id);
   const { paused, deletionProtection } = specOf(object);

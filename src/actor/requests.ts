@@ -18,7 +18,7 @@ import { OperationError } from "../statechart/stores/backoff.ts";
 import type { Source } from "../statechart/stores/resource_store.ts";
 import { keyOf, type OperationRun, precondition } from "./env.ts";
 
-/** How long the last check of the provider account stays recent enough to skip another, in milliseconds. */
+/** How long to reuse the last check of which provider account the credentials belong to, in milliseconds. */
 const ACCOUNT_CHECK_MAX_AGE_MS = 1_000;
 
 /** Reads the resource from the API server. Returns `undefined` if it was deleted or replaced. */
@@ -70,8 +70,8 @@ async function request(
     throw error;
   });
   signal.throwIfAborted();
-  // Discard the response if the cluster was restored meanwhile. Its higher resourceVersion would hide the
-  // restored copy.
+  // Discard the response if the cluster was restored during the request. The response has a higher
+  // resourceVersion than the restored resource, so the store would ignore the restored one as outdated.
   precondition(resource.restores === restores);
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
@@ -100,7 +100,8 @@ export async function readById(
   priority = priorityOf(run),
 ): Promise<Observation> {
   const { env, signal } = run;
-  // Track when the request leaves the rate limiter. That time later determines which account it reached.
+  // Note when the request leaves the rate limiter. If the credentials change, that time shows which provider
+  // account received the request.
   let sentAt = env.clock.monotonic();
   try {
     const { value: database } = await env.client.get(id, priority, signal, (at) => sentAt = at);
@@ -113,7 +114,7 @@ export async function readById(
   }
 }
 
-/** Reads and caches the recorded database. Returns `undefined` if it is not found. */
+/** Reads and caches the database in `status.providerId`. Returns `undefined` if it is not found. */
 export async function readRecorded(run: OperationRun): Promise<ExternalState | undefined> {
   const id = run.ctx.object.status?.providerId;
   if (id === undefined) throw new Error("Cannot read a database without status.providerId");
@@ -123,7 +124,8 @@ export async function readRecorded(run: OperationRun): Promise<ExternalState | u
 }
 
 /**
- * Caches a read of the database. If it was not found, also checks the account and whether others are missing.
+ * Caches a read of the database. If the database was not found, also starts checking whether the credentials
+ * now belong to another provider account, and whether other databases are missing too.
  */
 export function storeRead({ env, stores, ctx }: OperationRun, observation: Observation): void {
   const { uid } = ctx.object.metadata;
@@ -155,7 +157,8 @@ export async function lookUp(run: OperationRun, options?: { skipUnreachable: boo
  * trusted.
  */
 export async function checkAccount({ env, stores, ctx, signal }: OperationRun): Promise<void> {
-  // Do not wait if account checks are failing, because that would only delay reporting the error.
+  // Do not wait if the provider is already failing to report its account ID. Waiting would only delay
+  // reporting that error.
   if (expectedAccount(ctx) !== undefined && stores.context().view.providerError === undefined) {
     await env.awaitAccountCheck(env.clock.monotonic() - ACCOUNT_CHECK_MAX_AGE_MS, signal);
   }

@@ -50,7 +50,10 @@ export interface Transition {
 
 /** Limits how many actors work at once. */
 export interface Slots {
-  /** Returns whether the runner now holds a slot. If not, queues it and calls its `resume` once it does. */
+  /**
+   * Tries to give the runner a slot, and returns whether it has one. If not, queues the runner and calls its
+   * `resume` method when a slot is free.
+   */
   acquire(runner: ActorRunner): boolean;
   /** Frees the runner's slot or its place in the queue. */
   release(runner: ActorRunner): void;
@@ -63,7 +66,7 @@ type WakeEvent = "resync" | "read.due" | "resource.specChanged";
 
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
-  /** Omit for no limit. */
+  /** Limits how many resources are reconciled at once. Omit for no limit. */
   readonly slots?: Slots;
   /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
@@ -79,7 +82,10 @@ export interface RunnerEnv {
   readonly onCrash: (runner: ActorRunner, error: unknown, crashes: number) => void;
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
-  /** Returns where to register a request that a poll of the resource's account can replace. */
+  /**
+   * Returns the tracker of actors that wait on the resource's provider account. When many wait, one list of
+   * all databases replaces their individual reads.
+   */
   readonly pollDemand?: (object: ExternalDatabase) => PollDemand;
   /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
@@ -112,22 +118,31 @@ export class ActorRunner implements Host {
   finished = false;
   #actor: Actor<DatabaseMachine> | undefined;
   #lastSnapshot: DatabaseSnapshot | undefined;
-  /** The event to send once the runner has a slot. */
+  /** The event to send to the actor once the reconcile queue gives this runner a slot. */
   #queuedEvent: WakeEvent | undefined;
   /** Wakes a waiting actor, or restarts a crashed or hibernating one. */
   #timer: TimerId | undefined;
   #statusWrite: AbortController | undefined;
   #stateSince: number;
   #idleSince = Infinity;
-  /** When the Secret machine next has work, such as a rotation. It also wakes a hibernating actor. */
+  /**
+   * When a connection Secret next needs work, such as a password rotation. A hibernating actor wakes at this
+   * time.
+   */
   #secretAt = Infinity;
   #startedAt = 0;
-  /** When a hibernating actor next checks that polls still read its database, in monotonic milliseconds. */
+  /**
+   * When a hibernating actor must wake to report Unknown conditions, unless a poll reads its database first.
+   * In monotonic milliseconds.
+   */
   #unreadAt = Infinity;
-  /** Whether the next step is the first of an actor that does not continue a hibernating one. */
+  /** True until a new actor takes its first step. False if the actor resumed from hibernation. */
   #firstStep = true;
   #crashes = 0;
-  /** Where the runner is registered. The account of its resource can change during a wait. */
+  /**
+   * The provider account's tracker in which this runner is registered as waiting. It is stored so that the
+   * runner can unregister even if the resource moves to another account.
+   */
   #demand: PollDemand | undefined;
 
   /** Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated. */
@@ -152,7 +167,7 @@ export class ActorRunner implements Host {
     return this.report?.state;
   }
 
-  /** Whether the runner waits for a slot. */
+  /** Whether the runner is waiting for a slot in the reconcile queue. */
   get queued(): boolean {
     return this.#queuedEvent !== undefined;
   }
@@ -190,7 +205,7 @@ export class ActorRunner implements Host {
     else if (error) throw error;
   }
 
-  /** Starts the actor as soon as a slot is free. */
+  /** Starts the actor as soon as the reconcile queue has a free slot. */
   start(): void {
     this.finished = false;
     this.#wake("resync");
@@ -240,7 +255,7 @@ export class ActorRunner implements Host {
     if (this.env.slots?.acquire(this) ?? true) this.resume();
   }
 
-  /** Does the work that waited for a slot. The runner must hold one. */
+  /** Starts or wakes the actor. Call this only once the runner holds a slot in the reconcile queue. */
   resume(): void {
     const type = this.#queuedEvent ?? "resync";
     this.#queuedEvent = undefined;
@@ -281,7 +296,8 @@ export class ActorRunner implements Host {
   listed(database: ExternalState, sentAt: number, copies: readonly string[]): void {
     const { cache } = this.stores;
     const known = cache.observation?.kind === "present" ? cache.observation.database : undefined;
-    // Keep the cached copy, which the history shares, so that the polled copy can be freed.
+    // If the database is unchanged, keep the cached object to save memory. The history refers to that object
+    // too.
     if (equal(known, database)) database = known!;
     const unchanged = this.hibernating && database === known && equal(cache.copies, copies);
     this.stores.putObservation({ kind: "present", database, sentAt });
@@ -364,7 +380,8 @@ export class ActorRunner implements Host {
     const { operationAt, resyncAt } = deadlinesOf(snapshot, meta);
     this.#unreadAt = resyncAt;
     const wakeAt = Math.min(operationAt, resyncAt, secretAt, statusAt);
-    // Jitter keeps many resources from waking together, but must not extend an overlap.
+    // Jitter keeps many resources from waking together. The Secret's deadline gets no jitter, so that the
+    // previous password is disabled on time after a rotation.
     this.#setTimer(
       Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), secretAt - now),
       wakeAt === operationAt ? "read.due" : "resync",

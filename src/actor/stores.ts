@@ -24,7 +24,10 @@ import type { View } from "../statechart/view.ts";
 import type { Clock } from "../util/clock.ts";
 import { placeholderFor } from "./removed_resource.ts";
 
-/** The stores of one resource. */
+/**
+ * The in-memory data of one resource: its latest copy, its cached database and Secrets, sent requests and
+ * backoff.
+ */
 export class ActorStores implements Stores {
   readonly resource: ResourceStore;
   readonly cache: ExternalStateCache;
@@ -48,12 +51,12 @@ export class ActorStores implements Stores {
     if (reconcileDue(object)) this.cache.invalidate(now);
   }
 
-  /** The stores of both kinds of Secret. */
+  /** The stores of the read-write and the read-only connection Secret. */
   get secrets(): readonly SecretStore[] {
     return [this.secret, this.readOnlySecret];
   }
 
-  /** Returns the current context. */
+  /** Returns the statechart's context, built from the current contents of the stores. */
   context(): Context {
     const { resource, cache, log, backoff, secret, readOnlySecret, host } = this;
     const view = this.env.view(resource.object);
@@ -101,8 +104,8 @@ export class ActorStores implements Stores {
         driftOf(desiredSpec(object), observation.database).change,
       );
     }
-    // A failed database recovered after the operator asked to delete it. Forget that request, because the
-    // database is kept.
+    // A failed database recovered after the operator asked the provider to delete it. Forget the delete
+    // request, because the database is now kept.
     if (!isTerminating(object) && !this.resource.removed && log.sent("delete", id)) log.revokeCleanup();
   }
 
@@ -112,8 +115,8 @@ export class ActorStores implements Stores {
     for (const secret of this.secrets) {
       const { kind, observed: before } = secret;
       secret.watched(event, secretName(this.resource.object, kind), this.env.clock.monotonic());
-      // The Secret that could not be updated, for example because it was immutable, is gone. Retry the write
-      // now.
+      // If a Secret could not be updated (for example, it was immutable) and has now been deleted, retry the
+      // write without waiting for the backoff.
       const gone = before?.kind === "ours" && secret.observed?.kind === "absent";
       if (gone && isRefusal(backoff.failures[kind.operations.write])) backoff.clear(kind.operations.write);
     }

@@ -6,7 +6,10 @@
 import { maskUrls } from "../telemetry/mask.ts";
 
 const MAX_CAUSES = 4;
-/** If a message ends with at least this many of the first characters of its cause, they are printed once. */
+/**
+ * When an error message ends with the text that its cause starts with, that text is printed only once if it
+ * has at least this many characters.
+ */
 const MIN_OVERLAP = 16;
 
 /** Formats an error and its causes on one line. Only programming errors include a stack trace. */

@@ -23,7 +23,7 @@ export interface OperatorDeps {
   readonly cluster: Cluster;
   /** How long a database must be missing before it counts as gone. @default 300_000 */
   readonly missingGraceMs?: number | undefined;
-  /** Lets every namespace adopt any ownerless database in the account of `provider`. @default false */
+  /** Lets every namespace adopt any ownerless database that `provider` can access. @default false */
   readonly allowAdoption?: boolean | undefined;
   readonly provider: DatabaseProvider;
   /** The Secrets client. Without it, resources that request a connection Secret report an error. */
@@ -32,7 +32,7 @@ export interface OperatorDeps {
   readonly entropy?: Entropy | undefined;
   /** If omitted, classes are disabled. */
   readonly classes?: ClassesDeps | undefined;
-  /** If omitted, the operator serves all classes and holds no Leases for them. */
+  /** Sharding settings. If omitted, the operator serves all classes and holds no Leases for them. */
   readonly shard?: ShardDeps | undefined;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
@@ -43,7 +43,7 @@ export interface OperatorDeps {
   readonly tracing?: Tracing | undefined;
   /** Namespaces to watch. @default all */
   readonly namespaces?: readonly string[] | undefined;
-  /** Interval between lists of an account's databases. @default 300_000 */
+  /** Interval between polls, each of which lists all databases in a provider account. @default 300_000 */
   readonly pollIntervalMs?: number;
   /** How long an actor can reuse its last read of a database. @default 300_000 */
   readonly cacheTtlMs?: number;

@@ -1,5 +1,5 @@
 /**
- * Distributes a complete list of an account's databases to the actors.
+ * Distributes a complete list of a provider account's databases to the actors.
  *
  * @module
  */
@@ -22,7 +22,8 @@ export async function fanOut(
   { breaker, poller }: ProviderAccount,
   clock: Clock,
 ): Promise<void> {
-  // Each ObserveOnly resource reads its database after a poll.
+  // Decide whether frequent polls are still cheaper than individual reads. A poll costs one call per page,
+  // plus one per ObserveOnly resource, because those reread their database after every poll.
   poller.demand.review(list.pages + runners.filter(({ object }) => isObserveOnly(object)).length);
   // Report all missing databases to the circuit breaker first. Otherwise, an actor could recreate its
   // database before the breaker detects that many are missing.
@@ -46,9 +47,8 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     return runner.resync();
   }
   if (listed) runner.listed(listed.database, listed.sentAt, copiesOf(listed.database.id, found));
-  // Cache the databases tagged with this resource's UID, but never an empty result, which would allow a
-  // create. This list can miss an existing database, because it omits those whose cluster or managed-by tag
-  // was changed.
+  // Cache the databases tagged with this resource's UID. Never cache an empty result, because it would allow
+  // a create, and a poll misses a database whose cluster or managed-by tag was changed.
   if (found.some((d) => id === undefined || isSuccessor(object, d))) {
     cache.putLookup({ found, sentAt: list.sentAt }, now);
     runner.resync();

@@ -1,5 +1,6 @@
 /**
- * Tests the published credentials of SQL databases after each poll, without waking their actors.
+ * Tests the credentials in the connection Secrets of SQL databases after each poll, without waking any actor
+ * whose credentials work.
  *
  * @module
  */
@@ -11,18 +12,24 @@ import { SECRET_KINDS } from "../statechart/model/secret_kind.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 
-/** Pause before each login, in milliseconds. */
+/** Pause before testing the credentials of each database, in milliseconds. */
 const LOGIN_GAP_MS = 1_000;
-/** Pause after each round, in milliseconds. It limits the rate while an account is polled more often than usual. */
+/**
+ * Pause after testing all databases in a provider account, in milliseconds. It limits the rate of test logins
+ * while the account is polled more often than usual.
+ */
 const ROUND_GAP_MS = 8_000;
 
-/** Runs at most one round of logins per account at a time. */
+/** Logs in to the databases of each provider account, one at a time, to test their connection Secrets. */
 export class LoginChecker {
   readonly #busy = new WeakSet<ProviderAccount>();
 
   constructor(private readonly env: RunnerEnv, private readonly signal: AbortSignal) {}
 
-  /** Starts a round over the account's runners, unless one is in progress. */
+  /**
+   * Starts testing the credentials of the given resources, unless tests are already running for this provider
+   * account.
+   */
   start(account: ProviderAccount, runners: readonly ActorRunner[]): void {
     if (this.#busy.has(account)) return;
     const withLogins = runners.filter(({ stores: { cache: { observation } } }) =>

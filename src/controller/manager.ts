@@ -42,10 +42,10 @@ export class Operator {
   readonly supervisor: Supervisor;
   /** Watches the connection Secrets. */
   readonly secretInformer: SecretInformer;
-  /** The account configured by flags. */
+  /** The provider account that `--provider` configures. Resources without a class use it. */
   readonly flagAccount: ProviderAccount;
   readonly classes: ClassRegistry;
-  /** Undefined if the operator serves all classes. */
+  /** Decides which classes this process serves. Undefined without sharding, when it serves all classes. */
   readonly shard: Shard | undefined;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
@@ -213,38 +213,41 @@ export class Operator {
     });
   }
 
-  /** The identity of the account configured by flags. */
+  /** Tracks which provider account the credentials for `--provider` belong to. */
   get identity(): ProviderAccount["identity"] {
     return this.flagAccount.identity;
   }
 
-  /** The circuit breaker of the account configured by flags. */
+  /** The circuit breaker of the provider account that `--provider` configures. */
   get breaker(): ProviderAccount["breaker"] {
     return this.flagAccount.breaker;
   }
 
-  /** The poller of the account configured by flags. */
+  /** The poller of the provider account that `--provider` configures. */
   get poller(): ProviderAccount["poller"] {
     return this.flagAccount.poller;
   }
 
-  /** The rate limiter of the account configured by flags. */
+  /** The rate limiter of the provider account that `--provider` configures. */
   get limiter(): ProviderAccount["limiter"] {
     return this.flagAccount.limiter;
   }
 
-  /** Yields the account configured by flags, then the account of each class. */
+  /** Yields the provider account that `--provider` configures, then the provider account of each class. */
   *accounts(): Iterable<ProviderAccount> {
     yield this.flagAccount;
     yield* this.classes.accounts();
   }
 
-  /** The orphaned databases of all accounts. */
+  /** The orphaned databases of all provider accounts. */
   get orphans(): { readonly orphans: readonly Database[] } {
     return { orphans: [...this.accounts()].flatMap((account) => account.orphans.orphans) };
   }
 
-  /** Number of mutations in flight in all accounts. The lease is released only when this is zero. */
+  /**
+   * Number of database changes in flight in all provider accounts. The leader election Lease is released only
+   * when this is zero.
+   */
   get mutationsInFlight(): number {
     return sum(this.accounts(), (account) => account.client.mutationsInFlight);
   }
@@ -259,7 +262,7 @@ export class Operator {
     return this.#identity.error;
   }
 
-  /** Returns the account that holds, or will hold, the resource's database. */
+  /** Returns the provider account that holds, or will hold, the resource's database. */
   accountOf(object: ExternalDatabase): ProviderAccount {
     return this.classes.accountOf(object);
   }
@@ -273,7 +276,8 @@ export class Operator {
     const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     const standing = this.shard?.standing(account);
-    // A shard finds the Secrets of newly assigned resources by listing the resources and then the Secrets.
+    // After a shard gains a class, it lists the resources and then their Secrets again. The Secret cache is
+    // incomplete until both lists finish.
     const reassigning = this.shard !== undefined && (this.reflector.listing || this.secretInformer.listing);
     return {
       ...account.view(uid),
@@ -298,8 +302,8 @@ export class Operator {
     if (this.shard === undefined || this.shard.serves(this.classes.nameOf(object))) return false;
     const { uid } = object.metadata;
     this.supervisor.release(uid);
-    // Remember the class until the status names it. Otherwise, a user could edit the annotation and get a
-    // second database from this shard.
+    // Keep the resource's class in memory until `status.className` is set. Otherwise, a user could edit the
+    // annotation that pins the class, and get a second database from this shard.
     if (!isClassUnrecorded(object)) {
       this.reflector.forget(uid);
       this.classes.forget(uid);

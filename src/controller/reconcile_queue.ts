@@ -2,7 +2,7 @@
  * Limits how many resources are reconciled at once, and decides which one is next.
  *
  * A runner holds a slot only while its actor makes requests, not while it waits for a database or backs off.
- * Each account has its own slots, so a slow account does not delay the others.
+ * Each provider account has its own slots, so a slow account does not delay the others.
  *
  * @module
  */
@@ -15,30 +15,39 @@ import type { Clock, TimerId } from "../util/clock.ts";
 
 /**
  * The kinds of work, most urgent first. `started` continues earlier work, and `resync` reevaluates a resource
- * that was Available, for example after a poll. `abandon` needs no provider call, so it must not wait for one.
+ * that was Available, for example after a poll. `abandon` deletes a resource but leaves its database. It
+ * needs no provider call, so it must not queue behind work that does.
  */
 const KINDS = ["edit", "abandon", "started", "delete", "resync", "create"] as const;
 type Kind = typeof KINDS[number];
 
-/** Slots per account, unless it allows more concurrent provider calls than this. */
+/**
+ * Number of resources reconciled at once per provider account. An account with a higher concurrency limit
+ * uses that limit instead.
+ */
 const MIN_SLOTS = 64;
-/** Each kind of work can hold this many slots even if the account has none free, so that no kind starves. */
+/**
+ * Each kind of work can hold this many slots even if the provider account has none free, so that no kind
+ * starves.
+ */
 const GUARANTEED_SLOTS = 8;
 /**
- * How long only edits get slots after the API server throttles a request, in milliseconds. This is twice its
- * usual `Retry-After`, so that throttled edits are retried before other work resumes.
+ * After the API server throttles a request, only spec edits are reconciled for this many milliseconds. This
+ * is twice the usual `Retry-After`, so that throttled edits are retried before other work resumes.
  */
 const PAUSE_MS = 2_000;
-/** Interval between checks for the end of a pause, in milliseconds. */
+/** Interval between checks for the end of the pause that follows API server throttling, in milliseconds. */
 const PAUSE_STEP_MS = 100;
-/** Number of runners per account to resume before yielding to the event loop. */
+/** Number of runners per provider account to resume before yielding to the event loop. */
 const BATCH_SIZE = 100;
 
-/** One kind of work in one account. */
+/** The queue for one kind of work, such as creates, in one provider account. */
 class Lane {
   /** Number of runners that hold a slot. */
   active = 0;
-  /** The waiting runners by namespace, both in the order in which they are served. */
+  /**
+   * The waiting runners, grouped by namespace. Namespaces and their runners are served in insertion order.
+   */
   readonly #waiting = new Map<string, Set<ActorRunner>>();
 
   constructor(readonly kind: Kind) {}
@@ -71,11 +80,11 @@ class Lane {
 
 /** Grants slots to runners by kind of work, then by namespace, then in order of arrival. */
 export class ReconcileQueue implements Slots {
-  /** Each account's lanes, in the order of {@linkcode KINDS}. */
+  /** Each provider account's queues, one per kind of work, in the order of {@linkcode KINDS}. */
   readonly #lanes = new WeakMap<ProviderAccount, readonly Lane[]>();
   readonly #active = new Map<ActorRunner, Lane>();
   readonly #waiting = new Map<ActorRunner, Lane>();
-  /** The accounts that may have waiting runners. */
+  /** The provider accounts that may have waiting runners. */
   readonly #backlogged = new Set<ProviderAccount>();
   #timer: TimerId | undefined;
   #pausedUntil = -Infinity;
@@ -89,7 +98,8 @@ export class ReconcileQueue implements Slots {
     if (this.#active.has(runner)) return true;
     const account = this.accountOf(runner.object);
     const lane = this.#lanesOf(account)[KINDS.indexOf(kindOf(runner))]!;
-    // A removed resource must be forgotten promptly, and that rarely takes a request.
+    // A resource that no longer exists skips the queue. Its runner must be dropped promptly, and rarely needs
+    // to make an API call first.
     const granted = runner.stores.resource.removed !== undefined ||
       (!this.#backlogged.has(account) && this.#hasSlot(account, lane));
     if (granted) this.#grant(runner, lane);
@@ -112,7 +122,8 @@ export class ReconcileQueue implements Slots {
   }
 
   slowDown(): void {
-    // With only a few resources in progress, their own backoff is enough.
+    // Pause the queue only if many resources are being reconciled. For a few, their own retry backoff reduces
+    // the load enough.
     if (this.#active.size > GUARANTEED_SLOTS) this.#pausedUntil = this.clock.monotonic() + PAUSE_MS;
   }
 
@@ -142,7 +153,10 @@ export class ReconcileQueue implements Slots {
     this.#waiting.delete(runner);
   }
 
-  /** Uses a timer, so that an actor never runs inside the step of another. */
+  /**
+   * Schedules handing free slots to waiting runners. A timer is used so that one actor never runs
+   * synchronously inside another actor's transition.
+   */
   #schedule(ms = 0): void {
     if (this.#waiting.size > 0) this.#timer ??= this.clock.setTimeout(() => this.#dispatch(), ms);
     else {
@@ -175,7 +189,8 @@ function kindOf({ object, state: current, stores }: ActorRunner): Kind {
   if (isTerminating(object) && isAbandoned({ object })) return "abandon";
   if (isTerminating(object)) return state === "Deleting" ? "started" : "delete";
   if (state === "Pending") return "create";
-  // The status acknowledges an edit before a failed update is retried.
+  // The retry of a failed update also counts as an edit. `isEdited` misses it, because
+  // `status.observedGeneration` is already current by then.
   if (isEdited(object) || stores.backoff.failures.modify) return "edit";
   return state === "Available" ? "resync" : "started";
 }

@@ -92,12 +92,15 @@ export class SecretInformer {
     return this.#reflector?.synced ?? false;
   }
 
-  /** Whether a list is requested or has not completed. */
+  /** Whether a list of the Secrets is pending or in progress. */
   get listing(): boolean {
     return this.#reflector?.listing ?? false;
   }
 
-  /** Drops the Secrets that are no longer wanted, and lists again to find those that are wanted now. */
+  /**
+   * Applies the `wants` filter again: drops the cached Secrets that it now rejects, and relists to find those
+   * that it now accepts.
+   */
   refilter(): void {
     for (const { metadata: { namespace, uid }, spec: { owner } } of this.#reflector?.values() ?? []) {
       if (owner !== undefined && !this.#wants(owner)) this.#drop({ namespace, uid: owner }, uid);

@@ -45,7 +45,7 @@ export interface SupervisorOptions extends
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Returns the account that holds, or will hold, the resource's database. */
+  /** Returns the provider account that holds, or will hold, the resource's database. */
   readonly accountOf: (object: ExternalDatabase) => ProviderAccount;
   /**
    * Removes a resource from the circuit breakers, after it is deleted or a user confirms the loss of its
@@ -195,20 +195,20 @@ export class Supervisor {
     }
   }
 
-  /** Returns whether any resource uses the account. */
+  /** Returns whether any resource uses the provider account. */
   isUsed(account: ProviderAccount): boolean {
     for (const _ of this.#runnersOf(account)) return true;
     return false;
   }
 
-  /** Returns the number of databases that should exist in the account. */
+  /** Returns the number of databases that should exist in the provider account. */
   expectedCount(account: ProviderAccount): number {
     let n = 0;
     for (const { object } of this.#runnersOf(account)) if (isExpected(object)) n++;
     return n;
   }
 
-  /** Delivers a complete list of an account's databases to its actors. */
+  /** Delivers a complete list of a provider account's databases to the actors that use the account. */
   async onList(list: ListResult, account: ProviderAccount): Promise<void> {
     const runners = [...this.#runnersOf(account)];
     await fanOut(list, runners, account, this.#o.clock);
@@ -217,8 +217,8 @@ export class Supervisor {
   }
 
   /**
-   * Notifies an account's actors that provider reads are failing. With `once`, skips actors that already have
-   * this kind of error.
+   * Notifies the actors that use a provider account that reads from it are failing. With `once`, skips actors
+   * that already have this kind of error.
    */
   onUnreadable(error: ProviderError, account: ProviderAccount, once = false): void {
     for (const runner of this.#runnersOf(account)) {
@@ -231,8 +231,8 @@ export class Supervisor {
   }
 
   /**
-   * Reconciles the account's resources that are not synced. With `all`, also reconciles synced and
-   * hibernating resources.
+   * Reconciles the resources in a provider account whose `Synced` condition is not True. With `all`, also
+   * reconciles synced and hibernating resources.
    */
   onAccountChanged(account: ProviderAccount, all = false): void {
     for (const runner of this.#runnersOf(account)) {
@@ -264,7 +264,10 @@ export class Supervisor {
     }
   }
 
-  /** Periodically hibernates idle actors, and wakes those that polls no longer reach, until the signal aborts. */
+  /**
+   * Until the signal aborts, periodically hibernates idle actors, and wakes those whose database has not been
+   * read by a poll for too long.
+   */
   async sweep(signal: AbortSignal): Promise<void> {
     const { clock, hibernateAfterMs = SWEEP_MS } = this.#o;
     while (!signal.aborted) {
@@ -279,7 +282,7 @@ export class Supervisor {
   }
 
   /**
-   * Stops accepting work, waits up to `graceMs` for mutations to finish and be recorded, then stops all
+   * Stops accepting work, waits up to `graceMs` for database changes in flight to finish, then stops all
    * actors.
    */
   async drain(graceMs: number): Promise<void> {

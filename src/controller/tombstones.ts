@@ -10,7 +10,7 @@ const MAX = 10_000;
 
 /** A bounded set of UIDs that evicts the oldest entry. */
 export class Tombstones {
-  /** Oldest first. */
+  /** The UIDs of deleted resources, oldest first. */
   readonly #uids = new Set<string>();
 
   /** Records that a resource was deleted. */

@@ -30,7 +30,7 @@ export async function archiveCredentials(
   for (const secret of await ownSecrets(env, client, object)) await archive(env, client, object, secret);
 }
 
-/** Copies a connection Secret to a Secret that the operator never changes or deletes. */
+/** Copies a connection Secret to a backup Secret that the operator never changes or deletes. */
 export async function archive(
   env: OperationEnv,
   client: SecretClient,

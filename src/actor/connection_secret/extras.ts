@@ -27,14 +27,20 @@ const recordSchema = z.object({
 type ExtrasRecord = z.infer<typeof recordSchema>;
 type Names = Pick<ExtrasRecord, keyof Sections>;
 
-/** Returns the value of the annotation that records these extras. */
+/**
+ * Returns the annotation value that lists the extras (the optional entries that the operator writes to a
+ * Secret).
+ */
 export function recordExtras(extras: Sections, version: string): string {
   const keys = (section: keyof Sections) => Object.keys(extras[section]).sort();
   const written = { data: keys("data"), labels: keys("labels"), annotations: keys("annotations") };
   return JSON.stringify({ ...written, version, checksum: checksumOf(written, extras) });
 }
 
-/** Parses the annotation. Returns `undefined` if it is missing or damaged. */
+/**
+ * Parses the annotation that lists the Secret's optional entries. Returns `undefined` if it is missing or
+ * damaged.
+ */
 export function recordedExtras({ metadata }: StoredSecret): ExtrasRecord | undefined {
   try {
     return recordSchema.safeParse(JSON.parse(metadata.annotations?.[SECRET_ANNOTATION.extras] ?? "null"))
@@ -44,7 +50,10 @@ export function recordedExtras({ metadata }: StoredSecret): ExtrasRecord | undef
   }
 }
 
-/** Returns the version of the Secret's extras, or `undefined` if they are missing or were edited. */
+/**
+ * Returns the version of the optional entries that the operator wrote to a Secret, such as the TLS keys.
+ * Returns `undefined` if they are missing or were edited.
+ */
 export function storedExtrasVersion(secret: StoredSecret): string | undefined {
   const { data = {}, metadata: { labels = {}, annotations = {} } } = secret;
   const record = recordedExtras(secret);
@@ -54,7 +63,8 @@ export function storedExtrasVersion(secret: StoredSecret): string | undefined {
 }
 
 function checksumOf(written: Names, sections: Sections): string {
-  // The annotation is untrusted. Without the Set, a repeated name would multiply a large value.
+  // Remove duplicate keys. Anyone who can edit the Secret could list the key of one large value many times in
+  // the annotation, which would exhaust the operator's memory.
   const entries = (section: keyof Sections) =>
     [...new Set(written[section])].map((key) => [key, sections[section][key]]);
   return checksum(JSON.stringify([entries("data"), entries("labels"), entries("annotations")]));

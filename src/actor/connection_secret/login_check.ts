@@ -19,7 +19,9 @@ import { type OperationRun, precondition } from "../env.ts";
 import { emit } from "../status/events.ts";
 import { readPassword } from "./password.ts";
 
-/** Returns whether the published password is expected to work, and no change to it is in progress. */
+/**
+ * Returns whether the password in a connection Secret should work now, with no password change in progress.
+ */
 export function isLoginCheckable(context: Context, kind: SecretKind): boolean {
   const ctx = forSecret(context, kind);
   const secret = intactSecret(ctx);
@@ -29,8 +31,8 @@ export function isLoginCheckable(context: Context, kind: SecretKind): boolean {
 }
 
 /**
- * Logs in with the published password. If the server refuses it, marks the password as not applied and returns
- * false. The statechart then sets it again.
+ * Logs in to the database with the password in a connection Secret. If the server refuses the password, marks
+ * it as not applied and returns false. The statechart then sets the password again.
  */
 export async function checkLogin(run: Omit<OperationRun, "report">, kind: SecretKind): Promise<boolean> {
   const { env, stores, signal } = run;

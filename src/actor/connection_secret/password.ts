@@ -1,5 +1,6 @@
 /**
- * Applies a connection Secret's password to the database, and disables the logins that the Secret no longer uses.
+ * Applies a connection Secret's password to the database, and disables the database users that the Secret no
+ * longer refers to.
  *
  * The password is held in memory only during an operation. The actor keeps just its revision, a random ID.
  *
@@ -44,11 +45,11 @@ export async function readPassword(
   return pending;
 }
 
-/** Sends the Secret's password to the recorded database. The operation is idempotent. */
+/** Sets the Secret's password on the database in `status.providerId`. The operation is idempotent. */
 export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> {
   const { env, stores } = run;
   const isWanted = (ctx: Context) => isManaged(ctx.object) && takesPassword(forSecret(ctx, kind));
-  // A rotation can wait, because the published password still works.
+  // A password rotation gets a lower priority, because the Secret's current password still works.
   const { revision: published, pending } = intactSecret(forSecret(run.ctx, kind)) ?? {};
   const priority = published !== undefined && pending !== undefined ? "followUp" : "urgent";
   return guardedMutation(run, { priority, isWanted }, async (mutation) => {
@@ -60,11 +61,12 @@ export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> 
     precondition(isSecretInSync(ctx));
     const rotates = intactSecret(ctx)?.pending === revision;
     const login = loginOf(kind, alternate);
-    // A provider with one login would apply the password to that login.
+    // A provider that supports only one database user would ignore `login` and change the primary user's
+    // password.
     if (login !== "primary" && access?.logins === undefined) {
       throw new OperationError(
         "rejected",
-        "The Secret is for a login that the provider does not support. Delete the Secret",
+        "The Secret is for a database user that the provider does not support. Delete the Secret",
       );
     }
     const updated = await mutation.update(id, login === "primary" ? { password } : { password, login });
@@ -84,13 +86,14 @@ export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> 
   });
 }
 
-/** Disables the logins that the Secret no longer uses. The operation is idempotent. */
+/** Disables the database users that the Secret no longer refers to. The operation is idempotent. */
 export function disableLogin(run: OperationRun, kind: SecretKind): Promise<void> {
   const current = () => forSecret(run.stores.context(), kind);
   const isWanted = (ctx: Context) => isManaged(ctx.object);
   return guardedMutation(run, { priority: "urgent", isWanted }, async (mutation) => {
     const { id } = await mutation.readOwned();
-    // A lagging watch could show the Secret from before a rotation, when the login in use was the unused one.
+    // Reread the Secret. A cached copy from before a rotation would make the operator disable the database
+    // user that applications now use.
     if (needsSecret(current())) await readPassword(run, kind);
     const ctx = current();
     precondition(ctx.view.now >= disableDueAt(ctx));

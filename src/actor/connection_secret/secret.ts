@@ -40,7 +40,7 @@ export interface Password extends RotationRecord {
 
 /** The passwords in a Secret. */
 export interface Credentials {
-  /** Whether the passwords are for the read-only logins. */
+  /** Whether the passwords are for the read-only database users. */
   readonly readOnly?: boolean | undefined;
   /** ID of the database that the passwords are for; absent before the database is created. */
   readonly providerId?: string | undefined;
@@ -144,12 +144,15 @@ export function passwordOf(
 
 const ALTERNATE = "alternate";
 
-/** The checksum covers the login, so that an edited annotation cannot pair a password with another login. */
+/**
+ * The checksum also covers which database user the password is for, so that editing an annotation cannot
+ * assign the password to another user.
+ */
 function checksumOf({ password, alternate }: Password, readOnly: boolean | undefined): string {
   return checksum(password + (readOnly ? " readOnly" : "") + (alternate ? ` ${ALTERNATE}` : ""));
 }
 
-/** Returns the kind of a connection Secret. */
+/** Returns whether a connection Secret is of the read-write or the read-only kind. */
 export function kindOf({ metadata }: StoredSecret): SecretKind {
   return metadata.annotations?.[SECRET_ANNOTATION.readOnly] === "true" ? READ_ONLY : READ_WRITE;
 }
@@ -197,7 +200,7 @@ export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readon
   const facts = storedDetails(secret);
   const marked = labels[MANAGED_BY] === OPERATOR_NAME && SECRET_OWNER_LABEL in labels &&
     !ownerReferences.some(isResource);
-  // The URI's parameters are checked with the extras.
+  // Ignore the URI's query parameters here. `storedExtrasVersion` detects changes to them.
   const withoutParameters = (uri?: string) => uri?.split("?")[0];
   const intact = published === undefined ||
     withoutParameters(decode(secret.data?.["uri"])) === withoutParameters(uriOf(facts, published.password));
@@ -220,7 +223,10 @@ export function summarizeSecret(secret: StoredSecret): ObservedSecret & { readon
   };
 }
 
-/** Summarizes a Secret that was read by name. It counts as absent unless it has this owner and kind. */
+/**
+ * Summarizes a Secret that was read by name. Reports it as absent unless it belongs to `owner` and is of the
+ * given kind (read-write or read-only).
+ */
 export function summarizeOwn(
   secret: StoredSecret | undefined,
   owner: ExternalDatabase,
@@ -364,7 +370,8 @@ function contents(object: ExternalDatabase, facts: ConnectionDetails, credential
     "uri": published && uriOf(facts, published.password),
     "jdbc-uri": published && jdbcUriOf(facts, published.password),
   };
-  // A pod that starts with a partly expanded value would keep it, so extra keys appear together with `uri`.
+  // Write `extraKeys` only once `uri` is known. Before that, their templates would expand to incomplete
+  // values, and a pod that started then would keep them.
   const templates = derived.uri === undefined ? [] : Object.entries(extraKeys);
   const expanded = templates.map(([key, template]) => [key, expand(template, { ...login, ...derived })]);
   const data = encoded({ ...Object.fromEntries(expanded), ...derived });

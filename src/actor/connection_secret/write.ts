@@ -62,7 +62,7 @@ export async function writeSecret(run: OperationRun, kind: SecretKind): Promise<
   for (const obsolete of former) await discard(context, obsolete, secret);
   ctx.secret.removed = watchedSecrets(ctx.view, kind).flatMap((s) => s.name === name ? [] : [s.uid]);
   ctx.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
-  // Without a failure and its backoff, the write would repeat in a tight loop.
+  // Throw so that the retry backs off. Otherwise the Secret would be rewritten in a tight loop.
   if (secret !== undefined && storedExtrasVersion(secret) === undefined) {
     throw new OperationError(
       "taken",
@@ -88,7 +88,7 @@ async function write(
   const { env, client, ctx, kind } = context;
   const { object } = ctx;
   const existing = await client.get(name);
-  // Store what was read, so that Ready is accurate even if the write fails.
+  // Cache the Secret that was just read, so that the Ready condition is accurate even if the write fails.
   ctx.secret.put(summarizeOwn(existing, object, kind), ctx.view.now);
   if (existing !== undefined && !await mayUse(context, existing)) throw conflict(existing, kind);
   // Prefer the password in the resource's own Secret over one that an earlier resource left behind.
@@ -119,7 +119,10 @@ async function write(
   return created;
 }
 
-/** Returns whether a Secret has the right kind, and belongs to this resource or to one that no longer exists. */
+/**
+ * Returns whether the operator may write to an existing Secret. It must be of the expected kind (read-write
+ * or read-only), and belong to this resource or to one that no longer exists.
+ */
 async function mayUse({ env, ctx, kind, signal }: SecretWrite, secret: StoredSecret): Promise<boolean> {
   if (kindOf(secret) !== kind) return false;
   const { object } = ctx;
@@ -127,8 +130,8 @@ async function mayUse({ env, ctx, kind, signal }: SecretWrite, secret: StoredSec
   if (uid === object.metadata.uid) return true;
   if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
   if (!name) {
-    // A Secret from an earlier release that was restored from a backup names no owner. Use it if it holds the
-    // password of this database.
+    // Earlier operator releases identified the owner only by an owner reference, which a restore from backup
+    // can drop. Use such a Secret if it holds the password of this database.
     return !secret.metadata.ownerReferences?.length && credentialsOf(secret).published !== undefined &&
       isForDatabase(secret, object.status?.providerId, desiredDetails(ctx));
   }
@@ -162,14 +165,15 @@ async function findKept(
   // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
   // chosen.
   const listed = kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
-  // A stale list can show a Secret from a deleted namespace of the same name, which belonged to another tenant.
+  // Read the Secret again. A stale list can include a Secret from another tenant's deleted namespace of the
+  // same name.
   const current = listed && await client.get(listed.metadata.name);
   return current && matches(current) ? current : undefined;
 }
 
 /**
- * Advances a password rotation: makes the pending password current once the provider has applied it, records the
- * time in a later write, and generates a new pending password if one is needed.
+ * Advances a password rotation. Makes the pending password current once the provider has applied it. A later
+ * call stores when that happened. Generates a new pending password if one is needed.
  */
 function advance(context: SecretWrite, { published, pending }: Credentials): Credentials {
   const { env, ctx, kind: { readOnly } } = context;

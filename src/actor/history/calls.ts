@@ -19,7 +19,7 @@ const MAX_CALLS = 12;
 export class CallRecorder {
   readonly #operations = new WeakMap<AbortSignal, CallRecord[]>();
 
-  /** `guarded` keeps a recording error from failing the request. */
+  /** `guarded` catches errors from recording a call, so that they cannot fail the call itself. */
   constructor(private readonly clock: Clock, private readonly guarded: (record: () => void) => void) {}
 
   /** Starts recording an operation. Returns the list that its calls are appended to. */

@@ -27,7 +27,10 @@ import { databaseChanges, errorText, list, resourceChanges } from "./text.ts";
 export const MAX_GONE = 100;
 /** Maximum number of steps per resource. */
 export const MAX_STEPS = 64;
-/** If the total limit leaves fewer steps per resource, only the most recently active resources keep any. */
+/**
+ * Minimum number of history steps per resource. If `maxTotalSteps` cannot give every resource this many, only
+ * the most recently active resources keep their steps.
+ */
 const MIN_STEPS = 8;
 
 /** The events that the history shows. It omits those that only make the actor reevaluate its state. */
@@ -48,7 +51,7 @@ export class History {
   readonly calls: CallRecorder;
   readonly #live = new Map<string, ResourceHistory>();
   readonly #gone = new Map<string, ResourceHistory>();
-  /** The live histories that may have steps. */
+  /** The histories of the most recently active resources. An evicted history loses its steps. */
   readonly #active: LRUCache<string, ResourceHistory>;
   readonly #transitions: Counts;
   readonly #tallies = new Map<string, { calls: Counts; failures: Counts }>();
@@ -103,7 +106,7 @@ export class History {
     return counts;
   }
 
-  /** Returns an account's calls by verb, and its failures by error class. */
+  /** Returns the counts of a provider account's calls by verb, and of its failed calls by error class. */
   tally(account: string): { calls: Counts; failures: Counts } {
     if (!this.#tallies.has(account)) {
       this.#tallies.set(account, { calls: new Counts(this.clock), failures: new Counts(this.clock) });
@@ -122,7 +125,10 @@ export class History {
     for (const listener of this.#listeners) this.#guarded(() => listener.changed(uid));
   }
 
-  /** Notifies listeners that the watch delivered a resource, and shares that copy of it to save memory. */
+  /**
+   * Notifies listeners that the watch delivered a resource. If the history holds the same version, replaces
+   * that copy with `object` to save memory.
+   */
   received(object: ExternalDatabase): void {
     const { uid, resourceVersion } = object.metadata;
     const history = this.#live.get(uid);
@@ -137,7 +143,10 @@ export class History {
     }
   };
 
-  /** Records that an actor has handled an event. `first` marks a start other than from hibernation. */
+  /**
+   * Records that an actor has handled an event. `first` is true for the first step of a new actor, unless the
+   * actor resumed from hibernation.
+   */
   step({ context, value }: DatabaseSnapshot, { ready, synced }: Conditions, first: boolean): void {
     this.#guarded(() => {
       const { object, resource: { restores }, cache: { observation } } = context;
@@ -175,8 +184,8 @@ export class History {
           : undefined;
         const outcome = failure?.errorClass ?? (error ? "canceled" : "ok");
         const detail = failure && `${errorText(error)} (${retryText(failure)})`;
-        // Use concat and slice to save memory: push would allocate spare capacity in each of these many
-        // arrays.
+        // Use concat and slice instead of push, which allocates spare capacity. Every step has these arrays,
+        // so the waste would add up.
         step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
         if (step === history.current) this.#append(history);
         this.touch(object.metadata.uid);

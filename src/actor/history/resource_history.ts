@@ -34,8 +34,8 @@ export class Step {
 }
 
 /**
- * The recent steps of one resource. It also keeps the last resource and database seen, to describe what
- * changes.
+ * The recent statechart steps of one resource. It also keeps the last seen copies of the resource and its
+ * database, so that the next step can list what changed.
  */
 export class ResourceHistory {
   readonly steps: Step[] = [];

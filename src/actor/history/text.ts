@@ -57,7 +57,10 @@ export function valueText(value: unknown): string {
     : sanitize(JSON.stringify(value), MAX_VALUE_LENGTH);
 }
 
-/** Redacts before it truncates, because a truncated credential is no longer recognizable. */
+/**
+ * Masks the credentials in URLs, then truncates the text. After truncation, a credential could go
+ * unrecognized.
+ */
 function sanitize(text: string, maxLength: number): string {
   const safe = oneLine(maskUrls(text.slice(0, 4 * MAX_MESSAGE_LENGTH)));
   // Copy the string, because a V8 slice retains the whole original.

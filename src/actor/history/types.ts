@@ -18,7 +18,7 @@ export interface HistoryAnswer {
 
 /** An event that an actor handled, and the resulting transition. */
 export interface HistoryEntry {
-  /** The sequence number for this resource and process, starting at 1. */
+  /** The entry's position in the resource's history. It starts at 1, and again after an operator restart. */
   readonly n: number;
   readonly at: string;
   /**
@@ -43,7 +43,8 @@ export interface HistoryEntry {
   /** The reason of the `Synced` condition after the event. */
   readonly synced: string;
   /**
-   * The operations that finished in the new state. If identical steps were merged, those of the last step.
+   * The operations that finished in the new state. If repeated steps were merged into this entry, only the
+   * last repeat's operations are kept.
    */
   readonly results: readonly OperationRecord[];
   /** The number of later, equivalent entries that were merged into this one. */

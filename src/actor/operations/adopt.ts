@@ -24,7 +24,7 @@ import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.
 import { tagsOf } from "./create.ts";
 import { readTarget } from "./resolve.ts";
 
-/** Authorizes the adoption, writes the tags and verifies them. */
+/** Adopts a database: checks that the resource is authorized, writes the ownership tags and verifies them. */
 export function adopt(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object } } = run;
   const id = adoptionTarget(run.ctx) ?? "";
@@ -39,8 +39,8 @@ export function adopt(run: OperationRun): Promise<void> {
         const adoption = await prepareAdoption(run, id);
         if (recorded && !mayReclaim(object, adoption.database)) return void await readRecorded(run);
         stores.putObservation(await writeOwnerTags(mutation, adoption));
-        // The Event is normally emitted when the ID is written to the status. If the ID is already there,
-        // emit it now.
+        // The `Adopted` Event is normally emitted when the database ID is written to the status. If the
+        // status already has the ID, emit the Event now.
         if (recorded) {
           emit(env, object, {
             type: "Normal",
@@ -53,7 +53,7 @@ export function adopt(run: OperationRun): Promise<void> {
   );
 }
 
-/** An adoption in progress. */
+/** A lock on a database that a resource is adopting. */
 interface Lock {
   readonly uid: string;
   /** When the lock expires, in monotonic milliseconds. Infinity while the adoption is running. */
@@ -87,7 +87,7 @@ export async function exclusively<T>(
   while (adoptions.get(id)?.until === Number.POSITIVE_INFINITY) await adoptions.get(id)?.finished;
   const earlier = adoptions.get(id);
   if (earlier !== undefined && earlier.uid !== uid) {
-    throw new OperationError("busy", `The database ${quote(id)} is busy`);
+    throw new OperationError("busy", `Another resource may be adopting database ${quote(id)}`);
   }
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const mine = { uid, until: Number.POSITIVE_INFINITY, finished };
@@ -116,8 +116,8 @@ export interface Adoption {
   readonly database: ExternalState;
   readonly namespaceUid: string;
   /**
-   * Whether the adoption relies on an administrator's grant. If so, the grant is checked again before
-   * tagging.
+   * Whether the adoption is allowed only because an administrator granted it, such as in the class's
+   * `spec.adoption`. If so, the grant is checked again before the tags are written.
    */
   readonly byGrant: boolean;
 }
@@ -144,7 +144,7 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
       "taken",
       `Database ${
         quote(id)
-      } was retired by a switchover. Set spec.providerId to its successor, or rename it to adopt it.`,
+      } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it, or rename the retired database to adopt it.`,
     );
   }
   const { state, unknownState, providerState } = database;

@@ -71,7 +71,8 @@ export async function authorizeAccess(
   if (!byGrant && !isLocal(env, object, namespaceUid, database)) throw accessRefused(id);
 
   const tagged = await taggedResource(env, database, signal);
-  // A resource that recorded the ID still owns the database if someone removed or changed the tags.
+  // A resource with this ID in `status.providerId` still owns the database, even if someone removed or
+  // changed the database's tags.
   const recorders = isRetained(database)
     ? []
     : (await env.recordedBy(id, signal)).filter((r) =>
@@ -94,12 +95,16 @@ export function isLocal(
   namespaceUid: string,
   { tags }: Pick<ExternalState, "tags">,
 ): boolean {
-  // Classes can share an account. Moving a database to another class would escape the limits of the first.
+  // Classes can share a provider account. Require the same class, or a user could escape a class's limits by
+  // adopting the database through another class.
   const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
   return tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid && sameClass;
 }
 
-/** Returns the error for every refusal. The message is always the same, so it reveals nothing about the owner. */
+/**
+ * Returns the error for denied access to a database. The message is the same for every cause, so it reveals
+ * nothing about the database's owner.
+ */
 export function accessRefused(id: string): OperationError {
   return new OperationError(
     "taken",

@@ -43,7 +43,8 @@ export async function create(run: OperationRun): Promise<void> {
   await reportIfSlow(
     run,
     guardedMutation(run, options, async (mutation) => {
-      // A restored database starts with the snapshot's password. The Secret's is applied once it is available.
+      // A restored database starts with the snapshot's password. The password from the Secret is set later,
+      // once the database is available.
       const password = takesPassword(ctx) && restore === undefined
         ? await readPassword(run, READ_WRITE)
         : undefined;
@@ -63,8 +64,8 @@ export async function create(run: OperationRun): Promise<void> {
       if (password && resource.seenSinceNew && log.uncertainSince === -Infinity) {
         stores.secret.accept({ id: database.id, revision: password.revision });
       }
-      // If the resource vanished during the create, keep the database's account in memory. Cleanup needs it
-      // to verify that the database was deleted.
+      // If the resource vanished during the create, remember which provider account holds the database.
+      // Cleanup needs the account to verify that the database was deleted.
       if (resource.removed) {
         log.account ??= await accountOf(run, database.id, stores.cache.readAt);
       }
@@ -83,17 +84,21 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   if (account !== undefined) await env.awaitAccountCheck(sentAt, signal);
   const ctx = stores.context();
   precondition(sentAt >= consistentAt(ctx) && mayCreate(ctx));
-  // Continue if the search ran in the expected account. Also continue if the credentials changed at about the
-  // time of the earlier create, because there is then no way to tell which account to search.
+  // Continue if the search ran in the provider account that should hold the database. Also continue if the
+  // credentials switched accounts at about the time of the earlier create, because it is then unknown which
+  // account received that create.
   if (isAccountConfirmed(ctx.view, account, sentAt) || isOtherAccount(ctx.view, account)) return;
   throw new OperationError(
     "retryable",
-    `Cannot check for an existing database until the provider confirms account ${quote(account ?? "")}`,
+    `Cannot check for an existing database until the credentials are confirmed to belong to provider account ${
+      quote(account ?? "")
+    }`,
   );
 }
 
 /**
- * Remembers which account received a create that may have succeeded, so that a retry searches that account.
+ * Remembers which provider account received a create that may have succeeded, so that a retry searches that
+ * account for the database.
  */
 function rememberAccount({ env, stores }: OperationRun): void {
   const account = stores.context().view.provider?.account;
@@ -112,7 +117,7 @@ async function reportIfSlow(run: OperationRun, work: Promise<void>): Promise<voi
   const publish = async () => await new StatusWriter({ ...run, ctx: requireUnchanged(run) }).publish();
   let writing: Promise<void> | undefined;
   const timer = env.clock.setTimeout(() => {
-    // The status is written again when the create finishes.
+    // Only log a failed write, because the status is written again when the create finishes.
     writing = publish().catch((error: unknown) =>
       env.log.log("debug", "Failed to report a slow create", {
         code: "SlowCreateReportFailed",

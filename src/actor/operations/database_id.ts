@@ -38,8 +38,8 @@ import { lookup } from "./reads.ts";
 type Present = Observation & { readonly kind: "present" };
 
 /**
- * How long to wait for the provider to confirm the account before writing the database ID to the status
- * anyway, in milliseconds. Until that write, a crash would lose the ID.
+ * How long to wait for the provider to report which account the credentials belong to, in milliseconds. The
+ * database ID is then written to the status anyway, because a crash before that write would lose the ID.
  */
 const ACCOUNT_TIMEOUT_MS = 10_000;
 
@@ -53,8 +53,9 @@ export async function recordId(run: OperationRun): Promise<void> {
   const previous = planned.object.status?.providerId;
   let observation = databaseToRecord(planned);
   const { id } = observation.database;
-  // The status was erased and the spec names another database, as during a repointing or after a switchover.
-  // Choose between them by a lookup, as a restarted operator would.
+  // The status was erased, and `spec.providerId` names a different database than the cached one. This can
+  // happen after that field is edited or after a blue/green switchover. Search by tag to find out which
+  // database the resource owns, as a restarted operator would.
   if (previous === undefined && resource.idPublished && (requestedId(planned.object) ?? id) !== id) {
     await lookup(run);
     const owned = ownedAmong(planned.object, taggedDatabases(planned))?.id ?? id;
@@ -76,14 +77,14 @@ export async function recordId(run: OperationRun): Promise<void> {
   }
 
   const ctx = stores.context();
-  // If the resource is gone, keep the account in memory. Cleanup needs it to verify that the database was
-  // deleted.
+  // If the resource is gone, remember which provider account holds the database. Cleanup needs the account to
+  // verify that the database was deleted.
   if (resource.removed) log.account ??= account;
   precondition(!resource.removed && ctx.object.status?.providerId === previous);
   precondition(!observing || isObserveOnly(ctx.object));
   precondition((previous ?? id) === id || !isOtherAccount(ctx.view, log.account));
-  // Emit `Created` only for a create sent since the last crash or restore. An earlier one may have its Event
-  // already.
+  // Emit the `Created` Event only for a create sent since the last actor crash or cluster restore. The Event
+  // for an earlier create may already have been emitted.
   const sent = log.sent("create");
   const created = sent !== undefined && sent.at >= log.uncertainSince;
   const written = await writeId(run, ctx, observation, account).catch((error: unknown) => {
@@ -95,7 +96,7 @@ export async function recordId(run: OperationRun): Promise<void> {
   if (written !== undefined) emitRecorded(env, ctx, written, observation.database, created);
 }
 
-/** Writes the ID together with the database's other details, and caches the observation. */
+/** Writes a database's ID and other details to the status, and caches the observed database. */
 export async function writeId(
   run: OperationRun,
   ctx: Context,
@@ -142,8 +143,8 @@ function databaseToRecord(ctx: Context): Present {
 }
 
 /**
- * Confirms that database `id` has taken over the name of the resource's database. The list that showed this
- * may be stale.
+ * Confirms that database `id` has taken over the name of the resource's database, as in a blue/green
+ * switchover. The takeover was seen in a list of databases, which may be stale.
  */
 async function verifySuccessor(run: OperationRun, id: string): Promise<Present> {
   const read = await readById(run, id, "create");
@@ -151,7 +152,7 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
   await lookUp(run);
   throw new OperationError(
     "retryable",
-    `Database ${quote(id)} does not appear to be the result of the switchover yet`,
+    `Cannot confirm yet that database ${quote(id)} replaced the current one in a blue/green switchover`,
   );
 }
 
@@ -164,7 +165,8 @@ function identityOf({ object, cache: { lookup } }: Context, database: ExternalSt
   if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
   const named = requestedId(object);
   // Detect a blue/green switchover, after which `spec.providerId` names the old instance and must be ignored.
-  // If the status has no ID, the sign is that the spec names a tagged database other than the one selected.
+  // If the status has no ID, assume a switchover when the spec names another database with this resource's
+  // tags.
   const switched = status.providerId === undefined
     ? lookup?.found.some((d) => d.id === named && !isRetained(d)) &&
       ownedAmong(object, lookup.found)?.id === id
@@ -180,8 +182,8 @@ function identityOf({ object, cache: { lookup } }: Context, database: ExternalSt
 }
 
 /**
- * Returns the account that holds a database that was seen at `seenAt`. If the credentials changed around that time, a
- * read by ID determines whether that is the old or the new account.
+ * Returns the provider account that holds a database that was seen at `seenAt`. If the credentials changed
+ * around that time, reads the database again to decide between the old and the new account.
  */
 export async function accountOf(run: OperationRun, id: string, seenAt: number): Promise<string | undefined> {
   const { env, stores, ctx, signal } = run;

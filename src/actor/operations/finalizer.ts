@@ -48,12 +48,15 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
   if (resource.seenSinceNew && isNew(object) && arrivedYoung(run)) log.provenNewAt = env.clock.monotonic();
 }
 
-/** Age in milliseconds after which a resource that looks new may have been restored from a backup. */
+/**
+ * A resource without a finalizer or status that is older than this, in milliseconds, may have been restored
+ * from a backup.
+ */
 const YOUNG_MS = 60_000;
 
 /**
- * Returns whether this process received the resource within a minute of its creation, so that it is unlikely to
- * come from a backup. Time in the queue does not count, because this process has watched the resource since.
+ * Returns whether this process first received the resource within a minute of its creation. Such a resource
+ * is unlikely to come from a backup. Time spent in the reconcile queue afterward does not count.
  */
 function arrivedYoung({ env: { clock }, stores: { resource, receivedAt } }: OperationRun): boolean {
   const ageMs = clock.now() - Date.parse(resource.object.metadata.creationTimestamp ?? "");
@@ -118,7 +121,10 @@ function stillObserved(object: ExternalDatabase): JsonPatchOperation[] {
   return [{ op: "test", path: "/spec/managementPolicy", value: specOf(object).managementPolicy }];
 }
 
-/** Reports that only other finalizers hold the resource. This is best effort, because the actor stops next. */
+/**
+ * Reports in the status that the resource now waits only for other controllers' finalizers. A failed write is
+ * not retried, because the actor stops next.
+ */
 async function writeFinalStatus(run: OperationRun, object: ExternalDatabase, note: string): Promise<void> {
   const done = no(
     "Deleting",

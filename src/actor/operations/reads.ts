@@ -18,15 +18,18 @@ import { readTarget } from "./resolve.ts";
 /** Finds the databases tagged with the resource's UID. */
 export async function lookup(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
-  // During a deletion, check the account before and after the search. An empty result from the wrong account
-  // would remove the finalizer too early.
+  // During a deletion, check which provider account the credentials belong to, before and after the search.
+  // An empty result from the wrong account would cause the finalizer to be removed too early.
   const verified = isTerminating(ctx.object) && expectedAccount(ctx) !== undefined;
   if (verified && ctx.cache.lookup !== undefined) await checkAccount(run);
   await lookUp(run);
   if (verified) env.requestAccountCheck();
 }
 
-/** Reads the recorded database. An ObserveOnly resource is authorized again for every read. */
+/**
+ * Reads the resource's database. For an ObserveOnly resource, checks on every read that it is still
+ * authorized.
+ */
 export async function observe(run: OperationRun): Promise<void> {
   const { env, ctx: { object }, signal } = run;
   env.metrics.cache(false);
@@ -48,7 +51,8 @@ export async function confirm(run: OperationRun): Promise<void> {
   if (isNotFound(ctx)) await checkAccount(run);
   if (await readRecorded(run) !== undefined) return;
   await checkAccount(run);
-  // The database's own server confirmed our delete, and no create follows. Other servers can hold only copies.
+  // After the operator's own delete, the search can skip unreachable SQL servers. The server that held the
+  // database has reported it gone, other servers can hold only copies, and no replacement will be created.
   const skipUnreachable = isTerminating(ctx.object) && isDeleteRequested(ctx);
   const { found } = await lookUp(run, { skipUnreachable });
   stores.cache.copies = copiesOf(id, found.filter((d) => !belongsToOther(ctx, d)));

@@ -59,7 +59,7 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
     throw new OperationError(
       "rejected",
-      `Database ${quote(target)} does not run spec.engine. Check spec.providerId`,
+      `Database ${quote(target)} runs a different engine than spec.engine. Check spec.providerId`,
     );
   }
   if (object.status?.repointingTo === undefined) {
@@ -81,7 +81,10 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   });
 }
 
-/** Reads the current database. "Not found" may only mean that the credentials now lead to another account. */
+/**
+ * Reads the database that the resource is switching away from. If it is not found, checks that the
+ * credentials still belong to the same provider account before returning `undefined`.
+ */
 async function readPrevious(mutation: Mutation): Promise<ExternalState | undefined> {
   const { env, signal } = mutation.run;
   const database = await readRecorded(mutation.run);

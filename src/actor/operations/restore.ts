@@ -14,18 +14,23 @@ import type { View } from "../../statechart/view.ts";
 import type { OperationRun } from "../env.ts";
 import { isLocal } from "./authorize.ts";
 
-/** An authorized restore. */
+/** A snapshot that the resource is authorized to restore. */
 export interface Restore {
   readonly snapshot: Snapshot;
-  /** Returns whether the restore is still authorized. A grant can be withdrawn while the request is queued. */
+  /**
+   * Returns whether the restore is still authorized. An administrator can withdraw access to the snapshot
+   * while the create request is queued.
+   */
   readonly isAuthorized: (view: View) => boolean;
 }
 
 /**
- * Reads and authorizes the snapshot in `spec.restoreFrom`, if there is one. Without a grant, it must be a
- * snapshot of a database that came from this cluster, namespace and class and was not a copy.
+ * Reads and authorizes the snapshot in `spec.restoreFrom`, if there is one. Unless an administrator granted
+ * access, it must be a snapshot of a database that came from this cluster, namespace and class and was not a
+ * copy.
  *
- * @throws {OperationError} If the snapshot is missing, is not authorized or does not fit the spec or the class.
+ * @throws {OperationError} If the snapshot is missing, is not authorized or does not fit the spec or the
+ * class.
  */
 export async function prepareRestore(run: OperationRun, namespaceUid: string): Promise<Restore | undefined> {
   const { env, ctx: { object }, signal } = run;
@@ -59,7 +64,10 @@ export async function prepareRestore(run: OperationRun, namespaceUid: string): P
   return { snapshot, isAuthorized };
 }
 
-/** Returns the error for every refusal. It reveals neither the owner nor whether the snapshot exists. */
+/**
+ * Returns the error for a missing or unauthorized snapshot. It reveals neither the snapshot's owner nor
+ * whether the snapshot exists.
+ */
 function refused(name: string): OperationError {
   return new OperationError(
     "taken",

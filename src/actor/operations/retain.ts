@@ -28,8 +28,8 @@ export function retain(run: OperationRun): Promise<void> {
 }
 
 /**
- * Tags the database that the resource was switching to as retained, unless it only inherited its tags as a
- * copy.
+ * Sets the retained tag on the database that the resource was switching to. Skips a database that has the
+ * resource's tags only because it was copied from another database.
  */
 export async function retainTarget(mutation: Mutation, id: string): Promise<void> {
   const target = await readById(mutation.run, id);

@@ -105,8 +105,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   ) status.defaultDeletionPolicy = policy;
   if (ctx.cache.copies.length > 0 && before.providerId !== undefined) status.copies = [...ctx.cache.copies];
   else drop(status, "copies");
-  // After a switchover, `supersededProviderId` marks `spec.providerId` as outdated. Clear it once the spec is
-  // corrected.
+  // After a blue/green switchover, `supersededProviderId` marks `spec.providerId` as outdated. Clear the mark
+  // once the spec names the current database.
   const named = requestedId(object);
   if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
   if (before.resolvedProviderId?.name !== specOf(object).providerId) drop(status, "resolvedProviderId");
@@ -119,8 +119,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
 
-  // Many databases are missing, and the operator did not delete this one. Clear `deletingProviderId`, or a
-  // restarted operator would assume that it did and remove the finalizer.
+  // Many databases are missing, and the operator did not delete this one. Clear `deletingProviderId`.
+  // Otherwise, a restarted operator would assume that its own delete succeeded and remove the finalizer.
   if (report.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   if (asked !== undefined && isReconcileHandled(ctx)) status.lastHandledReconcile = asked;
@@ -144,18 +144,20 @@ function pinnedClassName(object: ExternalDatabase): string | undefined {
   return begun ? object.class?.name : undefined;
 }
 
-/** Returns whether the recorded database was observed and no later poll missed it. */
+/** Returns whether the database in `status.providerId` was found, and no later poll missed it. */
 function isPresent(ctx: Context, { synced }: StateReport): boolean {
   const database = presentDatabase(ctx);
   return database !== undefined && database.id === ctx.object.status?.providerId &&
     synced.status !== "Unknown" && !isReadDue(ctx);
 }
 
-/** Returns whether a reconcile request was handled, by a read or by an attempt to create the database. */
+/**
+ * Returns whether the reconcile annotation was handled, by reading the database or by trying to create it.
+ */
 function isReconcileHandled(ctx: Context): boolean {
   if (!ctx.cache.invalid) return true;
-  // A failed attempt also counts. The reconcile annotation clears old failures, so a stored failure is a new
-  // attempt.
+  // A failed attempt also counts as handled. The reconcile annotation clears earlier failures, so any stored
+  // failure happened after the annotation was set.
   return ctx.object.status?.providerId === undefined && Object.values(ctx.backoff.failures).some(Boolean);
 }
 

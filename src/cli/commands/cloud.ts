@@ -28,7 +28,10 @@ export interface CloudEnvironment {
   readonly onListen?: (url: string, cloud: SimulatedCloud) => void;
 }
 
-/** Serves the cloud until the signal aborts. Rejects when the state or token file cannot be read or the port is taken. */
+/**
+ * Serves the mock cloud API until the signal aborts. Rejects if the state or token file cannot be read or the
+ * port is taken.
+ */
 export async function runCloud(options: CloudOptions, environment: CloudEnvironment): Promise<void> {
   const { log, signal, clock, onListen } = environment;
   const { tokenFile } = options;
@@ -78,7 +81,7 @@ async function runRealCloud(
   const { state, tokens, listen } = options;
   const { openLocalProvider } = await import("../../providers/local/provider.ts");
   const folder = state ?? await Deno.makeTempDir({ prefix: "externaldatabase-cloud-" });
-  if (state === undefined) await Deno.chmod(folder, 0o711); // Let PostgreSQL enter as another user.
+  if (state === undefined) await Deno.chmod(folder, 0o711); // PostgreSQL may run as another user.
   const opening = openLocalProvider({ clock, random, log, folder, keep: state !== undefined });
   const provider = await opening.catch(async (error: unknown) => {
     if (state === undefined) await Deno.remove(folder, { recursive: true });

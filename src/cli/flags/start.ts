@@ -44,7 +44,7 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly awsCredentialsFile?: string | undefined;
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
-  /** An empty list means all namespaces. */
+  /** The namespaces to watch. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
   readonly operatorNamespace?: string | undefined;
   readonly pollIntervalMs: number;
@@ -56,7 +56,7 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly leaderElect: boolean;
   readonly leaseNamespace?: string | undefined;
   readonly leaseName: string;
-  /** A valid label selector. If set, the operator is a shard. */
+  /** Label selector for classes. If set, this process manages only the databases whose class matches. */
   readonly classSelector?: string | undefined;
   readonly defaultShard: boolean;
   readonly clusterId?: string | undefined;

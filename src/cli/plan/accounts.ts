@@ -36,8 +36,8 @@ export interface Account {
   readonly info: ProviderInfo | undefined;
   readonly error: ProviderError | undefined;
   /**
-   * The number of databases that should exist in this account. If too large a share of them is missing, the
-   * circuit breaker blocks their replacement.
+   * The number of databases that should exist in this provider account. If too large a share of them is
+   * missing, the circuit breaker blocks their replacement.
    */
   expectedCount: number;
   /** Closes the underlying provider. */
@@ -104,12 +104,15 @@ export class Accounts {
     )[0]?.metadata.name;
   }
 
-  /** Returns the name of a resource's class, or "" for the account configured by flags. */
+  /**
+   * Returns the name of a resource's class, or "" if it uses the provider account that `--provider`
+   * configures.
+   */
   classNameOf(object: ExternalDatabase): string {
     return classNameOf(object, this.#default);
   }
 
-  /** Returns the account and class settings of a resource. */
+  /** Returns the provider account and class settings of a resource. */
   async resolve(
     object: ExternalDatabase,
   ): Promise<{ readonly account: Account; readonly class: ClassView | undefined }> {
@@ -147,7 +150,7 @@ export class Accounts {
     };
   }
 
-  /** Returns the account that `--provider` and its related flags configure. */
+  /** Returns the provider account that `--provider` and its related flags configure. */
   async flagAccount(): Promise<Account> {
     const opened = await this.#account("", () => this.#options.provider);
     if (typeof opened === "string") throw new Error(opened);

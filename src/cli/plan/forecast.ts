@@ -67,8 +67,8 @@ export interface PlanInput {
  */
 const MAX_OPERATIONS = 60;
 /**
- * The operator trusts "not found" only after checking that its credentials still belong to the same account.
- * A plan pretends that those checks have been passing for this long.
+ * The operator trusts "not found" only after checking that its credentials still belong to the same provider
+ * account. A plan pretends that those checks have been passing for this many milliseconds.
  */
 const ACCOUNT_VERIFIED_MS = 60_000;
 
@@ -226,7 +226,8 @@ export class Forecast {
         deletionProtection: info.deletionProtection,
         fields: info.fields,
       },
-      // Report the provider account as just verified. It is unlikely to change during a short plan.
+      // Pretend that the credentials were just confirmed to belong to the same provider account. They are
+      // unlikely to change during a short plan.
       accountCheckedAt: now,
       accountCheckTimes: Array.from(
         { length: ACCOUNT_VERIFIED_MS / 1_000 },
@@ -294,7 +295,7 @@ function explainer(
         return `the ${kind.readOnly ? "read-only" : "connection"} Secret has a new password`;
       case "disable":
         return needsSecret(forSecret(ctx, kind))
-          ? "the overlap has ended"
+          ? "the password rotation's overlap has ended"
           : "spec.readOnlySecretRef is not set";
       case "release":
         return RELEASE_REASONS[releaseCause(ctx)];
@@ -305,7 +306,7 @@ function explainer(
 function secretReason(ctx: Context): string {
   if (ctx.view.now >= rotationDueAt(ctx)) return "a password rotation is due";
   const why = isPublicationUnrecorded(ctx)
-    ? "the schedule starts"
+    ? "the password rotation schedule starts"
     : "the connection details are missing or out of date";
   const { interval, overlap } = ctx.object.spec.rotation ?? {};
   if (interval === undefined) return why;
@@ -328,7 +329,8 @@ function toPlannedResource(
   className: string,
 ): PlannedResource {
   const unblocked = synced.status === "True" || IN_PROGRESS.has(synced.reason);
-  // The Secret is written before a create is attempted. That write must not hide a refusal.
+  // The operator writes the Secret before it tries to create the database. If the resource is blocked, do not
+  // count that write as a change, so that the plan shows the resource as blocked.
   const changes = actions.some(({ action }) => unblocked || action !== "secret");
   return {
     namespace: metadata.namespace,

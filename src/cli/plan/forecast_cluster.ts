@@ -96,7 +96,7 @@ export class ForecastCluster {
       if (this.#real === undefined) {
         throw new KubeError(
           "unavailable",
-          "this check needs a cluster; set --kubeconfig",
+          "reading another resource needs a cluster; set --kubeconfig",
         );
       }
       this.#objects.set(id, await this.#real.get(key, { signal }));

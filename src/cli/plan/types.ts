@@ -15,8 +15,8 @@ export interface FieldChange {
 /**
  * An action that the operator would take. `id` is `null` for a database that does not exist yet.
  *
- * `secret` writes the connection Secret, `password` sets the database's password, `disable` disables
- * logins, and `release` removes the finalizer.
+ * `secret` writes the connection Secret, `password` sets the database's password, `disable` disables database
+ * users, and `release` removes the finalizer.
  */
 export type PlannedAction =
   | {
@@ -63,7 +63,7 @@ export interface PlannedResource {
   readonly name: string;
   /** `null` for a manifest that is not in the cluster. */
   readonly uid: string | null;
-  /** The class name, or `null` for the account configured by flags. */
+  /** The class name, or `null` if the resource uses the provider account that `--provider` configures. */
   readonly class: string | null;
   /** The source of the spec: `cluster` or a file name. */
   readonly from: string;

@@ -44,24 +44,21 @@ import { checkLiveness, checkReadiness } from "./probes.ts";
 export interface HostOptions {
   readonly config: ClusterConfig;
   readonly provider: DatabaseProvider;
-  /**
-   * The dependencies for ExternalDatabaseClass support. Without them, classes are disabled. @default not at
-   * all
-   */
+  /** The dependencies for ExternalDatabaseClass support. Without them, classes are disabled. */
   readonly classes?: Omit<ClassesDeps, "port"> | undefined;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
   /** Authentication for metrics and the dashboard. @default none */
   readonly httpAuth?: HttpOptions["httpAuth"];
-  /** The certificate and key files. Without them, the server uses plain HTTP. @default plain HTTP */
+  /** The certificate and key files. Without them, the server uses plain HTTP. */
   readonly tls?: HttpOptions["tls"];
   readonly namespaces: readonly string[];
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
   /** How long a database must be missing before it counts as gone, in milliseconds. */
   readonly missingGraceMs?: number;
-  /** Whether every namespace may adopt databases in the account configured by flags. */
+  /** Whether every namespace may adopt databases in the provider account that `--provider` configures. */
   readonly allowAdoption?: boolean;
   readonly concurrency: number;
   readonly rate: number;
@@ -69,7 +66,10 @@ export interface HostOptions {
   readonly clusterId?: string | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
-  /** A label selector that makes the operator a shard. Requires `lease`. @default all classes are served */
+  /**
+   * Label selector for classes. If set, this process is a shard: it manages only the databases whose class
+   * matches. Requires `lease`.
+   */
   readonly classSelector?: string | undefined;
   /** Whether this shard serves the resources without a class. */
   readonly defaultShard?: boolean;
@@ -107,7 +107,8 @@ function shardOf(
   return {
     selector: parseLabelSelector(classSelector),
     isDefault: defaultShard === true,
-    // The identity is also the name of the shard's leader election Lease, so only one process can use it.
+    // The shard's identity is also the name of its leader election Lease, so only one process at a time acts
+    // under that identity.
     identity: leaseName(lease.name, classSelector),
     installationLease: lease.name,
     lease: (name) => createLeasePort(transport, { namespace: lease.namespace, name }),
@@ -122,7 +123,8 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
   const leaseTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 2 });
-  // A shard can hold many Leases. Their renewals must not delay the renewal of its leadership.
+  // A shard holds a Lease for each class and provider account. Renew those on a separate transport, so that
+  // they cannot delay the renewal of the leader election Lease.
   const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
   const shard = shardOf(options, shardTransport);
   const recorder = createEventRecorder({

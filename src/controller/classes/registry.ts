@@ -45,9 +45,9 @@ export interface ClassesDeps {
 export interface ClassRegistryOptions {
   /** If undefined, classes are disabled and any class that a resource names is reported as missing. */
   readonly classes: ClassesDeps | undefined;
-  /** If set, only the classes whose Lease this shard holds are run. */
+  /** If set, this process serves only the classes whose Lease the shard holds. */
   readonly shard: Shard | undefined;
-  /** The account configured by flags. */
+  /** The provider account that `--provider` configures. Resources without a class use it. */
   readonly flagAccount: ProviderAccount;
   readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
   readonly settings: AccountSettings;
@@ -59,9 +59,9 @@ export interface ClassRegistryOptions {
   readonly reflector?: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs"> | undefined;
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
-  /** Returns whether any resource uses the account. */
+  /** Returns whether any resource uses the provider account. */
   readonly isUsed: (account: ProviderAccount) => boolean;
-  /** Called when the account's resources need to be reconciled. */
+  /** Called when the resources that use a provider account need to be reconciled. */
   readonly onChange: (account: ProviderAccount) => void;
 }
 
@@ -87,7 +87,7 @@ export class ClassRegistry {
   readonly #runtimes = new Map<string, ClassRuntime>();
   /**
    * The class name that each resource is locked to, by UID, because its database may already exist in that
-   * class's account. `""` is the account configured by flags.
+   * class's provider account. `""` means no class.
    */
   readonly #pinned = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
@@ -130,18 +130,22 @@ export class ClassRegistry {
     return this.#synced ? [...this.#reflector?.values() ?? []] : undefined;
   }
 
-  /** Starts the classes that the shard acquired, and stops those that it gave up. */
+  /**
+   * Starts serving the classes whose Lease this shard acquired, and stops serving those whose Lease it gave
+   * up.
+   */
   reassign(): void {
     for (const object of this.#reflector?.values() ?? []) this.#applyIfHeld(object.metadata.name, object);
   }
 
-  /** Yields the account of each class. */
+  /** Yields the provider account of each class. */
   *accounts(): Iterable<ProviderAccount> {
     for (const { account } of this.#runtimes.values()) yield account;
   }
 
   /**
-   * Returns the name of a resource's class, or `""` for the account configured by flags.
+   * Returns the name of a resource's class, or `""` if it uses the provider account that `--provider`
+   * configures.
    *
    * The operator can send a create as soon as the finalizer is set. From then until the status stores the
    * class, the name is kept in memory. Otherwise, a user's edit could switch the class and cause a second
@@ -162,8 +166,8 @@ export class ClassRegistry {
   }
 
   /**
-   * Returns the current state of a resource's class, or `undefined` if it uses the account configured by
-   * flags.
+   * Returns the current state of a resource's class, or `undefined` if the resource uses the provider account
+   * that `--provider` configures.
    */
   view(object: ExternalDatabase): ClassView | undefined {
     const view = this.#view(object);
@@ -177,7 +181,8 @@ export class ClassRegistry {
 
   #view(object: ExternalDatabase): ClassView | undefined {
     // Trust only the status as proof that a resource already has a database. Users can add the finalizer
-    // themselves, and could use that to bypass the default class and reach the account configured by flags.
+    // themselves, and could use that to bypass the default class and reach the provider account that
+    // `--provider` configures.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#synced) {
       const probe = "?"; // placeholder for the default class, which is not known yet
@@ -210,17 +215,17 @@ export class ClassRegistry {
     };
   }
 
-  /** Returns the account that holds, or will hold, the resource's database. */
+  /** Returns the provider account that holds, or will hold, the resource's database. */
   accountOf(object: ExternalDatabase): ProviderAccount {
     return this.accountNamed(this.nameOf(object));
   }
 
-  /** Returns the account of a class, or the account configured by flags for `""`. */
+  /** Returns the provider account of a class. For `""`, returns the account that `--provider` configures. */
   accountNamed(name: string): ProviderAccount {
     return name === "" || this.#o.classes === undefined ? this.#o.flagAccount : this.#runtimeOf(name).account;
   }
 
-  /** Watches the classes and runs their accounts until the signal aborts. */
+  /** Watches the classes and polls their provider accounts until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#reflector === undefined) return;
     this.#signal = signal;
@@ -318,7 +323,10 @@ export class ClassRegistry {
     this.#o.shard?.requestUpdate();
   }
 
-  /** Another shard's class is treated as deleted, so that its credentials and its account are left alone. */
+  /**
+   * Applies a change to a class. A class that another shard serves is treated as deleted, so that this
+   * process neither reads its credentials nor calls its provider.
+   */
   #applyIfHeld(name: string, object: ExternalDatabaseClass | undefined): void {
     const runtime = this.#runtimes.get(name);
     if (this.#o.shard?.holds(name) ?? true) this.#runtimeOf(name).apply(object);

@@ -55,7 +55,7 @@ interface SecretWatch {
   data: Readonly<Record<string, string>> | undefined;
 }
 
-/** The provider, credentials and account of one class. */
+/** The provider client, credentials and provider account of one class. */
 export class ClassRuntime {
   readonly name: string;
   readonly account: ProviderAccount;
@@ -113,7 +113,7 @@ export class ClassRuntime {
       this.account.client.mutationsInFlight === 0;
   }
 
-  /** Starts watching the credentials Secret and, once the class is usable, polling its account. */
+  /** Starts watching the credentials Secret and, once the class is usable, polling its provider account. */
   start(signal: AbortSignal): void {
     this.#signal = signal;
     if (this.#secret !== undefined) this.#watch(this.#secret);
@@ -121,7 +121,7 @@ export class ClassRuntime {
   }
 
   /**
-   * Waits for the account to stop, then closes the provider. Call after the signal aborts or when
+   * Waits for polling to stop, then closes the provider. Call after the signal aborts or when
    * {@linkcode idle}.
    */
   async close(): Promise<void> {
@@ -225,7 +225,7 @@ export class ClassRuntime {
     }
   }
 
-  /** Starts or stops the account to match the state of the class. */
+  /** Starts or stops polling the provider account, depending on whether the class is usable. */
   #update(): void {
     this.account.blockedReason = this.missing;
     // An invalid class blocks changes to its databases. Polling continues as long as the provider settings
@@ -288,7 +288,7 @@ export class ClassRuntime {
     void watch.reflector.run(AbortSignal.any([this.#signal, watch.abort.signal]));
   }
 
-  /** Restarts the account after the Secret is loaded or changed. */
+  /** Restarts polling the provider account after the credentials Secret is loaded or changed. */
   #rotated(watch: SecretWatch): void {
     if (watch !== this.#secret) return;
     this.#o.log.log("info", "Loaded the class's credentials Secret", {

@@ -23,12 +23,17 @@ export interface ClassState {
   readonly newerDefault: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials: string | undefined;
-  /** Why the account cannot be used, if another shard holds its Lease. */
+  /**
+   * The reason that the class's provider account cannot be used, if another shard holds the account's Lease.
+   */
   readonly conflict?: string | undefined;
   readonly account: { readonly name: string | undefined } | undefined;
   /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
   readonly insecureServers?: readonly string[] | undefined;
-  /** The error of the last account check, if it failed. */
+  /**
+   * The error from the last attempt to ask the provider which account the credentials belong to, if it
+   * failed.
+   */
   readonly error: { readonly message: string; readonly errorClass: string | undefined } | undefined;
 }
 

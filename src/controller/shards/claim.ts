@@ -5,7 +5,10 @@
  */
 import { LeaderElector, type LeaderElectorOptions } from "../../kube/leader_election.ts";
 
-/** An abandoned Lease expires after 15 seconds. After this many milliseconds, its holder must be renewing it. */
+/**
+ * After waiting this many milliseconds for a Lease, assume that another holder is still renewing it. An
+ * abandoned Lease would have expired after 15 seconds.
+ */
 const CONTESTED_AFTER_MS = 20_000;
 
 /** Acquires a Lease, and acquires it again if it is lost. Times are monotonic milliseconds. */
@@ -37,7 +40,9 @@ export class Claim {
     return this.#released;
   }
 
-  /** The other holder, if it has kept the Lease for longer than a handover takes. */
+  /**
+   * The identity of the Lease's holder, if another shard has kept the Lease for longer than a handover takes.
+   */
   get rival(): string | undefined {
     const { clock, identity } = this.#o;
     const { holder } = this.#elector;

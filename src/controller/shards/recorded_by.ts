@@ -1,6 +1,6 @@
 /**
- * Finds the resources that recorded a database ID. A shard caches only its own resources, so it must ask the
- * API server.
+ * Finds the resources that have a given database ID in their status. A shard caches only its own resources,
+ * so it must ask the API server.
  *
  * @module
  */
@@ -30,7 +30,8 @@ export async function listByProviderId(
   const fieldSelector = `status.providerId=${id.replaceAll(/[\\,=]/g, "\\$&")}`;
   const lists = (namespaces.length > 0 ? namespaces : [undefined]).map((namespace) =>
     list({ namespace, fieldSelector, signal }).catch((error: unknown) => {
-      // Kubernetes 1.30 and older versions of the CRD do not support the field selector.
+      // List without the field selector if it is unsupported, as on Kubernetes 1.30 or with an older version
+      // of the CRD.
       if (error instanceof KubeError && error.kind === "badRequest") return list({ namespace, signal });
       throw error;
     })

@@ -3,7 +3,8 @@
  *
  * A shard holds three kinds of Leases, each only while it holds the previous kind:
  *
- * 1. The Lease of an operator without shards. All shards hold it together, which keeps such an operator out.
+ * 1. The leader election Lease of an unsharded operator. All shards hold it together, so that an unsharded
+ *    operator cannot run at the same time.
  * 2. One Lease per selected class, for writing to the class, its resources and their Secrets.
  * 3. One Lease per provider account and SQL server of those classes, for changing databases.
  *
@@ -34,7 +35,10 @@ export interface ShardDeps {
   readonly isDefault: boolean;
   /** Names the shard as a Lease holder. Processes with the same identity must elect a leader. */
   readonly identity: string;
-  /** Name of the leader election Lease of an operator without shards. */
+  /**
+   * Name of the leader election Lease that an unsharded operator would use. The shards hold it to keep such
+   * an operator from running.
+   */
   readonly installationLease: string;
   /** Returns a client for the named Lease in the namespace that all shards share. */
   readonly lease: (name: string) => LeasePort;
@@ -52,22 +56,31 @@ export interface ShardOptions extends ShardDeps {
   readonly accountOf: (className: string) => ProviderAccount;
   /** Called when resources may have moved to or from this shard. */
   readonly onReassigned: () => void;
-  /** Called when the {@linkcode Standing} of an account changes. */
+  /** Called when this shard gains, loses or is refused the Leases that it needs for a provider account. */
   readonly onStanding: (account: ProviderAccount) => void;
 }
 
 /** Whether a shard may change the databases of a class. */
 export type Standing =
-  /** `since` is when the last of the necessary Leases was acquired, in monotonic milliseconds. */
+  /**
+   * The shard holds all necessary Leases. `since` is when it acquired the last one, in monotonic
+   * milliseconds.
+   */
   | { readonly kind: "held"; readonly since: number }
   /** A Lease is being acquired or handed over. */
   | { readonly kind: "waiting" }
-  /** Another shard serves a different class in the same account. */
+  /**
+   * Another shard holds a necessary Lease, typically because one of its classes uses the same provider
+   * account.
+   */
   | { readonly kind: "conflict"; readonly message: string };
 
 /** A class whose Lease is held. */
 interface ServedClass {
-  /** False while mutations in flight finish before a handover. */
+  /**
+   * Whether the class still matches the shard's selector. If not, the shard keeps its Lease only until the
+   * database changes in flight finish.
+   */
   readonly selected: boolean;
   readonly accountKeys: readonly string[];
   readonly standing?: Standing;
@@ -76,9 +89,12 @@ interface ServedClass {
 const WAITING: Standing = { kind: "waiting" };
 /** The key of the Lease that all shards hold together. */
 const ALL_SHARDS = "shards";
-/** That Lease lasts twice as long as others, because a shard learns late of another shard's renewal. */
+/**
+ * Settings of the Lease that all shards hold together. It lasts twice as long as other Leases, because each
+ * shard relies on renewals by other shards and sees them only after a delay.
+ */
 const SHARED_LEASE = { identity: ALL_SHARDS, shared: true, leaseDurationMs: 30_000, renewDeadlineMs: 20_000 };
-/** Maximum and minimum intervals between updates, in milliseconds. */
+/** Maximum and minimum intervals between recomputing which Leases the shard needs, in milliseconds. */
 const UPDATE_MS = 1_000;
 const MIN_UPDATE_MS = 100;
 
@@ -102,12 +118,15 @@ export class Shard {
     return this.#served.has(className);
   }
 
-  /** Returns whether this shard reconciles the resources that refer to a class, which may not exist. */
+  /**
+   * Returns whether this shard reconciles the resources that name this class. The default shard also
+   * reconciles those whose class does not exist.
+   */
   serves(className: string): boolean {
     return this.holds(className) || (this.holds("") && !this.#existing.has(className));
   }
 
-  /** Returns whether this shard may change the databases in the account of a class. */
+  /** Returns whether this shard may change the databases in a class's provider account. */
   standing(account: ProviderAccount): Standing {
     const served = this.#served.get(account.name);
     if (!this.serves(account.name) || served?.selected === false) return WAITING;
@@ -122,7 +141,10 @@ export class Shard {
     return waiting ? WAITING : { kind: "held", since };
   }
 
-  /** Returns, for `""` and the name of every class, whether this shard serves it without a conflict. */
+  /**
+   * Maps each class name to whether this shard serves the class without a conflict. `""` stands for the
+   * resources without a class.
+   */
   coverage(): Map<string, boolean> {
     const names = this.#o.classes() === undefined ? [] : ["", ...this.#existing];
     return new Map(names.map((name) => [name, this.#served.get(name)?.standing?.kind === "held"]));
@@ -151,15 +173,18 @@ export class Shard {
     throw new FencedError("Request not sent: this shard does not hold the Lease of the provider account");
   }
 
-  /** Requests an update after a class or an account changed. Set `reassigned` if the default class changed. */
+  /**
+   * Asks the shard to recompute which Leases it needs, after a class or a provider account changed. Set
+   * `reassigned` if the default class changed.
+   */
   requestUpdate(reassigned = false): void {
     this.#reassigned ||= reassigned;
     this.#trigger.request();
   }
 
   /**
-   * Follows the classes until `signal` aborts, and renews the Leases until `stopped` aborts. The Leases are
-   * then left for the shard's next leader.
+   * Acquires and releases Leases as the classes change, until `signal` aborts. Renews the held Leases until
+   * `stopped` aborts, and then leaves them for the shard's next leader.
    */
   async run(signal: AbortSignal, stopped: AbortSignal): Promise<void> {
     while (!signal.aborted) {
@@ -184,7 +209,7 @@ export class Shard {
     for (const name of new Set([...selected, ...before.keys()])) {
       if (!active || !this.#isHeld(classKey(name))) continue;
       const account = accountOf(name);
-      // A mutation in flight keeps the Leases under which it was sent.
+      // While a change to a database is in flight, keep the Leases that were held when it was sent.
       const busy = account.client.mutationsInFlight > 0;
       if (!selected.has(name) && !busy) continue;
       const keys = new Set([...accountKeys(account), ...busy ? before.get(name)?.accountKeys ?? [] : []]);
@@ -231,7 +256,10 @@ export class Shard {
     return this.#claims.get(key)?.heldSince !== undefined;
   }
 
-  /** Returns the key of the Lease that covers the resources of a class, which may not exist. */
+  /**
+   * Returns the key of the Lease that covers the resources of a class. If this shard does not hold the
+   * class's own Lease, that is the default shard's Lease.
+   */
   #classKey(className: string): string {
     return classKey(this.holds(className) ? className : "");
   }
@@ -248,8 +276,9 @@ function classKey(className: string): string {
 }
 
 /**
- * Returns the keys of the Leases that an account needs, or none until its provider responds. Accounts that a
- * provider does not identify could all be the same, so they share one Lease.
+ * Returns the keys of the Leases needed to change databases in a provider account, or none until the provider
+ * responds. If a provider reports no account ID, all its classes share one Lease, because they might use the
+ * same account.
  */
 function accountKeys({ identity: { info }, client }: ProviderAccount): string[] {
   if (info === undefined) return [];
@@ -262,7 +291,7 @@ function conflict(key: string, rival: string): Standing {
   return {
     kind: "conflict",
     message: `shard "${rival}" holds the Lease of ${key}. ` +
-      "Label the classes that share an account or SQL server for the same shard",
+      "Label classes that share a provider account or SQL server so that the same shard selects them",
   };
 }
 

@@ -149,7 +149,8 @@ function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
     return c.body(await scrapes.run(() => metrics.render()), 200, { "content-type": metrics.contentType });
   });
 
-  // This check protects only the routes below. Probes and metrics, registered above, stay reachable.
+  // This middleware rejects remote clients only for the routes below. Probes and metrics, registered above,
+  // stay reachable.
   app.use(async (c, next) => {
     if (c.env.local || options.gate !== undefined) return await next();
     return text(

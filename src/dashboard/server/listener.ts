@@ -2,8 +2,8 @@
  * An HTTP or HTTPS listener with connection limits and certificate reloading.
  *
  * It uses Node's server because `Deno.serve` has no connection limits or timeouts, cannot reload
- * certificates, and crashes when file descriptors run out. In that case Node's server stops listening, which
- * fails the liveness probe.
+ * certificates, and crashes when file descriptors run out. When they run out, Node's server only stops
+ * listening, which fails the liveness probe.
  *
  * @module
  */

@@ -10,7 +10,7 @@ export const MAX_QUEUED_BYTES = 1_048_576;
 /** A connected event stream client. */
 export interface Client {
   readonly controller: ReadableStreamDefaultController<Uint8Array>;
-  /** The `namespace/name` of the resource whose detail the client subscribed to. */
+  /** The `namespace/name` of the resource whose details the client subscribed to. */
   readonly database: string | undefined;
   /** Total bytes queued for this client. */
   sentBytes: number;

@@ -45,7 +45,10 @@ export interface FleetStreamOptions {
  * {@linkcode LINGER_MS} after the last client disconnects.
  */
 interface Session {
-  /** A random prefix for event IDs, so that IDs from an earlier session are not accepted. */
+  /**
+   * A random prefix for event IDs, so that a client cannot resume from an event that was sent before these
+   * caches were created.
+   */
   readonly name: string;
   readonly cache: RowCache;
   readonly replay: ReplayBuffer;

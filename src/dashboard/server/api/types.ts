@@ -58,7 +58,7 @@ export interface TransitionFlow {
 
 /** The rate limits and current usage of one provider account. */
 export interface AccountSummary {
-  /** The class name, or `""` for the account configured by command-line flags. */
+  /** The class name, or `""` for the provider account that `--provider` configures. */
   readonly class: string;
   readonly provider: string;
   readonly identity?: string | undefined;

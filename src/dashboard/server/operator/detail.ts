@@ -44,8 +44,8 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
 }
 
 /**
- * Returns the paths of the active states, outermost first. An actor that was suspended for being idle has no
- * state value, and is reported as `Available.inSync`.
+ * Returns the paths of the active states, outermost first. A hibernating actor (one stopped for being idle)
+ * has no state value, and is reported as `Available.inSync`.
  */
 function configurationOf(
   value: string | object | undefined,
