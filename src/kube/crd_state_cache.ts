@@ -11,7 +11,7 @@ import { SharedRead } from "./shared_read.ts";
 
 /** Maximum age of the cached CRD state when a delete is sent, in milliseconds. */
 const MAX_AGE_MS = 10_000;
-/** Refresh interval while deletes are queued, in milliseconds. */
+/** How often the CRD is reread while database deletes are queued, in milliseconds. */
 const REFRESH_MS = 4_000;
 
 /**
@@ -24,7 +24,7 @@ export class CrdStateCache {
   #waiting = 0;
   #refreshing = new AbortController();
 
-  /** Reads end when `stopped` aborts. */
+  /** Creates the cache. Its requests to the API server are canceled when `stopped` aborts. */
   constructor(
     private readonly cluster: Pick<Cluster, "crdState">,
     private readonly clock: Clock,
@@ -34,8 +34,8 @@ export class CrdStateCache {
   }
 
   /**
-   * Reads the state from the API server and caches it. Concurrent callers share a request, but never one that
-   * was sent before their call, because it could predate the deletion of the CRD.
+   * Reads the CRD's state from the API server and caches it. Concurrent callers share a request, but never
+   * one that was sent before their call, because it could predate the deletion of the CRD.
    */
   read(signal: AbortSignal): Promise<CrdState> {
     return this.#shared.read(signal);
@@ -54,7 +54,7 @@ export class CrdStateCache {
       this.clock.monotonic() - this.#cached.sentAt <= MAX_AGE_MS;
   }
 
-  /** Refreshes the state periodically while `work` runs. */
+  /** Rereads the CRD's state periodically while `work` runs. */
   async whileWaiting<T>(work: () => Promise<T>): Promise<T> {
     if (this.#waiting++ === 0) {
       this.#refreshing = new AbortController();

@@ -26,7 +26,7 @@ export const REPORTING_CONTROLLER = `my.domain/${OPERATOR_NAME}`;
 const SERIES_MS = 360_000;
 /** Maximum number of written Events that are remembered in order to count repetitions. */
 const MAX_SERIES = 2_000;
-/** The API server's limit on a note, in UTF-8 bytes. */
+/** The API server's limit on an Event's message (`note`), in UTF-8 bytes. */
 const MAX_NOTE = 1_024;
 
 /** An Event with only the fields that identify its resource. */
@@ -82,7 +82,7 @@ export interface FlushableEventRecorder extends EventRecorder {
 interface Series {
   readonly event: StoredEvent;
   readonly name: string;
-  /** Monotonic time of the last repetition. */
+  /** Monotonic time at which the Event last occurred. */
   lastAt: number;
   lastWall: number;
   count: number;
@@ -197,7 +197,10 @@ class Recorder implements FlushableEventRecorder {
     }
   }
 
-  /** Warns once about a missing permission. Other failures, such as a terminating namespace, are routine. */
+  /**
+   * Returns the log level for a failed Event write. Only the first missing permission is a warning. Other
+   * failures, such as a terminating namespace, are routine.
+   */
   #level(error: unknown): LogLevel {
     const forbidden = error instanceof KubeError && error.kind === "forbidden" &&
       !/being terminated/.test(error.message);
@@ -236,7 +239,10 @@ class Recorder implements FlushableEventRecorder {
     series.written = 1;
   }
 
-  /** Forgets the Events that have not repeated for six minutes, and the oldest ones beyond the limit. */
+  /**
+   * Forgets the Events that have not repeated for six minutes, and the oldest ones if too many are
+   * remembered.
+   */
   #forget(now: number): void {
     const limit = MAX_SERIES + this.#queues.Warning.length + this.#queues.Normal.length;
     for (const [key, series] of this.#series) {

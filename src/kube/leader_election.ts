@@ -2,8 +2,8 @@
  * Leader election with a Lease, following client-go.
  *
  * At most one identity passes {@linkcode LeaderElector.check} at a time, provided that the clocks run at
- * similar rates. A process can still be suspended between the check and its request. Idempotency tokens and
- * deterministic database names cover that case.
+ * similar rates. A process can still be suspended between that leadership check and the provider request that
+ * follows it. Idempotency tokens and deterministic database names cover that case.
  *
  * Expiry is measured on the local monotonic clock, from when the Lease was last seen to change or disappear.
  * The timestamps in the Lease are not trusted, because wall clocks differ between machines.
@@ -30,7 +30,10 @@ export interface LeaderElectorOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** The holder's name. Electors with the same identity can all hold the lease at once. */
+  /**
+   * The name that this process writes to the Lease as `holderIdentity`. Electors with the same identity can
+   * all hold the lease at once.
+   */
   readonly identity: string;
   /**
    * Set if several electors keep renewing under this identity. Each then relies on the renewals of the others,
@@ -82,7 +85,7 @@ export class LeaderElector {
   #acquiredAt = 0;
   #transitions = 0;
   #held: Deadline | undefined;
-  /** The renew deadline, measured from the request that returned the last record. */
+  /** When the most recent successful Lease request was sent, plus `renewDeadlineMs`. */
   #recordDeadline = { monotonic: -Infinity, wall: -Infinity };
   #lastRequest: Promise<unknown> = Promise.resolve();
   #problem: string | undefined;
@@ -104,7 +107,7 @@ export class LeaderElector {
     return this.#held;
   }
 
-  /** Identity of the last observed holder. */
+  /** Identity of the process that held the Lease when it was last read or written. */
   get holder(): string | undefined {
     return this.#record?.holderIdentity || undefined;
   }
@@ -186,7 +189,7 @@ export class LeaderElector {
   }
 
   // Retries until the lease is acquired. `ended` stops the retries but lets a request in flight finish, so
-  // that the request cannot overwrite a later release.
+  // that it cannot take the Lease again after this process has released it.
   async #acquire(ended: AbortSignal, signal: AbortSignal): Promise<boolean> {
     const { clock, log, random } = this.#o;
     let failures = 0;
@@ -297,8 +300,8 @@ export class LeaderElector {
   }
 
   /**
-   * Returns whether the holder of a deleted Lease may still be leading. It only detects the deletion at its
-   * next renewal.
+   * Returns whether the holder of a deleted Lease may still be leading. That process detects the deletion
+   * only at its next renewal.
    */
   #mayBeHeld(): boolean {
     const known = this.#record;

@@ -62,8 +62,8 @@ function testOwnership(object: Resource): JsonPatchOperation[] {
 }
 
 /**
- * Adds the operator's finalizer and keeps all others. The patch fails if the finalizers or the ownership fields have
- * changed. Returns `undefined` if the finalizer is present.
+ * Adds the operator's finalizer and keeps all others. The patch fails if the finalizers or `OWNERSHIP_FIELDS`
+ * have changed. Returns `undefined` if the finalizer is present.
  */
 export function addFinalizer(object: Resource, finalizer = FINALIZER): JsonPatchOperation[] | undefined {
   const present = object.metadata.finalizers ?? [];
@@ -136,8 +136,8 @@ export interface StatusGuard {
   /** Fails the patch if `status.incarnation`, the database's sequence number, has changed. @default true */
   readonly incarnation?: boolean;
   /**
-   * Fails the patch if the resource has changed at all. Omit it on retries, or a busy resource could fail
-   * them all. @default false
+   * Fails the patch if the resource has changed at all. Omit it on retries, or a frequently updated resource
+   * could make every retry fail. @default false
    */
   readonly resourceVersion?: boolean;
 }

@@ -89,7 +89,10 @@ export interface NamespaceInfo {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The requests that the operator makes. Each rejects with {@linkcode KubeError} only, or the signal's reason. */
+/**
+ * The Kubernetes API requests that the operator makes. Each rejects with {@linkcode KubeError} only, or the
+ * signal's reason.
+ */
 export interface Cluster extends Source {
   /** Applies a JSON patch. The patch must test `/metadata/uid`, because names can be reused. */
   patch(

@@ -39,8 +39,8 @@ export interface NewSecret {
 }
 
 /**
- * Requests reject with a `KubeError` or the signal's reason, and errors never include Secret data. Lists and
- * watches return only Secrets labeled as managed by this operator.
+ * Reads and writes connection Secrets. Requests reject with a `KubeError` or the signal's reason, and errors
+ * never include Secret data. Lists and watches return only Secrets labeled as managed by this operator.
  */
 export interface Secrets extends Source<StoredSecret> {
   /** Creates a Secret. Rejects with `conflict` if the name is taken. */

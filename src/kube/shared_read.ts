@@ -12,7 +12,7 @@ const INTERVAL_MS = 200;
 
 /** Sends at most one request per interval. Callers never share a request that was sent before their call. */
 export class SharedRead<T> {
-  /** The request that has not been sent yet. */
+  /** The result of the next request, which is scheduled but not sent yet. New callers share it. */
   #next: Promise<T> | undefined;
   #sentAt = -Infinity;
 

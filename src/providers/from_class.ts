@@ -41,7 +41,10 @@ export interface ClassProviderOptions {
   readonly fetch?: Fetch | undefined;
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /** Reads have no side effects: `local` does not lock its folder, and SQL providers run no DDL. @default false */
+  /**
+   * If true, reads have no side effects: `local` does not lock its folder, and SQL providers run no DDL.
+   * @default false
+   */
   readonly readOnly?: boolean | undefined;
   /** The logger of the `local` provider. By default, nothing is logged. */
   readonly log?: Logger | undefined;

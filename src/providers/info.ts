@@ -1,5 +1,5 @@
 /**
- * Defaults for accounts that report none, or only some, of their capabilities.
+ * Defaults for provider accounts that report none, or only some, of their capabilities.
  *
  * @module
  */
@@ -31,7 +31,10 @@ export function reportsNothing({ unreported = [] }: ProviderInfo): boolean {
   return INFO_FIELDS.every((field) => unreported.includes(field));
 }
 
-/** Fills the gaps in the current account information from the previous one, if the account is the same. */
+/**
+ * Fills the fields that the provider did not report this time with their previously reported values, unless
+ * the provider account has changed.
+ */
 export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): ProviderInfo {
   const { unreported = [] } = current;
   if (unreported.length === 0 || current.account !== previous.account) return current;
@@ -44,8 +47,8 @@ export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): Provid
 }
 
 /**
- * Returns whether the provider can set passwords. The result is `unknown` while the account information is
- * only a guess, based on a 404 that a proxy may have sent.
+ * Returns whether the provider can set passwords. The result is `unknown` while the provider's capabilities
+ * are only a guess, based on a 404 that a proxy may have sent.
  */
 export function passwordSupport(
   { unverified, passwords }: ProviderInfo,

@@ -18,21 +18,24 @@ export const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", 
 /** One of {@linkcode SSL_MODES}. */
 export type SslMode = typeof SSL_MODES[number];
 
-/** The logins that a database on a SQL server can have. The two of each pair alternate in rotations. */
+/**
+ * The users (logins) that a database on a SQL server can have: two read-write and two read-only. A password
+ * rotation with an overlap switches between the two users of a pair.
+ */
 export const LOGINS = ["primary", "alternate", "readOnly", "readOnlyAlternate"] as const;
 
 /** One of {@linkcode LOGINS}. `primary` is the user in {@linkcode Database.access}. */
 export type Login = typeof LOGINS[number];
 
-/** The logins of one database. */
+/** The users through which applications connect to one database. */
 export interface Logins {
-  /** The name that each login has, or gets when its first password is set. */
+  /** The name of each database user. A user may not exist until its first password is set. */
   readonly usernames: Readonly<Record<Login, string>>;
-  /** The logins that may have a working password. */
+  /** The database users that may have a working password. */
   readonly enabled: readonly Login[];
 }
 
-/** The credentials of one login. Never logged. */
+/** The credentials of one database user. Never logged. */
 export interface LoginCredentials {
   readonly user: string;
   readonly password: string;
@@ -75,8 +78,8 @@ export interface Database {
   /** The creation time, in RFC 3339 format. */
   readonly createdAt: string;
   /**
-   * Connection details other than the endpoint and password. Absent if the provider does not manage logins.
-   * `type` is the URI scheme, such as `postgresql` or `mysql`.
+   * Connection details other than the endpoint and password. Absent if the provider does not manage database
+   * users. `type` is the URI scheme, such as `postgresql` or `mysql`.
    */
   readonly access?:
     | {
@@ -87,7 +90,7 @@ export interface Database {
       readonly sslmode?: SslMode | undefined;
       /** The PEM certificates that verify the server. */
       readonly caCert?: string | undefined;
-      /** Absent if the provider supports only one login. */
+      /** Absent if the provider supports only one user per database. */
       readonly logins?: Logins | undefined;
     }
     | undefined;
@@ -121,7 +124,10 @@ export interface Database {
 export interface ParameterDrift {
   readonly desired: string;
   readonly actual: string;
-  /** `repair` if the class allows an update, `wait` if the desired value is pending, and otherwise `report`. */
+  /**
+   * What the operator does about the difference: `repair` if the class allows an update, `wait` if the
+   * provider has already scheduled the change, and otherwise `report`.
+   */
   readonly action: "report" | "repair" | "wait";
 }
 
@@ -133,7 +139,10 @@ export type Snapshot = Pick<
 
 /** The identity, capabilities and consistency guarantees of a provider account. */
 export interface ProviderInfo {
-  /** Identity of the account, or `undefined` when it cannot be known. */
+  /**
+   * The ID of the provider account, such as `aws/123456789012/eu-west-1`. Undefined if the provider does not
+   * report one.
+   */
   readonly account: string | undefined;
   /** Whether repeating a create with the same client token returns the original database. */
   readonly clientTokens: boolean;
@@ -154,7 +163,10 @@ export interface ProviderInfo {
   readonly deletionProtection?: boolean | undefined;
   /** The provider-specific spec fields that this provider supports. @default none */
   readonly fields?: readonly ProviderField[] | undefined;
-  /** The identities of the servers that hold the databases, in the format of `account`. Accounts can share a server. */
+  /**
+   * The identities of the servers that hold the databases, in the format of `account`. Several provider
+   * accounts can share a server.
+   */
   readonly servers?: readonly string[] | undefined;
   /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
   readonly insecureServers?: readonly string[] | undefined;
@@ -208,13 +220,19 @@ export interface ModifyRequest {
   /** The extensions to install if they are missing. Others are kept. */
   readonly extensions?: readonly string[] | undefined;
   readonly tags?: Readonly<Record<string, string | null>> | undefined;
-  /** New password for `login`, which is created and enabled if necessary. Setting it again is harmless. Never logged. */
+  /**
+   * New password for the database user that `login` selects. The user is created and enabled if necessary.
+   * Setting the same password again is harmless. Never logged.
+   */
   readonly password?: string | undefined;
-  /** Only for a database that reports {@linkcode Logins}. @default "primary" */
+  /**
+   * The database user that `password` applies to. Only for a database that reports {@linkcode Logins}.
+   * @default "primary"
+   */
   readonly login?: Login | undefined;
   /**
-   * Logins that must refuse new connections. Their objects keep working. Open sessions end only when the last
-   * read-only login is disabled.
+   * The database users that must no longer be able to log in. Objects that they own keep working. Open
+   * sessions stay connected, except that read-only sessions end when the last read-only user is disabled.
    */
   readonly disableLogins?: readonly Login[] | undefined;
   readonly deletionProtection?: boolean | undefined;
@@ -235,7 +253,10 @@ export interface CallOptions {
    * rethrown.
    */
   readonly beforeSend?: (() => void) | undefined;
-  /** For a create: the caller has ruled out an earlier database with this token, so any server can host it. */
+  /**
+   * For a create: true if the caller has verified that no database was created with the same idempotency
+   * token. The provider may then skip an unreachable server and use another.
+   */
   readonly tokenUnused?: boolean | undefined;
   /** The expected {@linkcode Database.identifier}. A modify or delete fails as `busy` after a rename. */
   readonly identifier?: string | undefined;
@@ -256,7 +277,10 @@ export interface UnreadableDatabase {
   readonly id?: string;
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
-  /** Set if this entry stands for a whole server. It is `always` if the server has not responded since it was configured. */
+  /**
+   * Set if this entry represents an unreachable server instead of one database. The value is `always` if the
+   * server has not responded since it was configured, and otherwise `now`.
+   */
   readonly unreachable?: "now" | "always";
 }
 
@@ -275,7 +299,10 @@ export interface DatabasePage {
 export interface DatabaseProvider {
   /** The name used in flags, logs and metrics. */
   readonly name: string;
-  /** Returns the account's identity and capabilities. Called again whenever credentials may have changed. */
+  /**
+   * Returns the provider account's identity and capabilities. Called again whenever credentials may have
+   * changed.
+   */
   info(options: CallOptions): Promise<ProviderInfo>;
   /**
    * Returns a database, reflecting all earlier writes. Fails as `absent` if it does not exist. A provider may
@@ -309,7 +336,7 @@ export interface DatabaseProvider {
  * The category of an error, which determines how the caller reacts.
  *
  * - `absent`: the provider confirmed that the database does not exist.
- * - `throttled`: rate limit exceeded. All calls to the account pause.
+ * - `throttled`: rate limit exceeded. All calls to the provider account pause.
  * - `busy`: the database's current state does not allow the request.
  * - `exists`: the client token or name is already used. Look up the existing database.
  * - `unauthorized`: the credentials were rejected. Reload them and retry.
@@ -338,7 +365,7 @@ export class ProviderError extends Error {
     options: {
       /** The cloud's own code, such as `InvalidParameter`. */
       readonly code?: string | undefined;
-      /** How long to pause all calls to the account, in milliseconds. Any error class can set it. */
+      /** How long to pause all calls to the provider account, in milliseconds. Any error class can set it. */
       readonly retryAfterMs?: number | undefined;
       readonly cause?: unknown;
     } = {},

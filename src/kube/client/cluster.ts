@@ -175,7 +175,8 @@ function toObject(value: unknown, call: Call): ExternalDatabase {
   const { generation } = toMetadata(value, call);
   const object = value as Partial<ExternalDatabase>;
   const { managedFields: _, ...kept } = object.metadata as ObjectMeta & { managedFields?: unknown };
-  // Keep the map even if it becomes empty, because patches depend on whether it exists.
+  // Keep `annotations` even if it becomes empty. A JSON patch must be built differently if the field is
+  // absent.
   if (kept.annotations?.[LAST_APPLIED] !== undefined) {
     const { [LAST_APPLIED]: _, ...annotations } = kept.annotations;
     kept.annotations = annotations;

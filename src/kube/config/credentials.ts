@@ -24,7 +24,7 @@ export interface Identity {
 
 /** Provides credentials for requests. */
 export interface Credentials {
-  /** The identity for the next request. Throws {@linkcode ConfigError}. */
+  /** Returns the credentials for the next request. Throws {@linkcode ConfigError}. */
   current(): Promise<Identity>;
   /** Reloads the credentials after a 401 response. Returns whether they now differ from `used`. */
   refresh(used: Identity): Promise<boolean>;

@@ -84,7 +84,10 @@ export async function loadClusterConfig(options: LoadConfigOptions): Promise<Clu
   );
 }
 
-/** An inaccessible file counts as existing, so that reading it reports the real problem. */
+/**
+ * Returns whether a file exists. An inaccessible file counts as existing, so that reading it reports the real
+ * problem.
+ */
 function exists(file: string): Promise<boolean> {
   return Deno.stat(file).then(() => true, (error) => !(error instanceof Deno.errors.NotFound));
 }

@@ -26,9 +26,9 @@ const CLOSED = new Error("The watch was closed");
 /** Lists and watches one namespace or the whole cluster. */
 export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   readonly #o: LoopOptions<T>;
-  /** The version from which the next watch resumes. `undefined` forces a list. */
+  /** The resourceVersion from which the next watch resumes. `undefined` forces a list. */
   #resourceVersion: string | undefined;
-  /** The newest version that a list or watch showed. */
+  /** The newest resourceVersion that a list or watch showed. */
   #newest = "";
   #failures = 0;
   #healthySince: number | undefined;
@@ -42,7 +42,10 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   readonly #staleCheck: StaleListCheck<T>;
   /** Ends the open watch, so that a list comes next. */
   #interrupt: (() => void) | undefined;
-  /** Set by {@linkcode relist} until a list starts. A list in progress may already have passed an object. */
+  /**
+   * True from a call to {@linkcode relist} until the next list starts. A list that is already in progress
+   * does not count, because its earlier pages may be outdated.
+   */
   #listRequested = false;
   #listing = false;
   synced = false;

@@ -36,7 +36,9 @@ export interface ReflectorTimes {
   readonly relistMs: number;
 }
 
-/** The options of one loop. See `ReflectorOptions` and `ReflectorHandler` for their meaning. */
+/**
+ * The options of one list-and-watch loop. See `ReflectorOptions` and `ReflectorHandler` for their meaning.
+ */
 export interface LoopOptions<T extends Watched = ExternalDatabase> {
   readonly cluster: Source<T>;
   readonly description: string;

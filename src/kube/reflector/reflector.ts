@@ -52,7 +52,10 @@ export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends 
    * none
    */
   readonly latest?: (uid: string) => T | undefined;
-  /** Returns whether a copy still has a finalizer that the handler has already removed. @default never */
+  /**
+   * Returns whether this copy of an object still has a finalizer that the handler has already removed.
+   * @default never
+   */
   readonly predatesFinalization?: (object: T) => boolean;
   /** Objects per list page. @default 500 */
   readonly pageSize?: number;
@@ -125,7 +128,10 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#loops.some((loop) => loop.listing);
   }
 
-  /** Drops an object from the cache without reporting a deletion. Its next change or list delivers it again. */
+  /**
+   * Drops an object from the cache without reporting a deletion. The handler receives the object again when
+   * it changes or at the next list.
+   */
   forget(uid: string): void {
     this.#store.remove(uid);
   }
@@ -137,14 +143,17 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#synced;
   }
 
-  /** When the least recently active loop last received a response or event, in monotonic milliseconds. */
+  /**
+   * When the least recently active list-and-watch loop last received a response or event, in monotonic
+   * milliseconds.
+   */
   get lastContact(): number {
     return Math.min(...this.#loops.map((loop) => loop.lastContact));
   }
 
   /**
-   * When the least recently active loop last started a request, in monotonic milliseconds. Used by the
-   * liveness probe.
+   * When the least recently active list-and-watch loop last started a request, in monotonic milliseconds.
+   * Used by the liveness probe.
    */
   get lastAttempt(): number {
     return Math.min(...this.#loops.map((loop) => loop.lastAttempt));

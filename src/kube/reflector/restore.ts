@@ -13,7 +13,7 @@ import { equal } from "../../util/equal.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { KubeError, type Source, type Watched } from "../port.ts";
 
-/** How a received copy relates to the cached copy. */
+/** How a copy of an object from the API server compares with the cached copy. */
 export type Freshness =
   /** At least as new as the cached copy. */
   | "current"
@@ -81,7 +81,7 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
     },
   ) {}
 
-  /** Resets the timer after a list is accepted. */
+  /** Resets the time for which outdated lists have been rejected. Call it after a list is accepted. */
   reset(): void {
     this.#staleSince = undefined;
   }
@@ -123,7 +123,7 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
   }
 }
 
-/** Compares the fields that the operator uses. */
+/** Returns whether two copies of an object are equal in the fields that the operator uses. */
 function sameContent(a: Watched, b: Watched): boolean {
   return a === b || equal(comparedFields(a), comparedFields(b));
 }

@@ -61,8 +61,8 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
           if (!this.upsert(object)) waiting.push(object);
           // The handler dropped this object, but it still exists. Deliver it again.
           else if (cached !== undefined && isForgotten(uid)) this.#o.onUpsert(object);
-          // The list shows a finalizer that was removed. Either the list is stale or a restore undid the
-          // removal.
+          // The listed object has a finalizer that the operator already removed. Either the list is stale or
+          // an etcd restore undid the removal.
           else if (cached !== undefined && this.#o.predatesFinalization?.(object)) unverified.push(cached);
         } else if (restored || freshness === "restored") this.#restore(object, cached);
         else unverified.push(cached);
@@ -82,19 +82,19 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
     };
   }
 
-  /** Resolves a conflict between the list and the cache with a quorum read. */
+  /** Rereads an object with a quorum read, to decide whether the list or the cache is correct about it. */
   async #verify(cached: T, signal: AbortSignal): Promise<void> {
     const wasFinalized = this.#o.predatesFinalization?.(cached) === true;
     const object = await reread(this.#o.cluster, cached, signal);
     signal.throwIfAborted();
     if (object === undefined) this.gone(cached);
-    // Only a restore can put a finalizer back on an object that is being deleted.
+    // Only an etcd restore can put a finalizer back on an object that is being deleted.
     else if (provesRestore(object, cached) || (wasFinalized && this.#o.predatesFinalization?.(object))) {
       this.#restore(object, cached);
     } else this.upsert(object);
   }
 
-  /** Replaces a cached object with its restored version. */
+  /** Replaces a cached object with the version that an etcd restore rolled it back to. */
   #restore(object: T, lost: T): void {
     const { log, store, onGone, onUpsert } = this.#o;
     log.log(
@@ -122,6 +122,9 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
 /** A paginated list in progress. */
 export interface ReflectorList<T = ExternalDatabase> {
   upsert(object: T): void;
-  /** Reports deletions and resolves conflicts after the last page. Returns the number of listed objects. */
+  /**
+   * Call after the last page. Reports deleted objects, and rereads those for which the list may be outdated.
+   * Returns the number of listed objects.
+   */
   end(signal: AbortSignal): Promise<number>;
 }

@@ -14,8 +14,8 @@ export interface AwsKeys {
 }
 
 /**
- * Aborts an SDK request when the caller's `beforeSend` check throws. The check's own error is kept aside and
- * rethrown later, because the SDK modifies errors that pass through it.
+ * Aborts an SDK request when `beforeSend`, the caller's leadership check, throws. The original error is
+ * stored and rethrown later, because the SDK modifies errors that pass through it.
  */
 class FenceSignal extends Error {
   override readonly name = "FenceSignal";
@@ -45,8 +45,8 @@ export class Call {
   }
 
   /**
-   * Records that a request is about to be sent. For a mutation, first runs the caller's `beforeSend` check.
-   * Do not await between this call and the send, or the check could be outdated.
+   * Records that a request is about to be sent. For a mutation, first runs `beforeSend`, the caller's
+   * leadership check. Do not await before sending the request, or leadership could be lost meanwhile.
    */
   send(mutates: boolean): void {
     this.signal.throwIfAborted();

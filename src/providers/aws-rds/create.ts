@@ -29,7 +29,7 @@ import { groupName, maxStorageFor, type RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
 import { requireValidTags, restoreTags, tagListOf, withKeyList } from "./tags.ts";
 
-/** Creates an instance, or returns the instance already created with the same token. */
+/** Creates an instance, or returns the instance already created with the same idempotency token. */
 export async function create(
   clients: AwsClients,
   call: Call,
@@ -92,7 +92,10 @@ function sameRequest(database: Database, request: CreateRequest): Database {
   return database;
 }
 
-/** Builds the input that creates and restores share. Throws `rejected` for an unsupported engine or an invalid tag. */
+/**
+ * Builds the request fields that are common to creating an empty instance and restoring a snapshot. Throws
+ * `rejected` for an unsupported engine or an invalid tag.
+ */
 function commonInput(request: CreateRequest, p: RdsParameters) {
   const { restoreFrom: snapshot } = request;
   const engine = request.engine.toLowerCase();
@@ -134,7 +137,10 @@ function commonInput(request: CreateRequest, p: RdsParameters) {
   } satisfies CreateDBInstanceCommandInput & RestoreDBInstanceFromDBSnapshotCommandInput;
 }
 
-/** Builds the input that only an empty instance takes. RDS requires a password even if the request has none. */
+/**
+ * Builds the request fields that apply only to an empty instance, not to a snapshot restore. RDS requires a
+ * password, so one is generated if necessary.
+ */
 function emptyInput(request: CreateRequest, p: RdsParameters, entropy: Entropy) {
   return {
     EngineVersion: request.version,

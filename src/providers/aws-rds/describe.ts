@@ -19,9 +19,11 @@ export interface DescribedInstance {
   readonly arn: string;
 }
 
-/** Returns the "not found" error for an instance ID that does not exist in this account and region. */
+/** Returns the "not found" error for an instance ID that does not exist in this AWS account and region. */
 export function absent(call: Call, id: string): ProviderError {
-  const text = `${ACTIONS[call.verb]}: the account has no instance "${printable(id, 253)}" in this region`;
+  const text = `${ACTIONS[call.verb]}: the AWS account has no instance "${
+    printable(id, 253)
+  }" in this region`;
   return new ProviderError("absent", text, { code: "NotFound" });
 }
 
@@ -45,14 +47,15 @@ export async function byId(clients: AwsClients, call: Call, id: string): Promise
 export async function byIdOrName(clients: AwsClients, call: Call, key: string): Promise<DescribedInstance> {
   const name = key.replace(/^arn:.+:db:/, "").toLowerCase();
   if (isResourceId(key)) {
-    // Identifiers are lowercase, so only a key such as `db-orders` can be either.
+    // A lowercase key such as `db-orders` can be a resource ID or an identifier. If no instance has it as its
+    // ID, look it up as an identifier below.
     const found = await byId(clients, call, key).catch((error: unknown) => {
       if (key !== name || !(error instanceof ProviderError && error.errorClass === "absent")) throw error;
     });
     if (found) return found;
   }
   const found = isName(name) && name.length <= 63 ? await byIdentifier(clients, call, name) : undefined;
-  // An ARN must also match the account and region.
+  // An ARN must also match the instance's AWS account and region.
   if (found === undefined || (key.startsWith("arn:") && found.arn !== key)) throw absent(call, key);
   return found;
 }

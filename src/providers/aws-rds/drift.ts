@@ -15,7 +15,10 @@ type Value = string | number | boolean | readonly string[] | undefined;
 
 /** How a class parameter appears on an instance. */
 interface Setting {
-  /** The field with this value in an instance, in its `PendingModifiedValues` and in a modify request. */
+  /**
+   * The name of the RDS field that holds the parameter's value in an instance, in its `PendingModifiedValues`
+   * and in a modify request.
+   */
   readonly field: keyof DBInstance | keyof Modification;
   /** Reads the value from an instance, if it is not in `field`. */
   readonly actual?: (instance: DBInstance) => Value;
@@ -27,7 +30,10 @@ interface Setting {
   readonly applied: "atOnce" | "inWindow" | "manual";
 }
 
-/** A group must match the engine version, so it is not compared while an upgrade is pending. */
+/**
+ * Returns the expected name of a parameter group or option group. The name can depend on the engine version,
+ * so this returns `undefined` while an upgrade is pending.
+ */
 function groupFor(template: string | undefined, instance: DBInstance): string | undefined {
   const { Engine: engine = "", EngineVersion: version = "", PendingModifiedValues: pending } = instance;
   return pending?.EngineVersion ? undefined : groupName(template, { engine, version });
@@ -94,7 +100,10 @@ const SETTINGS: { readonly [Name in keyof RdsParameters]?: Setting } = {
 
 const NAMES = Object.keys(SETTINGS) as (keyof RdsParameters)[];
 
-/** The parameters that a restore request cannot set. They are sent with the instance's first password. */
+/**
+ * The class parameters that RDS does not accept when restoring a snapshot. They are applied later, by the
+ * modify request that first sets the restored instance's password.
+ */
 export const SET_AFTER_RESTORE: readonly (keyof RdsParameters)[] = [
   "maxAllocatedStorage",
   "maintenanceWindow",
@@ -115,7 +124,10 @@ function valueIn(source: object | undefined, field: string): Value {
   return (source as Readonly<Record<string, Value>> | undefined)?.[field];
 }
 
-/** Returns the parameters that differ, now or once pending changes apply. Unreported values are not compared. */
+/**
+ * Returns the class parameters from which the instance differs, now or once its pending changes apply. Values
+ * that RDS does not report are not compared.
+ */
 export function parameterDriftOf(
   instance: DBInstance,
   parameters: RdsParameters,
@@ -138,7 +150,10 @@ export function parameterDriftOf(
   return Object.keys(drift).length === 0 ? undefined : drift;
 }
 
-/** Returns the request fields that set the selected parameters, among those that RDS applies at the given time. */
+/**
+ * Returns the `ModifyDBInstance` fields for the class parameters that `isSelected` accepts. `applied` limits
+ * them to those that RDS applies at once, or to those that can wait for the maintenance window.
+ */
 export function parameterInput(
   instance: DBInstance,
   parameters: RdsParameters,

@@ -1,5 +1,6 @@
 /**
- * The HTTP handler for the AWS SDK. It sends each mutation at most once, immediately after `beforeSend`.
+ * The HTTP handler for the AWS SDK. It sends each mutation at most once, immediately after the leadership
+ * check (`beforeSend`).
  *
  * It also validates responses. The SDK would parse an empty body as an empty list, which would make every
  * database look deleted.

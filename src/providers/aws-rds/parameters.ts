@@ -145,7 +145,7 @@ export function maxStorageFor(
   return max !== undefined && max >= Math.ceil(sizeGb * 1.1) ? max : undefined;
 }
 
-/** The flags that supply RDS parameters. */
+/** The command-line flags that supply RDS parameters. */
 export interface RdsParameterSources {
   /** The value of `--aws-region`. */
   readonly awsRegion?: string | undefined;

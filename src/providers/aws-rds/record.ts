@@ -32,8 +32,8 @@ function stateOf(status: string, instance: DBInstance): Pick<Database, "state" |
 }
 
 /**
- * Statuses that can follow a failed create. They do not prove one, because an instance that once worked can
- * reach them too.
+ * Statuses that can follow a failed create. They do not prove that the create failed, because an instance
+ * that once worked can reach them too.
  */
 const AFTER_FAILED_CREATE =
   /^(failed|incompatible-(create|network|parameters)|insufficient-capacity|delet.+)$/;
@@ -70,7 +70,8 @@ export function databaseOf(instance: DBInstance, parameters: RdsParameters, now:
     id,
     identifier,
     original: isDerivedIdentifier(identifier, tags),
-    // A restored instance holds data from the start, and its snapshot may be gone by now.
+    // An instance restored from a snapshot always counts as holding data. The snapshot may have been deleted
+    // since, so the instance could be the only copy.
     ...(neverCompleted(status, instance) && !(TAG.restoredFrom in tags) ? {} : { mayHoldData: true }),
     name: tags[TAG.crName] ?? identifier,
     engine,
@@ -110,7 +111,8 @@ function pendingOf(
 ): Pick<Database, "pending"> {
   const { EngineVersion, AllocatedStorage, DBInstanceClass } = instance.PendingModifiedValues ?? {};
   const { DBInstanceStatus: status = "", PreferredMaintenanceWindow: window } = instance;
-  // A full instance cannot wait for the maintenance window. Omit its scheduled resize, so that it is sent again.
+  // An instance that is out of storage cannot wait for the maintenance window. Do not report its resize as
+  // pending, so that the operator requests the resize again, this time with ApplyImmediately.
   const urgent = status === "storage-full" && !applyImmediately;
   const pending = {
     ...(EngineVersion && { version: EngineVersion }),

@@ -13,7 +13,7 @@ import { codeOf } from "./errors.ts";
 import { isDerivedIdentifier } from "./names.ts";
 import { tagsOf, withoutBlanks } from "./tags.ts";
 
-/** Returns the snapshot with this name in the account and region, if there is one. */
+/** Returns the snapshot with this name in the AWS account and region, if there is one. */
 export async function snapshotByName(
   clients: AwsClients,
   call: Call,

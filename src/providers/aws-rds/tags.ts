@@ -1,8 +1,9 @@
 /**
  * Reads and writes the tags of RDS instances.
  *
- * The tags that a resource and its class ask for (user tags) look like those of any other tool. One more tag
- * therefore lists their keys, so that the operator can remove its own and keep the rest.
+ * The tags that a resource and its class ask for (user tags) look like those of any other tool. The operator
+ * therefore lists their keys in an extra tag, so that it can later remove user tags without touching the tags
+ * of other tools.
  *
  * @module
  */
@@ -21,7 +22,10 @@ type Tags = Readonly<Record<string, string>>;
 /** Changes to tags. `null` removes a tag. */
 export type TagPatch = Readonly<Record<string, string | null>>;
 
-/** Returns the tags of an instance. A missing `TagList` is an error, because an untagged one has an empty list. */
+/**
+ * Returns the tags of an instance. A missing `TagList` is an error, because an untagged instance has an empty
+ * list.
+ */
 export function tagsOf({ TagList }: { readonly TagList?: readonly Tag[] | undefined }): Tags {
   if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
   return Object.fromEntries(
@@ -49,8 +53,9 @@ export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
 const OPERATOR_KEYS: readonly string[] = Object.values(TAG);
 
 /**
- * Returns the tags for a restore request, apart from the new owner's. The instance can inherit the snapshot's
- * tags, which may mark it as retained or as a copy. A request cannot remove tags, so it makes them blank.
+ * Returns the extra tags for a request that restores a snapshot. The new instance can inherit the operator's
+ * tags from the snapshot, which may mark it as retained or as a copy. A restore request cannot remove tags,
+ * so it sets them to empty values instead.
  */
 export function restoreTags(inherited: Tags): Tags {
   const blanks = OPERATOR_KEYS.filter((key) => key in inherited).map((key) => [key, ""]);
@@ -70,12 +75,12 @@ export function restoredPatch(current: Tags): TagPatch {
   return Object.fromEntries(keys.map((key) => [key, null]));
 }
 
-/** Shortens a key, so that a list of 32 keys fits in the 256 characters of a tag value. */
+/** Hashes a tag key to 7 characters, so that a list of 32 keys fits in the 256 characters of a tag value. */
 function digest(key: string): string {
   return checksum(key).slice(0, 7);
 }
 
-/** Returns the user tags among an instance's tags. */
+/** Returns the tags of an instance that were set from the resource or its class (user tags). */
 export function userTagsOf(tags: Tags): Tags {
   const listed = tags[TAG.userTags]?.split(" ");
   if (listed === undefined) return {};
@@ -91,8 +96,9 @@ export function withKeyList(userTags: Tags = {}): Tags {
 }
 
 /**
- * Returns the patches that replace an instance's user tags. Obsolete tags are removed before the list of keys
- * changes, or an interruption would make them look like another tool's.
+ * Returns the patches that replace an instance's user tags. The first removes obsolete tags, and the second
+ * sets the desired tags and the tag that lists their keys. In the opposite order, a crash in between would
+ * make the obsolete tags look like another tool's.
  */
 export function userTagPatches(current: Tags, desired: Tags): readonly TagPatch[] {
   const obsolete = Object.keys(userTagsOf(current)).filter((key) => !Object.hasOwn(desired, key));

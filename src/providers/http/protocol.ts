@@ -54,7 +54,8 @@ export interface DatabaseView {
   readonly createdAt: string;
   readonly updatedAt: string;
   /**
-   * The idempotency key of the create request. Null if it had none, and absent if the cloud supports none.
+   * The idempotency key of the create request. Null if it had none, and absent if the cloud does not support
+   * idempotency keys.
    */
   readonly clientToken?: string | null;
   readonly pending?: { readonly version?: string; readonly sizeGb?: number };
@@ -67,7 +68,7 @@ export interface PageView {
   readonly nextPageToken?: string;
 }
 
-/** The response of `GET /v1`, which describes the account and its capabilities. */
+/** The response of `GET /v1`, which describes the cloud account and its capabilities. */
 export interface InfoView {
   readonly account: string;
   readonly clientTokens: boolean;

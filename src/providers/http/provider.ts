@@ -45,7 +45,7 @@ export interface HttpProviderOptions extends TokenOptions {
  */
 const BARE_404S = 3;
 /**
- * For this long after `GET /v1` starts returning 404 without an API error body, the account information is
+ * For this long after `GET /v1` starts returning 404 without an API error body, the result of `info()` is
  * marked as unverified. The 404s could come from a misconfigured proxy instead of the cloud.
  */
 const UNVERIFIED_MS = 600_000;
@@ -127,8 +127,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     }
     const { status, retryAfter, date } = received;
     const { secret } = apiRequest;
-    // Redact the password now, because later truncation could leave part of it unmatched. Skip short
-    // passwords, which could match ordinary text in the response.
+    // Redact the password now, because truncating the text later could leave a fragment that redaction would
+    // miss. Skip short passwords, which could match ordinary text in the response.
     const text = secret !== undefined && secret.length >= 12 ? redact(received.text, secret) : received.text;
     if (status >= 200 && status < 300) {
       if (verb === "info") bare404s = 0;

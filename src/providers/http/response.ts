@@ -155,8 +155,8 @@ const tagsOf = z.object({ tags: z.record(z.string(), z.string()).nullish() });
 /**
  * Parses a page of databases and filters it by `tags`, in case the cloud ignored the filter.
  *
- * An invalid item is returned in `unreadable` unless its tags rule it out. Dropping it would make its
- * database look deleted.
+ * An invalid item is returned in `unreadable` unless its tags show that it does not match the filter.
+ * Dropping it would make its database look deleted.
  */
 export function parsePage(
   value: unknown,
@@ -196,7 +196,7 @@ function unreadableItem(item: unknown, error: z.ZodError): UnreadableDatabase {
   }
   const id = databaseBody.shape.id.safeParse((item as Readonly<Record<string, unknown>>).id);
   return id.success
-    ? { id: id.data, message: `the record of database "${id.data}" is not valid (${issue})` }
+    ? { id: id.data, message: `the list entry for database "${id.data}" is not valid (${issue})` }
     : { message: `a listed database has no valid id (${issue})` };
 }
 

@@ -23,8 +23,8 @@ export class LocalFolder {
   private constructor(readonly path: string, private readonly lock: Deno.FsFile, readonly account: string) {}
 
   /**
-   * Opens or creates a folder. `account` is used only if the folder is new. Rejects if the folder is locked,
-   * contains unrelated files or is inaccessible to the server user.
+   * Opens or creates a folder. `account` is the account ID to store if the folder is new. Rejects if the
+   * folder is locked, contains unrelated files or is inaccessible to the user who runs PostgreSQL.
    */
   static async open(path: string, account: string, clock: Clock): Promise<LocalFolder> {
     await Deno.mkdir(path, { recursive: true, mode: 0o711 });

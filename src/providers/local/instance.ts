@@ -32,7 +32,7 @@ export interface InstanceOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly folder: LocalFolder;
-  /** Returns the `bin` folder of a version. */
+  /** Returns the `bin` folder of a PostgreSQL version. */
   readonly binaries: (version: string) => Promise<string>;
   /** Limits the concurrency of expensive work such as initdb. */
   readonly limited: <T>(work: () => Promise<T>) => Promise<T>;
@@ -186,7 +186,7 @@ export class Instance {
     }
   }
 
-  /** Moves to the next phase, unless a delete changed the phase meanwhile. */
+  /** Moves the database to its next lifecycle phase, unless a delete changed the phase meanwhile. */
   async #advance(from: LocalRecord["phase"], change: Partial<LocalRecord>): Promise<void> {
     await this.#save((record) => record.phase === from ? { ...record, ...change } : undefined);
   }

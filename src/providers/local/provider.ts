@@ -294,7 +294,8 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
 }
 
 /**
- * The last check before a change, such as for leadership. Call `beforeWrite`, then write without awaiting.
+ * Checks for cancellation and lost leadership just before a write to disk. Call `beforeWrite`, then start the
+ * write with no `await` in between.
  */
 interface WriteGuard {
   readonly beforeWrite: () => void;

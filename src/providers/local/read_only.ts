@@ -21,7 +21,7 @@ const NEW = "new";
 /** Options for {@linkcode createReadOnlyLocalProvider}. */
 export interface ReadOnlyOptions {
   readonly clock: Clock;
-  /** The data folder. A missing folder is treated as an empty account. */
+  /** The data folder. A missing folder is treated as having no databases. */
   readonly folder: string;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;

@@ -19,7 +19,7 @@ export function fail(verb: CallVerb, errorClass: ProviderErrorClass, what: strin
 
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
 
-/** Derives a database id from 100 bits of the token's SHA-256 hash. */
+/** Derives a database id from 100 bits of the idempotency token's SHA-256 hash. */
 export function idOf(clientToken: string): string {
   const bytes = createHash("sha256").update(clientToken).digest();
   return `local-${[...bytes.subarray(0, 20)].map((byte) => ALPHABET[byte & 31]).join("")}`;
@@ -42,7 +42,10 @@ export function validateCreate(request: CreateRequest, builds: readonly Build[])
   return build ?? refuse(`version "${printable(version, 63)}" is not available. Use one of: ${have}`);
 }
 
-/** Validates a change and returns the new record, or `undefined` if the record is unchanged. */
+/**
+ * Validates a modify request and returns the database's new stored settings, or `undefined` if they are
+ * unchanged.
+ */
 export function applyChange(
   database: Database,
   record: LocalRecord,

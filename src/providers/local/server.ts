@@ -53,7 +53,7 @@ export interface LocalServerOptions {
   readonly random: Random;
   /** The server's own folder, which {@linkcode LocalServer.initialize} creates. */
   readonly folder: string;
-  /** Returns the `bin` folder. */
+  /** Returns the folder that contains the PostgreSQL executables. */
   readonly binaries: () => Promise<string>;
 }
 

@@ -8,7 +8,7 @@ import type { Database, DatabasePage, ListOptions, ProviderInfo } from "../provi
 import type { LocalRecord } from "./record.ts";
 import { idOf } from "./requests.ts";
 
-/** Combines a record and its server's state into a {@linkcode Database}. */
+/** Combines a database's stored settings and its server's state into a {@linkcode Database}. */
 export function databaseOf(
   record: LocalRecord,
   state: Pick<Database, "state" | "providerState" | "unknownState">,

@@ -25,9 +25,9 @@ export const ERRORS = {
   /** KILL failed, because the target session has already ended or belongs to an administrator. */
   cannotKill: [1094, 1095, 1227],
   forbidden: [1044, 1142, 1227, 1410],
-  /** Wrong password or host, expired password, locked account, or TLS required. */
+  /** Wrong password or host, expired password, locked user, or TLS required. */
   unauthorized: [1045, 1130, 1698, 1820, 1862, 3118, 3159, 4151],
-  /** Wrong or expired password, locked account, or no access to the database. */
+  /** Wrong or expired password, locked user, or no access to the database. */
   loginRefused: [1044, 1045, 1698, 1820, 1862, 3118, 4151],
   lockTimeout: [1205],
   /** Out of disk space or connections, deadlock, or read-only. */
@@ -51,7 +51,10 @@ export function isStatementError(error: unknown): boolean {
   return errorNumber(error) !== undefined && !isError(error, "interrupted");
 }
 
-/** Returns the message of a connection error that any client would get. Rethrows errors that are not the server's. */
+/**
+ * Returns the server's message if it refused a user's credentials, as it would for any client. Returns
+ * `undefined` for other server errors, and rethrows errors that did not come from the server.
+ */
 export function loginRefusal(error: unknown): string | undefined {
   if (errorNumber(error) === undefined) throw error;
   return isError(error, "loginRefused") ? printable(messageOf(error)) : undefined;

@@ -5,7 +5,7 @@
  * not transactional, so the record is written first and removed last, and a repeated call resumes from it.
  * Until creation finishes, any content in the database may belong to someone else. The operator then neither
  * drops a nonempty database nor grants access to it. If a user chose the name, the same applies to an empty
- * database that lacks the operator's marker.
+ * database that lacks the collation with which the operator marks its own (`MARKER_COLLATION`).
  *
  * @module
  */
@@ -68,7 +68,8 @@ export class Lifecycle {
     const locked = await this.#lock();
     const found = await server.read(session, this.id);
     if (found !== undefined) {
-      // The lock holder may have created the database between our queries for its metadata and its existence.
+      // The name seems to be taken, but that is certain only while this session holds the lock. Otherwise
+      // another session may be creating the database right now, so report it as busy.
       if (found.record === undefined || found.record.derived !== this.id.derived) {
         throw locked ? this.#taken() : this.#busy();
       }
@@ -102,7 +103,8 @@ export class Lifecycle {
       await this.#provision(record, false);
     } catch (error) {
       if (!isStatementError(error)) throw error;
-      // If someone else just created a database with this name, remove only the row that claims it.
+      // If someone else just created a database with this name, keep that database and remove only the
+      // operator's metadata row.
       const taken = isError(error, "duplicate");
       await (taken ? this.#forget() : this.#read().then((entry) => this.#drop(entry))).catch(() => {
         throw this.#error("unknown", "RollbackFailed", `is partly created: ${messageOf(error)}`);
@@ -113,7 +115,7 @@ export class Lifecycle {
     return await this.#result();
   }
 
-  /** Changes the tags, quota or logins. Tagging an unmanaged database adopts it. */
+  /** Changes a database's tags, size quota or users. Tagging an unmanaged database adopts it. */
   async modify(request: ModifyRequest): Promise<Database> {
     const { version, sizeGb, tags = {}, password, login = "primary", disableLogins } = request;
     const locked = await this.#lock();
@@ -123,7 +125,7 @@ export class Lifecycle {
       throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
     }
     if (version !== undefined && !this.server.satisfies(version)) {
-      const text = `has its server's version, ${database.version}. Upgrade the server to use "${version}"`;
+      const text = `is on a server that runs ${database.version}. Upgrade the server to use "${version}"`;
       throw this.#error("rejected", "VersionOfServer", text);
     }
     if (sizeGb !== undefined && sizeGb < database.sizeGb) {
@@ -137,7 +139,8 @@ export class Lifecycle {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
       if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login);
-      // The record is saved after a login is disabled and before one is enabled, so it never omits a working login.
+      // Disable users before saving the metadata, and enable them only afterward. That way, the metadata
+      // lists every user that can log in, even after a crash.
       await this.#disable(stored, request);
     }
     const before: DatabaseRecord = stored ??
@@ -203,8 +206,8 @@ export class Lifecycle {
   }
 
   /**
-   * Creates a login's user if it is missing, and grants it the database. An existing user's password
-   * changes last, so that the old password still works if the grant fails.
+   * Creates the MySQL user for `login` if it is missing, and grants it access to the database. An existing
+   * user's password changes last, so that the old password still works if the grant fails.
    */
   async #setLogin(record: DatabaseRecord, login: Login, hash: string): Promise<void> {
     const { session, id: { name } } = this;
@@ -220,8 +223,8 @@ export class Lifecycle {
   }
 
   /**
-   * Locks the users of the request's `disableLogins` and discards their passwords. The users keep their
-   * privileges, so that views and other stored code that name them as DEFINER keep working.
+   * Locks the MySQL users that `request.disableLogins` selects, and discards their passwords. The users keep
+   * their privileges, so that views and other stored code that name them as DEFINER keep working.
    */
   async #disable(record: DatabaseRecord, request: ModifyRequest): Promise<void> {
     for (const login of request.disableLogins ?? []) {
@@ -283,7 +286,8 @@ export class Lifecycle {
     const drops = exists || (record.ownsData && record.marked !== true);
     await this.#endSessions(users, drops);
     if (drops) {
-      // If a later step fails, a retry must not drop a database that was created or restored under this name.
+      // Mark the database before dropping it. If a later step fails, the retry can then distinguish it from a
+      // database that someone has since created or restored under this name.
       const deleting = { ...record, deleting: true, marked: record.derived !== undefined };
       if (exists && deleting.marked) {
         await session.mutate(`ALTER DATABASE ${identifier(this.id.name)} COLLATE ${MARKER_COLLATION}`);
@@ -294,7 +298,8 @@ export class Lifecycle {
     }
     for (const user of users) {
       if (await session.mutate(`DROP USER ${account(user)}`, "user")) continue;
-      // A user that remains would keep its grant on the next database with this name.
+      // The user may still exist, because MySQL refuses to drop a DEFINER. Revoke its privileges, or they
+      // would apply to the next database with this name.
       await session.mutate(`REVOKE ALL, GRANT OPTION FROM ${account(user)}`, "cannotRevoke");
     }
     await this.#forget();
@@ -371,7 +376,7 @@ export class Lifecycle {
   }
 }
 
-/** Hashes the request's parameters, ignoring tag order. */
+/** Hashes a create request's parameters, ignoring tag order. */
 function requestDigest({ name, engine, version, sizeGb, tags }: CreateRequest): string {
   const parts = [name, engine.toLowerCase(), version, sizeGb, Object.entries(tags).toSorted()];
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);

@@ -23,7 +23,7 @@ import { IDLE_SECONDS } from "./session.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
-  /** The class parameter that the name of every new database starts with. @default "db_" */
+  /** The prefix of every new database's name, from the class's parameters. @default "db_" */
   readonly prefix?: string | undefined;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;

@@ -18,9 +18,9 @@ import { literal } from "./session.ts";
 export const SCHEMA = "externaldatabase";
 
 /**
- * A rarely used collation that marks a database with a chosen name just after it is created and just before
- * it is dropped. After a crash at those points, it distinguishes the operator's database from one that someone
- * else created meanwhile. MySQL has no other attribute that `CREATE DATABASE` sets atomically.
+ * A rarely used collation that marks a database named by `spec.databaseName`, just after it is created and
+ * just before it is dropped. After a crash at those points, it distinguishes the operator's database from one
+ * that someone else created meanwhile. MySQL has no other attribute that `CREATE DATABASE` sets atomically.
  */
 export const MARKER_COLLATION = "utf8mb4_esperanto_ci";
 
@@ -31,7 +31,10 @@ const shape = z.looseObject({
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
   createdAt: z.iso.datetime(),
-  /** The tenant's user. The name is random, so an existing user with this name was created by the operator. */
+  /**
+   * The MySQL user that applications connect as. The name is random, so an existing user with this name was
+   * created by the operator.
+   */
   user: z.string().regex(/^edb_[0-9a-f]{28}$/),
   /**
    * The hash of the initial password. It is stored only until creation finishes, so that a retry can use it.
@@ -39,9 +42,14 @@ const shape = z.looseObject({
   passwordHash: z.string().min(1).optional(),
   /** Hash of the create request, to detect a retry with different parameters. Absent if adopted. */
   request: z.string().optional(),
-  /** The name derived from the create's token. Set only if the user chose the database's name. */
+  /**
+   * The name generated from the create request's idempotency token. Set only if `spec.databaseName` replaced
+   * that name.
+   */
   derived: z.string().optional(),
-  /** If true, a database with this name is the recorded one only if it has {@linkcode MARKER_COLLATION}. */
+  /**
+   * If true, a database with this name belongs to the operator only if it has {@linkcode MARKER_COLLATION}.
+   */
   marked: z.boolean().optional(),
   /** Identity of the server that the database was created on. */
   server: z.string().optional(),
@@ -53,7 +61,7 @@ const shape = z.looseObject({
    * Whether the operator may drop the database's content. False until creation finishes, and after the drop.
    */
   ownsData: z.boolean(),
-  /** The enabled logins. If absent, no user but `user` was ever created. */
+  /** The database users that can log in. If absent, only the primary user (`user`) was ever created. */
   logins: enabledSchema,
   /** A delete has begun. */
   deleting: z.boolean().optional(),
@@ -76,7 +84,7 @@ export function newUser(): string {
   return `edb_${randomBytes(14).toString("hex")}`;
 }
 
-/** Returns the user name of a login. All logins of a database share the random part. */
+/** Returns the MySQL user name for `login`. The names of a database's users differ only in their prefix. */
 export function userOf({ user }: DatabaseRecord, login: Login): string {
   return user.replace("edb", LOGIN_LABELS[login] ?? "edb");
 }

@@ -59,7 +59,10 @@ export interface ServerInfo extends SqlServerInfo {
 export interface Entry {
   readonly record: DatabaseRecord | undefined;
   readonly exists: boolean;
-  /** Someone else's database has the recorded name, because it lacks the marker. `exists` is then false. */
+  /**
+   * True if a database has this name but lacks the operator's marker collation, so it belongs to someone
+   * else. `exists` is then false.
+   */
   readonly taken: boolean;
   readonly database: Database;
 }
@@ -67,9 +70,9 @@ export interface Entry {
 /** Options for {@linkcode Server}. */
 export interface ServerOptions extends PoolOptions {
   readonly clock: Clock;
-  /** Stops reads from creating the operator's schema or completing a create. */
+  /** If true, reads neither create the operator's schema nor complete an interrupted create. */
   readonly readOnly?: boolean | undefined;
-  /** The class parameter that limits the concurrent connections of each login. */
+  /** The class parameter that limits the concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
 }
 
@@ -108,7 +111,9 @@ export class Server extends SqlServer<ServerInfo> {
     return this.pool.close();
   }
 
-  /** Reads the database with the id's name. Fails if this address now leads to a different server than the one in the id. */
+  /**
+   * Reads a database by ID. Fails if the server at this address is no longer the server that the ID names.
+   */
   async read(session: Session, { server, name }: DatabaseId): Promise<Entry | undefined> {
     const info = await this.#describe(session);
     if (info.identity !== server) {
@@ -118,7 +123,8 @@ export class Server extends SqlServer<ServerInfo> {
     const readRow = async () => (await records(session, info, `name = ${literal(name)}`))[0];
     let row = await readRow();
     const collation = (await this.#existing(session, [name])).get(name);
-    // Another session may have created the database between the two queries. It must not look unmanaged.
+    // Another session may have created the database between the two queries. Reread its metadata row, or the
+    // database would look unmanaged.
     if (collation !== undefined) row ??= await readRow();
     try {
       return (row ?? collation) === undefined ? undefined : this.#entry(info, name, row, collation);
@@ -169,7 +175,7 @@ export class Server extends SqlServer<ServerInfo> {
     let identity = await storedIdentity(session);
     if (identity !== (this.address.identity ?? identity)) {
       const text =
-        `${this.label} does not have the identity in its URL. Correct the URL or restore the ${SCHEMA} schema`;
+        `${this.label} does not match its URL's identity parameter. Correct the URL or restore the ${SCHEMA} schema`;
       throw failure(session.call, "retryable", "ServerChanged", text);
     }
     if (identity === undefined && this.options.readOnly !== true) {
@@ -192,7 +198,8 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   /**
-   * Returns the collation of each database that exists with exactly that spelling. Also refreshes cached sizes.
+   * Returns the collation of each database in `names` that exists, matching letter case exactly. Also
+   * refreshes cached sizes.
    */
   async #existing(session: Session, names: readonly string[]): Promise<Map<string, string>> {
     if (names.length === 0) return new Map();

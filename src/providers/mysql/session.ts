@@ -111,7 +111,8 @@ export class ServerPool {
 
   /** Opens and closes a connection to a database as another user. Rejects if that fails. */
   async connectAs(call: Call, database: string, credentials: LoginCredentials): Promise<void> {
-    // Repeat this pool's choice, so that there is neither a downgrade nor an aborted TLS handshake.
+    // Use TLS exactly if this pool does. That prevents a downgrade to plaintext, and avoids an aborted
+    // handshake with a server that offers no TLS.
     const sslmode = this.encrypted === false ? "disable" : this.address.sslmode;
     const pool = new ServerPool({ ...this.address, ...credentials, sslmode }, this.options);
     pool.encrypted = this.encrypted;

@@ -95,7 +95,10 @@ export async function create(
   });
 }
 
-/** Runs the steps that follow the creation of the role, skipping those that are already done. */
+/**
+ * Creates the database, allows connections and installs extensions, skipping the steps that are already done.
+ * The owner role must exist.
+ */
 async function completeSteps(
   call: Call,
   session: Session,
@@ -110,7 +113,8 @@ async function completeSteps(
   if (pendingExtensions === undefined) return;
   const extensions = await installExtensions(call, session, { name, owner }, pendingExtensions)
     .catch((error: unknown) => {
-      // The database is usable now. The missing extensions count as drift, whose repair reports the error.
+      // A refused extension does not fail the create, because the database is usable. The operator later
+      // detects the missing extension as drift, and reports the error when it tries to install it again.
       const refused = error instanceof ProviderError
         ? error.errorClass === "rejected"
         : isStatementError(error);
@@ -183,7 +187,7 @@ function sameRequest(found: CatalogEntry, request: CreateRequest): void {
   );
 }
 
-/** Checks that the server can host the database, and returns its initial record. */
+/** Checks that the server can host the database, and returns the database's initial metadata. */
 async function firstRecord(
   call: Call,
   session: Session,
@@ -225,7 +229,7 @@ async function firstRecord(
   };
 }
 
-/** Hashes the request's parameters, ignoring tag order. */
+/** Hashes a create request's parameters, ignoring tag order. */
 function requestDigest({ name, engine, version, sizeGb, tags }: CreateRequest): string {
   const parts = [name, engine.toLowerCase(), version, sizeGb, Object.entries(tags).toSorted()];
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);

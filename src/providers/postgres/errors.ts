@@ -28,9 +28,10 @@ export function isStatementError(error: unknown): boolean {
 }
 
 /**
- * Returns the message of a connection error that any client would get: a wrong password, a role that cannot log in,
- * or no CONNECT privilege. `pg_hba.conf` refusals have the same SQLSTATE as the second, but apply only to this host.
- * Rethrows errors that did not come from the server.
+ * Returns the server's message if it refused a connection for a reason that applies to any client: a wrong
+ * password, a role that cannot log in, or no CONNECT privilege. A `pg_hba.conf` refusal also has SQLSTATE
+ * 28000, but returns `undefined`, because it may apply only to the operator's host. Rethrows errors that did
+ * not come from the server.
  */
 export function loginRefusal(error: unknown): string | undefined {
   const state = sqlState(error);

@@ -2,8 +2,8 @@
  * Installs extensions. The operator installs only trusted extensions, and does so as the database's owner, so
  * a tenant gains no privileges from them. It never drops an extension.
  *
- * Polls do not connect to each database. Instead, the record stores each extension's OID, and the shared
- * catalog `pg_shdepend` shows whether that OID still exists.
+ * Polls do not connect to each database. Instead, the operator's metadata for the database stores each
+ * extension's OID, and the shared catalog `pg_shdepend` shows whether that OID still exists.
  *
  * @module
  */
@@ -21,7 +21,7 @@ const UNTRACKED = 0;
 export const EXTENSION_OIDS =
   "array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass)";
 
-/** Returns the names of the recorded extensions that have not been dropped since. */
+/** Returns the extensions that the operator's metadata lists and that have not been dropped since. */
 export function installedExtensions({ extensions = {} }: DatabaseRecord, oids: readonly number[]): string[] {
   return Object.entries(extensions).filter(([, oid]) => oid === UNTRACKED || oids.includes(oid))
     .map(([name]) => name);
@@ -48,7 +48,7 @@ export async function requireTrusted(call: Call, session: Session, names: readon
 /**
  * Installs the missing extensions among `wanted`, in that order and in one transaction.
  *
- * @returns The OIDs of all the database's extensions by name, for the record.
+ * @returns The OIDs of all the database's extensions by name, to be stored in the operator's metadata.
  */
 export function installExtensions(
   call: Call,

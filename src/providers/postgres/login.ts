@@ -1,9 +1,9 @@
 /**
  * Manages the login roles of a database.
  *
- * The primary login of a created database is its owner role. An adopted database gets a separate one, so that the
- * owner keeps its password and existing clients are not locked out. Every other read-write login acts as the owner,
- * so all objects belong to the owner.
+ * If the operator created the database, applications log in as its owner role. An adopted database gets a
+ * separate login role, so that the owner keeps its password and existing clients are not locked out. Every
+ * other read-write role acts as the owner, so all objects belong to the owner.
  *
  * @module
  */
@@ -27,7 +27,10 @@ import { versionOf } from "./versions.ts";
 /** The SQL comment that marks a login role as created by the operator. Tenants cannot comment on roles. */
 const COMMENT = "externaldatabase/login";
 
-/** Selects owner $2 if it has no privileges beyond database $1. OIDs below 16384 belong to built-in roles. */
+/**
+ * Selects a row if role $2 owns database $1 and has no privileges outside it. OIDs below 16384 belong to
+ * built-in roles.
+ */
 const CONFINED_OWNER = `SELECT 1 FROM pg_database d JOIN pg_roles o ON o.oid = d.datdba
 WHERE d.datname = $1 AND o.rolname = $2 AND o.oid >= 16384
   AND NOT (o.rolsuper OR o.rolcreaterole OR o.rolcreatedb OR o.rolreplication OR o.rolbypassrls)
@@ -48,11 +51,11 @@ LIMIT 1`;
 /** A login role that the operator created. */
 interface LoginRole {
   readonly name: string;
-  /** The roles that it belongs to. */
+  /** The roles that this role is a member of. */
   readonly memberships: readonly string[];
 }
 
-/** Returns the name of a managed database's login. */
+/** Returns the PostgreSQL role name for one of a managed database's users. */
 export function usernameOf({ database }: CatalogEntry, login: Login): string {
   return database.access!.logins!.usernames[login];
 }
@@ -72,8 +75,8 @@ export function loginRoles(
 }
 
 /**
- * Returns the SQL that enables a login with a new password. A read-only login first gets its privileges. Fails if
- * someone else created a role with the login's name.
+ * Returns the SQL that lets a database user log in with a new password. For a read-only user, this function
+ * first grants the read privileges. Fails if someone else created a role with the user's name.
  */
 export async function prepareLogin(
   session: Session,
@@ -127,7 +130,10 @@ export async function prepareLogin(
   return setPassword(user, verifier);
 }
 
-/** Disables the request's `disableLogins`. The roles remain, because objects can depend on them. */
+/**
+ * Prevents the roles in `request.disableLogins` from logging in. The roles are not dropped, because objects
+ * can depend on them.
+ */
 export async function disableLogins(
   session: Session,
   found: CatalogEntry,

@@ -1,5 +1,5 @@
 /**
- * Updates a database's tags, size quota, extensions and logins. The version belongs to the server and
+ * Updates a database's tags, size quota, extensions and login roles. The version belongs to the server and
  * cannot be changed.
  *
  * @module

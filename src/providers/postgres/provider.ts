@@ -33,7 +33,7 @@ const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
 export interface PostgresProviderOptions extends ServersFileOptions, PostgresParameters {
-  /** Stops reads from completing a create. */
+  /** If true, reads do not complete an interrupted create. */
   readonly readOnly?: boolean | undefined;
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
@@ -170,7 +170,7 @@ async function readPage(
     } catch (error) {
       const id = idOfRow(row, page.identity);
       const why = error instanceof Error ? error.message : "unknown error";
-      unreadable.push({ id, message: `the record of "${id}" is not valid (${printable(why)})` });
+      unreadable.push({ id, message: `the stored metadata of "${id}" is not valid (${printable(why)})` });
     }
   }
   const last = page.rows.length === limit ? page.rows.at(-1)?.name : undefined;

@@ -13,7 +13,10 @@ import { enabledSchema } from "../sql/logins.ts";
 /** The prefix of a SQL comment that holds the operator's JSON metadata. */
 export const MARKER = "externaldatabase/1 ";
 
-/** How the comment of a database with a chosen name starts. The name follows, so that SQL can extract it. */
+/**
+ * The prefix of the metadata comment if `spec.databaseName` is set. The database's name comes right after it,
+ * so that SQL can extract it.
+ */
 export const CHOSEN_NAME_MARKER = `${MARKER}{"databaseName":"`;
 
 const shape = z.object({
@@ -24,7 +27,7 @@ const shape = z.object({
   /** The requested size in GiB. Usage is compared with it, but not limited. */
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
-  /** RFC 3339, by the server's clock. */
+  /** The creation time in RFC 3339 format, from the server's clock. */
   createdAt: z.string().refine((text) => !Number.isNaN(Date.parse(text)), "is not a time"),
   /** Hash of the create request, to detect a retry with different parameters. Absent if adopted. */
   request: z.string().optional(),
@@ -38,11 +41,13 @@ const shape = z.object({
   ready: z.boolean(),
   /** The template to create the database from. Default: template0. */
   template: z.string().optional(),
-  /** The extensions that the create has yet to install. */
+  /** The extensions that must still be installed to finish creating the database. */
   pendingExtensions: z.array(z.string()).readonly().optional(),
-  /** The OIDs of the database's extensions by name, when the operator last looked. */
+  /**
+   * The OIDs of the database's extensions by name, as of the operator's last attempt to install extensions.
+   */
   extensions: z.record(z.string(), z.number()).optional(),
-  /** The enabled logins. */
+  /** The database users that can log in. If absent, only the primary user can. */
   logins: enabledSchema,
   /** A delete has begun. */
   deleting: z.boolean().optional(),

@@ -68,7 +68,10 @@ const HAS_MARKER = `LIKE '${MARKER}%'`;
 const DETAILS = `d.oid IS NOT NULL AS database, d.datistemplate AS template, d.datallowconn AS connectable,
     d.datconnlimit AS limit, pg_get_userbyid(d.datdba)::text AS owner, ${EXTENSION_OIDS} AS extensions`;
 
-/** SQL for the chosen database name in a role's comment, or NULL. A JSON cast would fail on a damaged comment. */
+/**
+ * Returns SQL that extracts `spec.databaseName` from a role's metadata comment, or yields NULL. It matches
+ * text, because a JSON cast would fail on a damaged comment.
+ */
 const CHOSEN = (comment: string) =>
   `CASE WHEN starts_with(${comment}, '${CHOSEN_NAME_MARKER}') THEN split_part(${comment}, '"', 4) END`;
 
@@ -97,7 +100,8 @@ const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
 /**
  * Returns the query for the managed role named $1 and its database, or else for the database named $1. It
- * always yields one row. A database with a chosen name is found only by its role, so it never looks unmanaged.
+ * always yields one row. A database named by `spec.databaseName` is found only through its owner role, so it
+ * never looks unmanaged.
  */
 export const oneSql = (measured: boolean, identity: string | undefined) =>
   `WITH f AS (${serverInfoSql(identity)})
@@ -142,7 +146,7 @@ ORDER BY p.name`;
 export interface CatalogEntry {
   /** The name of the database. */
   readonly name: string;
-  /** The name of its owner role. */
+  /** The name of the role that owns the database. */
   readonly owner: string;
   readonly record: DatabaseRecord | undefined;
   readonly row: CatalogRow;
@@ -240,13 +244,13 @@ function isOriginal(
 export const CREATE_INTERRUPTED = "CreateInterrupted";
 
 /**
- * The provider state of a database that accepts connections although its create never allowed them. Someone
- * else made or opened it, so it may hold their data.
+ * The provider state of a database that accepts connections although the operator has not yet allowed them.
+ * Someone else made or opened it, so it may hold their data.
  */
 export const NOT_EMPTY = "DatabaseNotEmpty";
 
 /**
- * Derives the state. The advisory lock distinguishes a running operation from an interrupted one. An
+ * Derives a database's state. The advisory lock distinguishes a running operation from an interrupted one. An
  * interrupted delete is `Failed`, so that the operator sends the delete again.
  */
 function stateOf(

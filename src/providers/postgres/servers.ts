@@ -35,7 +35,7 @@ export const POSTGRES_URL: UrlFormat = {
 export interface PostgresParameters {
   /** The database that new databases are cloned from. @default "template0" */
   readonly template?: string | undefined;
-  /** Maximum number of concurrent connections of each login. */
+  /** Maximum number of concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
 }
 
@@ -171,9 +171,13 @@ export class Server extends SqlServer<ServerInfo> {
     }
     if (row.standby) {
       // A standby can lag, so an existing database could look deleted.
-      throw new ProviderError("retryable", `${ACTIONS[call.verb]}: ${this.label} is a standby`, {
-        code: "Standby",
-      });
+      throw new ProviderError(
+        "retryable",
+        `${ACTIONS[call.verb]}: ${this.label} is a standby. List the primary instead`,
+        {
+          code: "Standby",
+        },
+      );
     }
     const version = versionOf(row.version);
     return this.identified(call, {

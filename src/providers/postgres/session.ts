@@ -25,12 +25,15 @@ export const IDLE_SECONDS = 10;
 const POOL_IDLE_MS = 4_000;
 /** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
-/** How many of those connections are reserved for tenants' databases. */
+/**
+ * How many of those connections are reserved for connecting to tenants' databases rather than the maintenance
+ * database.
+ */
 const TENANT_CONNECTIONS = 2;
 
 /**
  * The first key of the operator's advisory locks: "EDB" and a version byte. The second key is a hash of the
- * name.
+ * database's name.
  */
 export const LOCK_CLASS = 0x45444201;
 

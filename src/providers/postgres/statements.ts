@@ -51,7 +51,7 @@ export function actAsOwner(login: string, owner: string, database: string): stri
     `ALTER ROLE ${role} IN DATABASE ${identifier(database)} SET role = ${literal(owner)}`;
 }
 
-/** Lets the operator, and optionally a login, connect to a database. */
+/** Lets the operator, and optionally a login role, connect to a database. */
 export function grantConnect(owner: string, database: string, login?: string): string {
   const roles = login === undefined ? "SESSION_USER" : `SESSION_USER, ${identifier(login)}`;
   return asRole(owner, `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${roles}`);
@@ -100,8 +100,8 @@ export function limitConnections(role: string, limit: number | undefined): strin
 }
 
 /**
- * Creates the database with connections disabled. The default is template0, because any session on template1
- * would block it.
+ * Creates the database with connections disabled. The default is template0, because copying template1 fails
+ * while any session is connected to it.
  */
 export function createDatabase(name: string, owner: string, template = "template0"): string {
   return `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)} ` +
@@ -117,7 +117,10 @@ export function createExtensions(owner: string, names: readonly string[]): strin
   return asRole(owner, `SET LOCAL lock_timeout = '2s'; SET LOCAL search_path = public; ${create}`);
 }
 
-/** Allows connections only from the owner and the operator, which needs CONNECT to measure the size. */
+/**
+ * Opens a new database to connections, but only from its owner and the operator. The operator needs CONNECT
+ * to measure the database's size.
+ */
 export function openDatabase(name: string, owner: string, record: DatabaseRecord): string {
   const database = identifier(name);
   const open = `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; ` +

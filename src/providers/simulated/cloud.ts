@@ -228,7 +228,7 @@ export class SimulatedCloud {
     return this.#timeline.next();
   }
 
-  /** All databases of an account, or of all accounts, in creation order. */
+  /** Returns the databases of one simulated cloud account, or of all accounts, in creation order. */
   databases(account?: string): CloudRecord[] {
     this.advance();
     return [...this.#model.store.all()].filter((r) => account === undefined || r.account === account);

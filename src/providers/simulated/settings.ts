@@ -9,7 +9,7 @@
  * 1.
  */
 export interface CloudSettings {
-  /** The account that calls use. Changing it simulates credentials for a different account. */
+  /** The cloud account that API calls act on. Changing it simulates credentials for a different account. */
   account: string;
   /** Whether `GET /v1` is implemented. If false, it returns 404. */
   describesItself: boolean;

@@ -50,7 +50,7 @@ export class TokenStore {
     return known.id;
   }
 
-  /** Records that the request's token created database `id`. */
+  /** Records that a create request's idempotency token created database `id`. */
   remember(body: CreateBody, account: string, id: string, at: number): void {
     const { clientToken: token } = body;
     if (token === undefined || !this.settings.clientTokens) return;

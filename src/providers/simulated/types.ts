@@ -8,7 +8,7 @@ import { MASTER_USERNAME } from "../access.ts";
 import type { CreateBody } from "../http/protocol.ts";
 import type { DatabaseState } from "../provider.ts";
 
-/** A login. `password` holds a hash. */
+/** A database user's credentials. `password` holds a hash. */
 export interface Login {
   readonly username: string;
   readonly password: string;
@@ -31,7 +31,7 @@ export interface CloudRecord {
   word?: string | undefined;
   endpoint?: string | undefined;
   tags: Record<string, string>;
-  /** Token of the create request that made the database. */
+  /** Idempotency token of the create request that made the database. */
   readonly clientToken?: string | undefined;
   readonly createdAt: number;
   updatedAt: number;
@@ -40,7 +40,7 @@ export interface CloudRecord {
   /** Whether deletion protection is enabled. */
   protected: boolean;
   pending?: { version?: string; sizeGb?: number } | undefined;
-  /** The current master login. Absent if no password was set. */
+  /** The master user's current credentials. Absent if no password was set. */
   login?: Login | undefined;
   /** Hash of the password that applies once the current change completes. */
   nextPassword?: string | undefined;
@@ -61,7 +61,7 @@ export function passwordDigest(password: string): string {
   return createHash("sha256").update(password).digest("base64url");
 }
 
-/** Returns the login of a new database, if the request has a password. */
+/** Returns the master credentials of a new database, if the create request has a password. */
 export function firstLogin(body: CreateBody): Pick<CloudRecord, "login"> {
   if (body.masterPassword === undefined) return {};
   const { masterUsername: username = MASTER_USERNAME, masterPassword } = body;

@@ -1,5 +1,6 @@
 /**
- * Tracks which logins of a database are enabled. Both SQL providers store that list in the database's record.
+ * Tracks which users of a database can log in. The PostgreSQL and MySQL providers store that list in the
+ * operator's JSON metadata for the database.
  *
  * @module
  */
@@ -7,10 +8,13 @@ import { z } from "zod";
 import { equal } from "../../util/equal.ts";
 import { type Login, LOGINS, type Logins, type ModifyRequest } from "../provider.ts";
 
-/** Schema of the list in a record. If the list is absent, only the primary login is enabled. */
+/**
+ * Schema of the stored list of database users that can log in. If the list is absent, only the primary user
+ * can.
+ */
 export const enabledSchema = z.array(z.enum(LOGINS)).max(LOGINS.length).optional();
 
-/** Three characters that mark a login's user name. */
+/** The label that distinguishes the name of each additional database user. The primary user has none. */
 export const LOGIN_LABELS: Readonly<Record<Login, string | undefined>> = {
   primary: undefined,
   alternate: "alt",
@@ -18,13 +22,13 @@ export const LOGIN_LABELS: Readonly<Record<Login, string | undefined>> = {
   readOnlyAlternate: "ro2",
 };
 
-/** Returns a database's logins. `nameOf` returns the user name of each. */
+/** Returns the names of a database's users, as given by `nameOf`, and which of them can log in. */
 export function loginsOf(enabled: readonly Login[] = ["primary"], nameOf: (login: Login) => string): Logins {
   const usernames = Object.fromEntries(LOGINS.map((login) => [login, nameOf(login)]));
   return { usernames: usernames as Logins["usernames"], enabled };
 }
 
-/** Returns the logins that are enabled after a request. */
+/** Returns the database users that can log in once the modify request is applied. */
 export function enabledAfter(
   enabled: readonly Login[] = ["primary"],
   { password, login = "primary", disableLogins = [] }: ModifyRequest,
@@ -34,7 +38,10 @@ export function enabledAfter(
   );
 }
 
-/** Returns the record's list after a request. It stays absent as long as only the primary login is used. */
+/**
+ * Returns the `logins` field to store in a database's metadata once the modify request is applied. The field
+ * is omitted as long as only the primary user has ever been enabled.
+ */
 export function recordedAfter(
   recorded: readonly Login[] | undefined,
   request: ModifyRequest,
@@ -43,16 +50,19 @@ export function recordedAfter(
   return recorded === undefined && equal(logins, ["primary"]) ? {} : { logins };
 }
 
-/** The logins that can only read. */
+/** The read-only database users. */
 export const READERS: readonly Login[] = ["readOnly", "readOnlyAlternate"];
 
-/** Returns whether a request leaves no read-only login enabled, so that their sessions must end. */
+/**
+ * Returns whether a modify request disables the last read-only database user. All read-only sessions must
+ * then be ended.
+ */
 export function revokesReaders(enabled: readonly Login[] | undefined, request: ModifyRequest): boolean {
   const hasReader = (logins: readonly Login[] = []) => logins.some((login) => READERS.includes(login));
   return hasReader(request.disableLogins) && !hasReader(enabledAfter(enabled, request));
 }
 
-/** Returns the spec field that requests a login. */
+/** Returns the spec field that makes the operator create this database user. */
 export function requestingField(login: Login): string {
   return READERS.includes(login) ? "readOnlySecretRef" : "connectionSecretRef";
 }

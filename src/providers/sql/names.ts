@@ -32,7 +32,8 @@ export interface NameParts {
 }
 
 /**
- * Returns the name of the database and its owner role: at most 63 lowercase letters, digits and underscores.
+ * Generates the default name of a database, which on PostgreSQL also names its owner role. It has at most 63
+ * lowercase letters, digits and underscores.
  */
 export function databaseName({ namespace, name, clientToken }: NameParts, prefix = DEFAULT_PREFIX): string {
   const readable = [namespace, name].filter((part) => part !== undefined && part !== "").join("_");
@@ -40,7 +41,7 @@ export function databaseName({ namespace, name, clientToken }: NameParts, prefix
   return `${plain.slice(0, MAX_NAME_BYTES - 1 - DIGEST_CHARS)}_${digest(clientToken)}`;
 }
 
-/** Returns whether `name` was derived from this token, with any prefix. */
+/** Returns whether `name` was derived from this idempotency token, with any prefix. */
 export function isDerivedFrom(name: string, clientToken: string): boolean {
   return name.endsWith(`_${digest(clientToken)}`);
 }
@@ -64,13 +65,15 @@ export function checkChosenName(provider: string, name: string, problem: string 
       { code: "InvalidParameter" },
     );
   }
-  // A tenant could otherwise take the name that another resource is about to derive.
+  // A tenant could otherwise take the name that the operator will generate for another resource.
   if (new RegExp(`_[${ALPHABET}]{${DIGEST_CHARS}}$`).test(name)) {
     throw nameTaken(name, "is reserved, because it ends like a generated name");
   }
 }
 
-/** Returns the error for a chosen name that is in use. It reveals nothing about the owner. */
+/**
+ * Returns the error for a `spec.databaseName` that is in use. The message does not reveal who uses the name.
+ */
 export function nameTaken(name: string, why = "is taken on the server"): ProviderError {
   return new ProviderError(
     "rejected",
@@ -103,7 +106,10 @@ export interface DatabaseId {
   readonly server: string;
   /** Name of the database. */
   readonly name: string;
-  /** The name derived from the token. Set only if the user chose `name`. */
+  /**
+   * The name generated from the create request's idempotency token. Set only if `name` comes from
+   * `spec.databaseName`.
+   */
   readonly derived?: string | undefined;
 }
 

@@ -163,8 +163,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Returns the account ID, the known server identities and the servers without verified TLS. The account ID is the first server's
-   * identity, so appending servers does not change it.
+   * Returns the account ID, the known server identities and the servers without verified TLS. The provider
+   * account's ID is the first server's identity, so appending servers does not change it.
    */
   async account(
     call: Call,
@@ -254,9 +254,9 @@ export class ServerSet<S extends SqlServer> {
 
   /**
    * Chooses a server of the requested version by hashing the idempotency token, so that a repeated create
-   * goes to the same server. A chosen database name replaces the token, so that all requests for it meet on
-   * one server. An unreachable server could already hold the database, so it is skipped only if
-   * the caller has ruled out an earlier create.
+   * goes to the same server. If `spec.databaseName` is set, that name is hashed instead, so that all creates
+   * with the same name go to one server. An unreachable server could already hold the database, so it is
+   * skipped only if the caller has ruled out an earlier create.
    */
   async choose(call: Call, request: CreateRequest, engine?: string): Promise<S> {
     const { version } = request;
@@ -314,8 +314,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Queries each server and returns one failure, if any. It prefers a failed login, because that error makes
-   * `perform` reload the passwords.
+   * Queries each server and returns one failure, if any. It prefers an authentication failure, because that
+   * error makes `perform` reload the passwords.
    */
   async #probeAll(call: Call, servers: readonly S[]): Promise<{ readonly error: unknown } | undefined> {
     const results = await Promise.allSettled(servers.map((server) => this.#probe(call, server)));

@@ -39,8 +39,8 @@ export interface ServerAddress {
   /** The TLS mode to publish in connection Secrets instead of `sslmode`. */
   readonly clientSslmode: SslMode | undefined;
   /**
-   * The server's ID in database ids. PostgreSQL uses it instead of the system identifier, which `pg_upgrade`
-   * changes. On MySQL, it must match the ID stored on the server.
+   * The server ID that forms the first part of each database's ID. PostgreSQL uses it instead of the system
+   * identifier, which `pg_upgrade` changes. On MySQL, it must match the ID stored on the server.
    */
   readonly identity: string | undefined;
 }
