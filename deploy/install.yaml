@@ -671,7 +671,7 @@ spec:
                   type: string
                   maxLength: 253
                 identifier:
-                  description: Name of the database at the provider, such as the RDS DB instance identifier. The resource follows this name in a switchover.
+                  description: Name of the database at the provider, such as the RDS DB instance identifier. If a blue/green switchover gives this name to another database, the resource switches to that database.
                   type: string
                   maxLength: 253
                 previousIdentifier:
@@ -694,7 +694,7 @@ spec:
                     - name
                     - id
                 supersededProviderId:
-                  description: The value of spec.providerId that a switchover made obsolete. The operator ignores this value in the spec.
+                  description: The value of spec.providerId that a blue/green switchover made obsolete. The operator ignores this value in the spec.
                   type: string
                   maxLength: 253
                 defaultDeletionPolicy:

@@ -131,12 +131,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "repointing does not retain the previous database": {
     file: "src/actor/operations/repoint.ts",
-    edit: ["await setRetained(mutation, await readRecorded(run), true);", ""],
+    edit: ["await setRetained(mutation, await readPrevious(mutation), true);", ""],
     test: ["tests/scenarios/access/ownership_test.ts", "repointing marks"],
   },
   "adoption needs no grant": {
     file: "src/actor/operations/authorize.ts",
-    edit: ["!byGrant && !(local && sameClass)", "false"],
+    edit: ["!byGrant && !isLocal(env, object, namespaceUid, database)", "false"],
     test: ["tests/scenarios/access/ownership_test.ts", "without a grant"],
   },
   "a grant overrides a live owner": {

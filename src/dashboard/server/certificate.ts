@@ -25,7 +25,7 @@ export interface KeyPair {
 
 /** The certificate or key is unreadable or invalid. The message identifies the file. */
 export class KeyPairError extends Error {
-  override readonly name = "PairError";
+  override readonly name = "KeyPairError";
 }
 
 /** Interval between checks for changed files, in milliseconds. */

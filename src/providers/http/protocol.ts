@@ -95,7 +95,7 @@ export type CloudResponse =
 
 /** Thrown by a backend to return an error response. */
 export class CloudApiError extends Error {
-  override readonly name = "RefusalError";
+  override readonly name = "CloudApiError";
   constructor(readonly details: ErrorResponse) {
     super(details.message);
   }

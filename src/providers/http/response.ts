@@ -16,7 +16,7 @@ export const MAX_RESPONSE_BYTES = 10_000_000;
 
 /** A response that does not have the expected format. */
 export class InvalidResponseError extends Error {
-  override readonly name = "AnswerError";
+  override readonly name = "InvalidResponseError";
 }
 
 /** Reads a response body. Throws {@linkcode InvalidResponseError} if it exceeds `limit` bytes. */

@@ -439,3 +439,25 @@ test(
     assertStringIncludes(message(world, "orders", "Synced"), "refused");
   },
 );
+
+Deno.test("a database keeps rotating after the provider starts to manage the passwords of new ones", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    const first = world.start();
+    await provision(world, "orders", { rotation: { interval: "1h" } });
+    first.crash();
+    const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const unmanaged = (database: Database) => ({ ...database, managedPassword: false });
+    world.start({
+      provider: {
+        ...cloud,
+        info: async (call) => ({ ...await cloud.info(call), passwords: undefined }),
+        get: (id, call) => cloud.get(id, call).then(unmanaged),
+        list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(unmanaged) })),
+        modify: (id, request, call) => cloud.modify(id, request, call).then(unmanaged),
+      },
+    });
+    const { password } = world.secrets.read(MAIN)!;
+    await world.run(90 * MINUTE);
+    assertNotEquals(world.secrets.read(MAIN)!.password, password);
+    await world.reaches("orders", "Synced", "True/Available");
+  }));
