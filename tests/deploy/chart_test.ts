@@ -95,7 +95,7 @@ Deno.test("the Deployment and the image use the same restricted Deno permissions
   );
   assert(entry.includes("--cached-only") && entry.includes("--no-prompt"));
   for (const flag of entry.filter((arg) => arg.startsWith("-"))) {
-    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|allow-(env|read|net)=.+)$/);
+    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|(v8-flags|allow-(env|read|net))=.+)$/);
   }
 });
 
