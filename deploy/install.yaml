@@ -1242,7 +1242,7 @@ spec:
             timeoutSeconds: 5
           resources:
             limits:
-              memory: 1Gi
+              memory: 512Mi
             requests:
               cpu: 100m
               memory: 256Mi

@@ -123,9 +123,10 @@ serviceAccount:
   name: ""
   annotations: {}
 
+# See docs/performance.md for sizing.
 resources:
   requests: { cpu: 100m, memory: 256Mi }
-  limits: { memory: 1Gi }
+  limits: { memory: 512Mi }
 
 priorityClassName: ""
 nodeSelector: {}

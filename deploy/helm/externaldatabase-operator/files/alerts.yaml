@@ -174,10 +174,10 @@ groups:
             The operator needs more CPU. It can lose leadership if the delay exceeds 10 seconds. Raise the container's CPU
             request or limit.
       - alert: ExternalDatabaseMemory
-        # 1 GiB is the chart's default memory limit. Update this rule if you change resources.limits.memory.
+        # 512 MiB is the chart's default memory limit. Update this rule if you change resources.limits.memory.
         expr: >-
           deno_heap_used_bytes / deno_heap_limit_bytes > 0.85
-          or process_resident_memory_bytes / (1024 * 1024 * 1024) > 0.9
+          or process_resident_memory_bytes / (512 * 1024 * 1024) > 0.9
         for: 10m
         labels: { severity: warning }
         annotations:
