@@ -8,7 +8,7 @@ import { TAG } from "../../../../src/api/constants.ts";
 import type { Plan } from "../plans/plan.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import type { World } from "../world/world.ts";
-import { confirmAbsences, convergenceProblems, countActors } from "./liveness.ts";
+import { confirmAbsences, convergenceProblems, countActors, readinessExpired } from "./liveness.ts";
 import type { RetryTracker } from "./retries.ts";
 import type { SafetyOracle } from "./safety.ts";
 import { UNREAD_PERIODS } from "../../../../src/statechart/queries/deadlines.ts";
@@ -152,7 +152,7 @@ export class FinalPhases {
       return;
     }
     const changes = store.since(before.rv).filter((c) =>
-      ![c.before, c.object].some((o) => this.retries.isRetrying(o))
+      ![c.before, c.object].some((o) => this.retries.isRetrying(o)) && !readinessExpired(c.before, c.object)
     )
       .map((c) => `${c.object.metadata.name} by ${c.by}`);
     if (changes.length > 0) this.fail("S5", `resources written while in sync: ${changes.join(", ")}`);

@@ -446,3 +446,10 @@ function compare(wanted: string, { engine, version }: CloudRecord): "in sync" | 
   if (engine.toLowerCase() === "mysql" && seenMinor > minor) return "beyond";
   return seenMinor >= minor ? "in sync" : "behind";
 }
+
+/** Returns whether `Ready` just became Unknown because the database is in an account that cannot be read. */
+export function readinessExpired(before: ExternalDatabase | undefined, after: ExternalDatabase): boolean {
+  const isUnknown = (object: ExternalDatabase) =>
+    condition(object, "Ready") === "Unknown/ProviderUnavailable";
+  return before !== undefined && !isUnknown(before) && isUnknown(after) && isAccountMismatch(after);
+}
