@@ -188,8 +188,8 @@ export class LeaderElector {
     this.#held = undefined;
   }
 
-  // Retries until the lease is acquired. `ended` stops the retries but lets a request in flight finish, so
-  // that it cannot take the Lease again after this process has released it.
+  // Retries until the lease is acquired. `ended` stops the retries but does not abort a request in flight,
+  // because an aborted request could still acquire the Lease after this process has released it.
   async #acquire(ended: AbortSignal, signal: AbortSignal): Promise<boolean> {
     const { clock, log, random } = this.#o;
     let failures = 0;

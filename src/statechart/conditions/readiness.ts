@@ -77,8 +77,8 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
 }
 
 /**
- * Returns a `StorageFull` condition if the database is out of space. Its state stays `Available`, so that it
- * can be resized.
+ * Returns a `StorageFull` condition if the database is out of space. The resource stays in the `Available`
+ * state, so that the database can still be resized.
  */
 function storageFull(database: ExternalState | undefined): ConditionValue | undefined {
   return database && /^storage[-_ ]?full$/i.test(database.providerState)
