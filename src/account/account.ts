@@ -54,7 +54,7 @@ export interface AccountSettings {
 
 /** Options for a {@linkcode ProviderAccount}. */
 export interface ProviderAccountOptions extends AccountSettings {
-  /** Name of the class, or `""` for the account configured by flags. */
+  /** Name of the class that configures this provider account, or `""` if command-line flags configure it. */
   readonly name: string;
   readonly provider: DatabaseProvider;
   readonly cluster: Cluster;
@@ -87,7 +87,7 @@ export type AccountView = Omit<
 
 /** The runtime state of one provider account. */
 export class ProviderAccount {
-  /** Name of the class, or `""` for the account configured by flags. */
+  /** Name of the class that configures this provider account, or `""` if command-line flags configure it. */
   readonly name: string;
   readonly limiter: RateLimiter;
   readonly client: ProviderClient;

@@ -88,7 +88,7 @@ export class ActorStores implements Stores {
     }
   }
 
-  /** Stores a read by ID or the result of a poll. */
+  /** Caches the database's observed state, from either a direct read or a poll. */
   putObservation(observation: Observation): void {
     this.cache.put(observation, this.env.clock.monotonic());
     if (this.cache.observation !== observation || observation.kind === "absent") return;

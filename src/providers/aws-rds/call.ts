@@ -67,7 +67,7 @@ export class Call {
     this.#mayHaveEffect = this.#before;
   }
 
-  /** The error with which the caller's `beforeSend` check blocked a request, such as lost leadership. */
+  /** The error that `beforeSend` threw to block a request, for example because leadership was lost. */
   get fence(): { readonly error: unknown } | undefined {
     return this.#fence;
   }

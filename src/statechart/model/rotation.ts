@@ -49,7 +49,7 @@ export function overlapEnd(object: ExternalDatabase, record: RotationRecord): nu
   return afterPublication(record, specOf(object).rotation?.overlap ?? record.overlap);
 }
 
-/** Returns when the next rotation starts: -Infinity for now, and Infinity for never. */
+/** Returns when the next rotation starts: -Infinity if it is due immediately, Infinity if none is scheduled. */
 export function nextRotation(object: ExternalDatabase, record: RotationRecord): number {
   const due = isRotationRequested(object, record)
     ? -Infinity

@@ -30,7 +30,7 @@ export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
 const MAX_SILENT_DELETES = 3;
 
 /**
- * Timers for an idle state. The state reads the database itself only if `spec.pollInterval` is shorter than
+ * Timers for an idle state. A resource gets its own provider reads only if `spec.pollInterval` is shorter than
  * the interval of the account-wide poll.
  */
 export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
