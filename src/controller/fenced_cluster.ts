@@ -14,7 +14,6 @@ import type { Secrets } from "../kube/secrets_port.ts";
  */
 export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined): Cluster {
   if (fence === undefined) return cluster;
-  const check = checking(fence);
   return {
     get: (key, options) => cluster.get(key, options),
     list: (request) => cluster.list(request),
@@ -22,16 +21,9 @@ export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined)
     crdState: (options) => cluster.crdState(options),
     clusterId: (options) => cluster.clusterId(options),
     namespace: (name, options) => cluster.namespace(name, options),
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    patch: async (key, operations, options) => {
-      check();
-      return cluster.patch(key, operations, options);
-    },
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    patchStatus: async (key, operations, options) => {
-      check();
-      return cluster.patchStatus(key, operations, options);
-    },
+    patch: (key, operations, options) => fenced(fence, () => cluster.patch(key, operations, options)),
+    patchStatus: (key, operations, options) =>
+      fenced(fence, () => cluster.patchStatus(key, operations, options)),
   };
 }
 
@@ -41,56 +33,33 @@ export function fencedSecrets(
   fence: (() => void) | undefined,
 ): Secrets | undefined {
   if (secrets === undefined || fence === undefined) return secrets;
-  const check = checking(fence);
   return {
     get: (key, options) => secrets.get(key, options),
     list: (request) => secrets.list(request),
     watch: (request) => secrets.watch(request),
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    create: async (secret, options) => {
-      check();
-      return secrets.create(secret, options);
-    },
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    patch: async (key, operations, options) => {
-      check();
-      return secrets.patch(key, operations, options);
-    },
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    delete: async (key, uid, options) => {
-      check();
-      return secrets.delete(key, uid, options);
-    },
+    create: (secret, options) => fenced(fence, () => secrets.create(secret, options)),
+    patch: (key, operations, options) => fenced(fence, () => secrets.patch(key, operations, options)),
+    delete: (key, uid, options) => fenced(fence, () => secrets.delete(key, uid, options)),
   };
 }
 
 /** Wraps a Lease client like {@linkcode fencedCluster}. */
 export function fencedLease(lease: LeasePort, fence: (() => void) | undefined): LeasePort {
   if (fence === undefined) return lease;
-  const check = checking(fence);
   return {
     get: (signal) => lease.get(signal),
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    create: async (write, signal) => {
-      check();
-      return lease.create(write, signal);
-    },
-    // deno-lint-ignore require-await -- a failed check must reject, not throw
-    update: async (resourceVersion, write, signal) => {
-      check();
-      return lease.update(resourceVersion, write, signal);
-    },
+    create: (write, signal) => fenced(fence, () => lease.create(write, signal)),
+    update: (resourceVersion, write, signal) =>
+      fenced(fence, () => lease.update(resourceVersion, write, signal)),
   };
 }
 
-function checking(fence: () => void): () => void {
-  return () => {
-    try {
-      fence();
-    } catch (error) {
-      throw new KubeError("unavailable", messageOf(error), {
-        cause: error,
-      });
-    }
-  };
+/** Runs `fence` and then starts the write in the same tick. */
+async function fenced<T>(fence: () => void, write: () => Promise<T>): Promise<T> {
+  try {
+    fence();
+  } catch (error) {
+    throw new KubeError("unavailable", messageOf(error), { cause: error });
+  }
+  return await write();
 }
