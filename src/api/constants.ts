@@ -45,7 +45,7 @@ export const SECRET_ANNOTATION = {
   rotation: "db.my.domain/password-rotation",
   /** "alternate" if the password belongs to the second of the Secret's two logins. */
   login: "db.my.domain/password-login",
-  /** How long the previous login keeps working, if the last rotation switched logins. */
+  /** How long the previous database user can still log in, if the last rotation switched users. */
   overlap: "db.my.domain/password-overlap",
   /** When the password was published. The rotation interval and the overlap are measured from this time. */
   publishedAt: "db.my.domain/password-published-at",

@@ -59,7 +59,7 @@ export interface SupervisorOptions extends
   readonly tracer?: Pick<ReconcileTracer, "within" | "end"> | undefined;
   /** Records resource updates, actor crashes and deletions. */
   readonly history?: Pick<History, "step" | "received" | "crashed" | "retire"> | undefined;
-  /** Idle time after which an actor hibernates, in milliseconds. @default 5_000 */
+  /** Milliseconds after which an idle actor is stopped until something changes. @default 5_000 */
   readonly hibernateAfterMs?: number;
 }
 

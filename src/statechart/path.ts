@@ -19,7 +19,7 @@ export function isWithin(path: string, ancestor: string): boolean {
   return path === ancestor || path.startsWith(`${ancestor}.`);
 }
 
-/** The child states that every operation state has. */
+/** The nested states of every state that runs an operation, such as a provider call. */
 const OPERATION_PHASES: ReadonlySet<string> = new Set(["starting", "waiting", "backoff", "running"]);
 
 /** Returns the path of a snapshot's value, without the phase of an operation: `Drifted.spec.updating`. */

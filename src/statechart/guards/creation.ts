@@ -94,7 +94,7 @@ export function foundTagged(ctx: Context): boolean {
     (specOf(ctx.object).providerId === undefined && blockingDatabases(ctx).length > 0);
 }
 
-/** The database that an ObserveOnly resource names was found recently, and the resource may observe it. */
+/** A recent read found this ObserveOnly resource's database, and the resource is allowed to observe it. */
 export function foundObserved(ctx: Context): boolean {
   const { object, cache, view } = ctx;
   return observesOnly(ctx) && cache.observation?.kind === "present" &&
