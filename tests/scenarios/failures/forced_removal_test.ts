@@ -6,9 +6,9 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { databaseOf, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -415,6 +415,35 @@ Deno.test("cleanup after a vanished resource survives rejected status writes and
     await world.run(240_000);
     assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
   }));
+
+for (const returns of [true, false]) {
+  const outcome = returns ? "the databases return" : "a user confirms the loss";
+  Deno.test(`cleanup after a vanished resource waits during a mass absence until ${outcome}`, () =>
+    inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+      const first = world.start();
+      const names = await fleet(world, 6);
+      first.crash();
+      const { process, recorded } = await vanishAfter(world, 30);
+      assertEquals(recorded, undefined);
+      await world.run(8_000);
+      const databases = world.cloud.databases();
+      assertEquals(databases.length, 7);
+      const { account } = databases[0]!;
+      for (const database of databases) Object.assign(database, { account: "elsewhere" });
+      await world.run(3_600_000);
+      assertEquals(process.operator.supervisor.size, 7, "the database may still return");
+
+      if (returns) { for (const database of databases) Object.assign(database, { account }); }
+      else {
+        for (const name of names) {
+          world.cluster.annotate("default", name, { [ANNOTATION.confirmAbsence]: "yes" });
+        }
+      }
+      await world.run(600_000);
+      await world.available(...names);
+      assertEquals([world.cloud.databases(account).length, process.operator.supervisor.size], [6, 6]);
+    }));
+}
 
 for (const vanishes of [true, false]) {
   Deno.test(

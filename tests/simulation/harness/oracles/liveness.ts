@@ -59,16 +59,18 @@ function switchesAccount({ plan }: World): boolean {
 }
 
 /**
- * Counts the operator's actors, to detect leaks. If the run switches cloud accounts, actors whose resource is
- * gone are not counted: they may wait forever to clean up a database in the other account.
+ * Counts the operator's actors, to detect leaks. An actor whose resource is gone may still have a database to
+ * delete. It is not counted while it has to wait for an administrator: after the credentials switched to
+ * another cloud account, or while the circuit breaker is open because many databases are missing.
  */
 export function countActors(world: World): number {
   const { supervisor } = world.working?.operator ?? {};
   if (supervisor === undefined) return 0;
-  const waiting = [...supervisor.runners].filter((k) =>
-    world.store.byUid(k.object.metadata.uid) === undefined
+  const waiting = [...supervisor.runners].filter(({ object, report }) =>
+    world.store.byUid(object.metadata.uid) === undefined &&
+    (switchesAccount(world) || report?.synced.reason === "MassAbsence")
   );
-  return supervisor.size - (switchesAccount(world) ? waiting.length : 0);
+  return supervisor.size - waiting.length;
 }
 
 /**

@@ -16,6 +16,7 @@ export interface Subject {
       readonly object: ExternalDatabase;
       /** The state of the resource's actor. Undefined while the actor is stopped for being idle. */
       readonly snapshot?: { hasTag(tag: "waiting" | "mutating"): boolean } | undefined;
+      readonly report?: { readonly synced: { readonly reason: string } } | undefined;
     }>;
     readonly size: number;
     /** Returns the newest known version of a resource, including responses to writes. */
