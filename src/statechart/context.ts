@@ -30,11 +30,11 @@ export interface Stores {
   readonly readOnlySecret: SecretStore;
 }
 
-/** The data for one step of the statechart. Times are monotonic milliseconds unless noted. */
+/** The data that the statechart's guards and actions read. Times are monotonic milliseconds unless noted. */
 export interface Context extends Stores {
   /** The newest copy of the resource, with the defaults of its class. */
   readonly object: ExternalDatabase;
-  /** The state that the resource shares with others: the clock, the account and the class. */
+  /** The current time, and data about the provider account and the class, which other resources share. */
   readonly view: View;
   readonly host: Host;
 }

@@ -32,8 +32,8 @@ export const EVENTS = {
   "resource.deleting": "The resource has a deletion timestamp.",
   "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
   "resource.suspended": "The resource is paused or invalid, or its class or provider account is unavailable.",
-  "resource.repointed": "spec.providerId names a database other than the recorded one.",
-  "cache.empty": "The recorded database has not been read.",
+  "resource.repointed": "spec.providerId names a database other than the one in the status.",
+  "cache.empty": "The status has a database ID, but that database has not been read yet.",
   "cache.stale":
     "The cached read of the database expired or was invalidated, or the last poll did not list the database.",
   "database.unrecorded": "The status has no database ID.",
@@ -49,7 +49,7 @@ export const EVENTS = {
   "database.notFound": "A read by ID did not find the database.",
   "database.notOwned": "The database lacks the resource's UID tag or this cluster's tag.",
   "database.renamed": "The database was renamed, or another database took over its name.",
-  "secret.outdated": "A connection Secret, its password or its logins must be updated.",
+  "secret.outdated": "A connection Secret, its password or its database users must be updated.",
 } as const;
 
 /** The name of an event. */
@@ -84,11 +84,10 @@ export function classifyDatabase(ctx: Context): EventType {
   if (hasIdentifierMoved(ctx)) return "database.renamed";
 
   const database = presentDatabase(ctx);
-  // Polls do not list an ObserveOnly database, so read it directly after each poll, even if it was missing
-  // before.
+  // The poll of the provider account does not list an ObserveOnly resource's database, and only marks the
+  // cached read as stale. Read the database again in that case, even if it was missing before.
   if ((database !== undefined || observing) && isStale(ctx)) return "cache.stale";
-  // If the operator deleted the database although the resource is not being deleted, provisioning must have
-  // failed.
+  // The operator deletes the database of a live resource only to replace it after provisioning failed.
   const discarded = !observing && !isTerminating(object) && isDeleteRequested(ctx);
   if (database === undefined) return discarded ? "database.provisioningFailed" : "database.notFound";
   if (!observing && ownership(ctx, database) !== "ours") return "database.notOwned";
@@ -105,8 +104,8 @@ export function classifyDatabase(ctx: Context): EventType {
   if (specProblem(object) !== undefined) return "database.drifted";
 
   const { change, pending, irreparable, reported } = driftOf(desiredSpec(object), database);
-  // Report drift from class parameters even if an update is scheduled, because the maintenance window for
-  // that update can be days away.
+  // A scheduled update can wait days for its maintenance window. Meanwhile, keep reporting any differences
+  // from the class's parameters instead of only `database.modifying`.
   const hidesDrift = reported.length > 0 && database.pending?.window !== undefined;
   if (pending && isEmpty(change) && !hidesDrift) return "database.modifying";
   if (!isEmpty(change) || irreparable.length > 0 || reported.length > 0) return "database.drifted";

@@ -4,12 +4,15 @@
  * @module
  */
 
-/** The top-level state of a path: `Available`. */
+/** Returns the top-level state of a path, for example `Available` for `Available.inSync`. */
 export function topOf(path: string): string {
   return path.split(".")[0] ?? "";
 }
 
-/** A path without its top-level state: `inSync`; empty for a top-level state. */
+/**
+ * Returns a path without its top-level state, for example `inSync` for `Available.inSync`, or "" for
+ * `Available`.
+ */
 export function stepOf(path: string): string {
   return path.split(".").slice(1).join(".");
 }
@@ -19,10 +22,13 @@ export function isWithin(path: string, ancestor: string): boolean {
   return path === ancestor || path.startsWith(`${ancestor}.`);
 }
 
-/** The nested states of every state that runs an operation, such as a provider call. */
+/** The substates of every state that runs an operation, such as a provider call. */
 const OPERATION_PHASES: ReadonlySet<string> = new Set(["starting", "waiting", "backoff", "running"]);
 
-/** Returns the path of a snapshot's value, without the phase of an operation: `Drifted.spec.updating`. */
+/**
+ * Converts an XState state value to a path such as `Drifted.spec.updating`. Omits the substate of an
+ * operation, such as `running`.
+ */
 export function pathOf(value: string | object): string {
   if (typeof value === "string") return value;
   const key = Object.keys(value)[0]!;

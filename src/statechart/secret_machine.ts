@@ -2,9 +2,10 @@
  * The child machine that updates one connection Secret and its database users. It exists only while it has
  * work.
  *
- * A new password is stored as pending, applied at the provider and then published, so a crash never loses it.
- * With `spec.rotation.overlap`, the password is set on a second user, so the published credentials always
- * work.
+ * A password changes in three steps, so that a crash never loses it. The machine stores it in the Secret as
+ * pending, sets it at the provider, and then publishes it in the keys that applications read. With
+ * `spec.rotation.overlap`, the new password is set on a second database user, so the published credentials
+ * always work.
  *
  * @module
  */
@@ -69,8 +70,8 @@ function nextTask(host: Host): SecretTask {
 }
 
 /**
- * Updates a connection Secret. It exits instead of waiting for a retry or the end of an overlap, so it never
- * delays work on the database.
+ * Updates a connection Secret. If the next step is not due yet, for example during a backoff, the machine
+ * exits instead of waiting, so that it does not delay work on the database.
  */
 export const secretMachine = setup({
   types: { context: {} as SecretTask, input: {} as Host },
@@ -117,7 +118,7 @@ export const secretMachine = setup({
     },
     rotating: {
       description:
-        "Stores the next password as pending. With spec.rotation.overlap, the password is for the database user that is not in use.",
+        "Stores a new password in the Secret without publishing it. With spec.rotation.overlap, it is for the other of two database users.",
       tags: "mutating",
       invoke: {
         ...run("write"),
@@ -125,7 +126,8 @@ export const secretMachine = setup({
       },
     },
     writing: {
-      description: "Writes the connection details, and stores a new password as pending if there is none.",
+      description:
+        "Writes the connection details to the Secret. If the Secret has no password, also stores a new one without publishing it.",
       tags: "mutating",
       invoke: {
         ...run("write"),
@@ -152,7 +154,7 @@ export const secretMachine = setup({
     },
     startingClock: {
       description:
-        "Records in the Secret when the password was published. The rotation interval and overlap start then, so a slow write never shortens them.",
+        "Records in the Secret when the password was published. The rotation interval and overlap are measured from that time.",
       tags: "mutating",
       invoke: { ...run("write"), onDone: "done" },
     },
@@ -169,7 +171,7 @@ export const secretMachine = setup({
     },
     done: {
       description:
-        "The Secret needs no more work for now. The machine runs again when the provider has applied a password, or an overlap or interval ends.",
+        "The Secret needs no more work for now. The machine runs again when more is due, for example at the next rotation.",
       type: "final",
     },
   },

@@ -1,5 +1,6 @@
 /**
- * The machine's actions and guards, and the three kinds of nested state: waiting, operation and choice.
+ * The machine's actions and guards, and helpers that define the three kinds of nested state. A state either
+ * waits, runs an operation or chooses the next state.
  *
  * @module
  */
@@ -30,7 +31,10 @@ export interface StateMeta {
   readonly ready?: (ctx: Context, synced: ConditionValue) => ConditionValue;
   /** Returns when to reevaluate the state even if nothing changes. Times in the past are ignored. */
   readonly wakeAt?: (ctx: Context) => number;
-  /** Returns how this state polls the provider, if a list of all databases could replace that polling. */
+  /**
+   * Returns the request that this state repeats, and how often. If many resources repeat such requests, the
+   * operator lists all databases in the provider account instead.
+   */
   readonly pollNeed?: (ctx: Context) => PollNeed | undefined;
   readonly operation?: Operation;
   /** Returns when to run the operation. By default, it runs at once. */
@@ -88,8 +92,8 @@ export function operation(
   { description, on = {}, next, ...meta }: Options & { readonly next?: string },
 ): StateConfig {
   const read = READS.has(name);
-  // Most reads start as soon as their timer fires. A search by tag reevaluates the guards first, because by
-  // then an earlier create may be ruled out, which makes the search unnecessary.
+  // Most reads start as soon as their timer fires. A search by tag reevaluates the guards first: if an
+  // earlier create request can no longer take effect by then, the search is unnecessary.
   const polls = read && name !== "lookup";
   return {
     description,
@@ -128,7 +132,10 @@ export function choice(
   return { description, tags: "choice", always };
 }
 
-/** Defines the first nested state of a top-level state. It raises the event that selects the next state. */
+/**
+ * Defines the initial nested state of a top-level state. On entry, it raises an event that describes the
+ * resource, such as `database.drifted`, which selects the next state.
+ */
 export function classifying(
   description = "Examines the resource, then its database, and raises the event that selects the next state.",
 ): StateConfig {

@@ -11,9 +11,15 @@ import type { ObservedSecret } from "./model/connection_secret.ts";
 export interface ClassView {
   /** The class name, or "" for the account configured by flags. */
   readonly name: string;
-  /** Why the class cannot be used, if it is missing, invalid or in conflict with another shard. */
+  /**
+   * Why the class cannot be used: it is missing or invalid, or it conflicts with another shard (an operator
+   * deployment that manages a different subset of the resources).
+   */
   readonly missing?: string | undefined;
-  /** Classes have not been listed yet, or the shard is waiting for a Lease. The actor waits without writing a status. */
+  /**
+   * The classes have not been listed yet, or this operator shard is waiting for its Lease on the provider
+   * account. The actor waits without writing a status.
+   */
   readonly loading?: boolean | undefined;
   readonly allowed?: ClassBounds | undefined;
   readonly defaults?: ClassDefaults | undefined;
@@ -22,8 +28,8 @@ export interface ClassView {
   /** When the class's spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;
   /**
-   * Set if the resource has no class although a default class exists. Such a resource may not create a
-   * database, because that would bypass the default class's limits.
+   * Set if the resource has no class and no database, although a default class exists. Such a resource may
+   * not create a database, because that would bypass the default class's limits.
    */
   readonly closed?: boolean | undefined;
   /** When the class's credentials last changed, in monotonic milliseconds. */
@@ -54,8 +60,9 @@ export interface View {
     /** The provider name written to connection Secrets. */
     readonly name?: string | undefined;
     /**
-     * Whether databases always need a password or accept one on request. If `unknown`, the provider did not
-     * specify, so existing Secrets are kept.
+     * `always` if every database needs a password from the operator, and `asked` if a password is set only
+     * when the spec requests a connection Secret. `unknown` if the provider did not specify, in which case
+     * existing Secrets are kept. Absent if the provider cannot set passwords.
      */
     readonly passwords?: "always" | "asked" | "unknown" | undefined;
     /** Whether the provider supports final snapshots. */
@@ -132,13 +139,14 @@ export interface View {
 export const ACCOUNT_WAIT_MS = 500;
 
 /**
- * "Not found" is trusted only if the account ID was checked at most this many milliseconds before the read.
- * In a longer gap, the credentials could have pointed to another account unnoticed.
+ * A "not found" response is trusted only if the credentials' provider account was verified at most this many
+ * milliseconds before the request. In a longer gap, the credentials could have switched to another account
+ * unnoticed.
  */
 export const MAX_ACCOUNT_CHECK_GAP_MS = 5_000;
 /**
- * A database's ID is written to the status only if its tags were read within this many milliseconds. After
- * that, another resource may have adopted it.
+ * A database's ID is written to the status only if its ownership tags were read at most this many
+ * milliseconds ago. With an older read, another resource may have adopted the database since.
  */
 export const MAX_OWNERSHIP_AGE_MS = 30_000;
 

@@ -17,7 +17,10 @@ export function needsUserAction(reason: string): boolean {
   return Object.hasOwn(REASON_MEANINGS, reason) && REASON_MEANINGS[reason as Reason].actionBy === "user";
 }
 
-/** Returns the condition to display: `Synced` if it is the only one with a problem, otherwise `Ready`. */
+/**
+ * Returns the condition to display: `Synced` if `Ready` is absent, or if `Ready` is true and `Synced` is not.
+ * Otherwise returns `Ready`.
+ */
 export function primaryCondition<R extends ConditionSummary | undefined, S extends ConditionSummary>(
   ready: R,
   synced: S | undefined,

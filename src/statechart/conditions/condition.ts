@@ -1,5 +1,5 @@
 /**
- * The values of conditions.
+ * Types and helpers for building the conditions in a resource's status.
  *
  * @module
  */
@@ -13,7 +13,10 @@ export interface ConditionValue {
   readonly reason: Reason;
   /** Describes the problem, then the fix. */
   readonly message: string;
-  /** The message contains a provider error. It is not rewritten if only IDs or times in it change. */
+  /**
+   * The message quotes a provider error. The status is not rewritten if only the IDs or times in that error
+   * change.
+   */
   readonly fromProvider?: true | undefined;
   /** A retry is likely to succeed without user action. */
   readonly retrying?: boolean | undefined;
@@ -37,14 +40,14 @@ export function unknown(reason: Reason, message: string): ConditionValue {
   return { status: "Unknown", reason, message };
 }
 
-/** Marks a condition as not worth a status write. */
+/** Marks a condition as short-lived, so that it does not trigger a status write. */
 export function transient(condition: ConditionValue): ConditionValue {
   return { ...condition, transient: true };
 }
 
 /**
- * Returns the condition for a failed provider read. Its reason is `Throttled`, `Unauthorized` or else
- * `otherwise`.
+ * Returns an `Unknown` condition for a failed provider read. The reason is `Throttled` or `Unauthorized` for
+ * those errors, and the `otherwise` argument for all others.
  */
 export function providerError(
   errorClass: string | undefined,

@@ -13,7 +13,7 @@ const OPERATION_LABELS = {
   addFinalizer: "Adding the finalizer",
   lookup: "Looking up the database by tag",
   adopt: "Adopting the database",
-  repoint: "Repointing the resource",
+  repoint: "Switching to the database in spec.providerId",
   create: "Creating the database",
   recordId: "Recording the database ID",
   observe: "Reading the database",
@@ -111,7 +111,8 @@ export function failureCondition(failure: Failure): ConditionValue {
     return no(reason, oneLine(failure.message));
   }
   const what = OPERATION_LABELS[failure.operation];
-  // Keep ownership errors as they are. `normalize` would strip UIDs that the user needs.
+  // An error about a database or Secret that has another owner names UIDs that the user needs. Skip
+  // `normalize`, which would remove them.
   const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
   // Avoid naming the operation twice.
   const why = detail.startsWith(`${what}: `) ? detail.slice(what.length + 2) : detail;
@@ -142,7 +143,10 @@ function describeBackoff({ attempt, operation, errorClass, retryAfterMs }: Failu
   }`;
 }
 
-/** Returns whether the operator itself denied the resource access to a class, database or Secret. */
+/**
+ * Returns whether an operation failed because the operator, not the provider, denied the resource access to a
+ * class, database or Secret.
+ */
 export function isRefusal(failure: Failure | undefined): boolean {
   return failure?.errorClass === "taken" ||
     (failure?.errorClass === "retryable" && failure.code === "NotAllowed");

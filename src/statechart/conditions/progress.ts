@@ -6,7 +6,10 @@
 import { needsUserAction } from "./attention.ts";
 import type { Conditions } from "./condition.ts";
 
-/** Returns the kstatus condition that is true, if any, and the condition that explains it. */
+/**
+ * Returns whether the resource is `Reconciling` or `Stalled`, and whether `Ready` or `Synced` is the cause.
+ * Returns `undefined` if there is no problem or the resource is paused.
+ */
 export function progressOf(
   conditions: Conditions,
 ): { readonly type: "Reconciling" | "Stalled"; readonly cause: keyof Conditions } | undefined {

@@ -34,7 +34,10 @@ export function secretNameTooLong({ field }: SecretKind): ConditionValue {
 /** The condition of an available database that has no endpoint yet. */
 export const NO_ENDPOINT: ConditionValue = no("Creating", "Waiting for the provider to report an endpoint.");
 
-/** Returns `Ready` for a database that accepts connections, or `otherwise` if it does not. */
+/**
+ * Returns the `Ready` condition. Returns the `otherwise` argument if the database is not known to accept
+ * connections.
+ */
 export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = pollMs(ctx)): ConditionValue {
   const ready = databaseReadiness(ctx);
   if (ready === undefined) return otherwise;
@@ -44,8 +47,8 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
 }
 
 /**
- * Returns `Ready` for a resource that does not poll its own database, for example while it is paused. The
- * result is based on the periodic list of all databases.
+ * Returns the `Ready` condition of a resource that does not poll its own database, for example while it is
+ * paused. The result is based on the periodic list of all databases in the provider account.
  */
 export function polledReadiness(ctx: Context, otherwise: ConditionValue): ConditionValue {
   const { object, cache, view } = ctx;
@@ -145,7 +148,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
       ? full ?? synced(" The management policy is ObserveOnly.")
       : no(
         "Conflict",
-        "Cannot repoint a resource that owns a database while it is ObserveOnly. Set spec.managementPolicy to Full.",
+        "Cannot switch to the database in spec.providerId, because this resource already owns a database and is ObserveOnly. Set spec.managementPolicy to Full.",
       );
   }
   const emulated = object.spec.deletionProtection === true &&
@@ -158,10 +161,13 @@ export function inSyncCondition(ctx: Context): ConditionValue {
     );
 }
 
-/** Returns the condition for a failed Secret write, password change or login removal that is still needed. */
+/**
+ * Returns the condition for a failed attempt to write a Secret, set a password or disable a database user.
+ * Ignores the failure if that work is no longer needed.
+ */
 export function secretFailure(ctx: Context): ConditionValue | undefined {
-  // Report only steps that are due within `effectBoundMs`, the longest that a retry waits for an earlier
-  // request. A step that is due later belongs to the next password rotation.
+  // Ignore an old failure if its operation is not needed again until the next password rotation. A real retry
+  // is due within `effectBoundMs`, the longest that the provider can take to apply an earlier request.
   const horizon = ctx.view.now + (ctx.view.provider?.effectBoundMs ?? 0);
   for (const kind of SECRET_KINDS) {
     for (const [step, operation] of Object.entries(kind.operations)) {

@@ -37,13 +37,13 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Available: {
     actionBy: "nobody",
     means: "On `Ready`, the database accepts connections. On `Synced`, the database matches the spec.",
-    operator: "Polls the database, and writes nothing unless it changes.",
+    operator: "Polls the database, and updates the status only if something changes.",
     user: "Nothing.",
   },
   Pending: {
     actionBy: "operator",
     means:
-      "The operator is searching for the database, reading it for the first time or waiting for an earlier request. This reason also appears when the provider is busy or a Kubernetes write failed.",
+      "The operator is searching for the database, reading it for the first time or waiting to learn whether an earlier request created it. This reason also appears when the provider is busy or a Kubernetes write failed.",
     operator: "Continues automatically.",
     user: "Wait. If the condition persists, check its message.",
   },
@@ -63,7 +63,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "operator",
     means:
       "Deletion is in progress. If `status.state` is `Finalized`, the operator has finished and other finalizers are holding the resource.",
-    operator: "Removes the finalizer once the recorded database is gone or retained.",
+    operator:
+      "Removes the finalizer once the database is gone, or is tagged as retained if it is being kept.",
     user: "Wait.",
   },
   Paused: {
@@ -77,7 +78,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "The database was not found, or is being deleted outside the operator.",
     operator:
-      "With `onMissing: Recreate`, creates a new database, empty or from `spec.restoreFrom`, after `--missing-grace-period`, unless a copy of the missing database exists. With `Report`, creates nothing.",
+      "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report` or a copy such as a replica exists.",
     user:
       "To keep the data, set `spec.onMissing` to `Report`, restore a backup and set `spec.providerId` to the restored database. Otherwise, let the operator create an empty one.",
     commands: [`${PATCH} '{"spec":{"onMissing":"Recreate"}}'`],
@@ -88,7 +89,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Many databases in the account disappeared at once. The usual cause is wrong credentials or a wrong region.",
     operator: "Does not recreate the missing databases or remove their resources' finalizers.",
     user:
-      "Check the operator's account, region and credentials. If the databases no longer exist, confirm that on each resource.",
+      "Check the operator's account, region and credentials. If the databases no longer exist, set the `db.my.domain/confirm-absence` annotation on each resource.",
     commands: ['kubectl annotate edb orders --overwrite db.my.domain/confirm-absence="$(date +%s)"'],
   },
   Throttled: {
@@ -132,7 +133,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "A database failed before it was ever available.",
     operator: "Deletes and recreates the database. Stops after three consecutive failures.",
-    user: "Find the cause at the provider. Then edit the spec or request a reconcile to retry.",
+    user:
+      "Find the cause at the provider. To retry, edit the spec or set the `db.my.domain/reconcile` annotation.",
     commands: [RECONCILE],
   },
   DatabaseFailed: {
@@ -168,7 +170,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The provider rejected a request to delete or retain the database, or accepted a delete without performing it.",
     operator: "Retries with a backoff of up to 10 minutes.",
     user:
-      "Fix the problem in the message. As a last resort, set the abandon annotation to remove the resource and keep the database.",
+      "Fix the problem in the message. As a last resort, set the `db.my.domain/abandon` annotation to remove the resource and keep the database.",
     commands: [ABANDON],
   },
   DeletionProtected: {
@@ -210,7 +212,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The provider accepted an update three times without applying it, or the spec requires a downgrade.",
     operator: "Retries the update after 4 hours. Never downgrades a database.",
-    user: "Edit the spec to match the database, or request a reconcile to retry now.",
+    user: "Edit the spec to match the database, or set the `db.my.domain/reconcile` annotation to retry now.",
     commands: [RECONCILE],
   },
   DriftReported: {
@@ -219,13 +221,13 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "The database differs from the spec, and either `driftPolicy` is `Report` or `managementPolicy` is `ObserveOnly`. This reason also appears if the database differs from a class parameter that the operator may not repair.",
     operator: "Reports the differences and leaves them in place.",
     user:
-      "Let the operator repair the drift, or edit the spec to match the database. For a class parameter, ask an administrator.",
+      "Edit the spec to match the database, or allow repairs with `driftPolicy: Repair` and `managementPolicy: Full`. If a class parameter differs, ask an administrator.",
     commands: [`${PATCH} '{"spec":{"driftPolicy":"Repair"}}'`],
   },
   Conflict: {
     actionBy: "user",
     means:
-      "The database or snapshot belongs to another resource or cluster, `spec.databaseName` is taken, the credentials are for the wrong account, or the spec and status name different databases or classes.",
+      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, `spec.databaseName` is taken, or the credentials are for the wrong provider account. This reason also appears if the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
@@ -233,7 +235,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Duplicate: {
     actionBy: "user",
     means:
-      "Databases carry this resource's tags, but they may be copies such as replicas. The status has no database ID that shows which one the resource owns.",
+      "The operator cannot determine which database the resource owns. The status has no database ID, and the databases with the resource's tags may be copies such as replicas.",
     operator: "Creates, modifies and deletes nothing.",
     user: "Set `spec.providerId` to the database that the resource should own.",
     commands: [`${PATCH} '{"spec":{"providerId":"DATABASE-ID"}}'`],
@@ -241,7 +243,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DatabaseExists: {
     actionBy: "user",
     means:
-      "The account holds a database that another resource with this namespace and name created, in this cluster or another.",
+      "A database for this namespace and name already exists at the provider. It was created by an earlier resource, or by a resource in another cluster.",
     operator: "Creates nothing, so that the application does not start on an empty database.",
     user:
       "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`.",
@@ -258,10 +260,10 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ClassMissing: {
     actionBy: "user",
     means:
-      "The resource's class is missing, invalid or in conflict with another shard, or the operator has not listed the classes yet.",
+      "The resource's class is missing or invalid, or it conflicts with another shard of the operator. This reason also appears until the operator has listed the classes.",
     operator: "Does not create, update or delete the database until the class is available.",
     user:
-      "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the abandon annotation to remove a terminating resource and keep the database.",
+      "Check `spec.className`, or ask an administrator to create or fix the class. As a last resort, set the `db.my.domain/abandon` annotation to remove a terminating resource and keep the database.",
     commands: [ABANDON],
   },
   NotAllowed: {
@@ -291,7 +293,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means: "The operator hit a bug while reconciling this resource.",
     operator:
-      "Restarts the resource's actor with a backoff of 1 to 60 seconds. Other resources are not affected.",
+      "Restarts reconciliation of this resource with a backoff of 1 to 60 seconds. Other resources are not affected.",
     user: "File a bug report with the operator's log lines for this resource.",
   },
   WithinQuota: {

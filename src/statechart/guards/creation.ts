@@ -63,8 +63,8 @@ export function wasAvailable(ctx: Context): boolean {
 }
 
 /**
- * The database's ID is only in memory. It must be written to the status first, even if the resource is
- * paused.
+ * The resource owns a database whose ID is known only in memory. The ID must be written to the status before
+ * any other work, even if the resource is paused.
  */
 export function holdsUnrecordedId(ctx: Context): boolean {
   const database = unrecordedDatabase(ctx);
@@ -87,7 +87,8 @@ export function foundOwned(ctx: Context): boolean {
 }
 
 /**
- * A database with the resource's tags exists, although it may be a copy or in the process of being deleted.
+ * A database with the resource's tags exists. It may be a copy, such as a replica, or the provider may be
+ * deleting it.
  */
 export function foundTagged(ctx: Context): boolean {
   return discoveredDatabase(ctx) !== undefined ||
@@ -108,8 +109,8 @@ export function mayCreate(ctx: Context): boolean {
   if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
   if (adoptionTarget(ctx) !== undefined || predecessorsOf(ctx)?.length !== 0) return false;
   if (foundTagged(ctx) || isCreatedElsewhere(ctx)) return false;
-  // Wait until an earlier create would be visible. An idempotency token alone is not enough, because it can
-  // expire.
+  // Wait until a database from any earlier create request would be visible at the provider. The idempotency
+  // token alone cannot prevent a duplicate, because the token can expire.
   const consistent = consistentAt(ctx);
   const duplicate = duplicateCreate(ctx);
   if (duplicate === undefined) return view.now >= consistent;
@@ -146,7 +147,10 @@ export function isTokenSpent(ctx: Context): boolean {
     tagged.some((d) => Number(d.tags[TAG.incarnation] ?? 1) >= incarnationOf(ctx.object));
 }
 
-/** An earlier resource with this namespace and name left a database, and the resource does not adopt it. */
+/**
+ * An earlier resource with the same namespace and name left a database behind, and this resource does not ask
+ * to adopt that database.
+ */
 export function hasPredecessor(ctx: Context): boolean {
   return adoptionTarget(ctx) === undefined && (predecessorsOf(ctx)?.length ?? 0) > 0;
 }

@@ -29,14 +29,17 @@ const MAX_INTENT_ATTEMPTS = 3;
 const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
 /**
- * The resource was removed while its first database was being created, so this actor must clean up that
- * database.
+ * The resource disappeared from the cluster while its first database was being created. The actor must still
+ * clean up that database, whose ID never reached the status.
  */
 export function leftUnrecordedCreate({ object, resource }: Context): boolean {
   return isTerminating(object) && !isTerminating(resource.object);
 }
 
-/** The resource no longer exists, and it left no newly created database for the operator to delete. */
+/**
+ * The actor of a removed resource can stop, because the resource did not disappear during the creation of its
+ * first database.
+ */
 export function isCleanupOver(ctx: Context): boolean {
   return !leftUnrecordedCreate(ctx);
 }
@@ -63,14 +66,17 @@ export function nothingToCleanUp(ctx: Context): boolean {
   if (object.status?.providerId !== undefined && forbiddenDeletion(object) !== undefined) return false;
   if (isAbandoned(ctx)) return true;
   if (specOf(object).paused) return false;
-  // A delayed request could still tag the database. Conclude that the adoption failed only if the tags are
-  // still missing once that is no longer possible.
+  // An adoption tags the database, and the provider can apply that request late. Conclude that the adoption
+  // failed only if the tags are still missing after the longest possible delay.
   const neverAdopted = isAdoptionUnfinished(ctx) && ctx.cache.readAt >= consistentAt(ctx) &&
     !isReadDue(ctx) && !isCleanupSuspended(ctx);
   return isObserveOnly(object) || wasNeverCreated(ctx) || neverAdopted;
 }
 
-/** The resource was ObserveOnly and has not taken ownership yet: its database does not carry its tags. */
+/**
+ * The resource was switched from ObserveOnly to managing its database, but the database does not have the
+ * resource's UID tag yet.
+ */
 export function isAdoptionUnfinished(ctx: Context): boolean {
   const { observeOnly, repointingTo } = ctx.object.status ?? {};
   const database = presentDatabase(ctx);
@@ -79,8 +85,8 @@ export function isAdoptionUnfinished(ctx: Context): boolean {
 }
 
 /**
- * Deletion must wait, because the resource is paused, its policy, class or provider account is unusable, or
- * an earlier tag request may still be applied.
+ * Deletion must wait. Either the resource is paused, or its policy, class or provider account is unusable, or
+ * the provider may still apply tags from an interrupted switch to another database.
  */
 export function isCleanupSuspended(ctx: Context): boolean {
   return deletionSuspensionOf(ctx) !== undefined || ctx.view.now < repointingSettlesAt(ctx);
@@ -136,8 +142,9 @@ export function isProtected(ctx: Context): boolean {
 /**
  * The status records the upcoming delete, so that a restarted operator does not mistake it for data loss.
  *
- * After repeated write failures, the guard passes anyway. A final snapshot's name must always be written,
- * because the snapshot could not be found without it.
+ * For a resource that is being deleted, the guard also passes after repeated failures to write the status. It
+ * never passes before the name of a final snapshot is written, because users need that name to find the
+ * snapshot.
  */
 export function isIntentRecorded(ctx: Context): boolean {
   const { object, resource, backoff } = ctx;

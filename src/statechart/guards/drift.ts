@@ -28,14 +28,14 @@ import {
 import { classLimit } from "../queries/suspension.ts";
 
 /**
- * A missing database is recreated only if the search that did not find it is at most this old, in
- * milliseconds.
+ * Before a missing database is recreated, a search by tag must confirm that it is gone. This is the maximum
+ * age of that search, in milliseconds.
  */
 const ABSENCE_MAX_AGE_MS = 60_000;
 
 /**
- * The resource was Available before the operator restarted and is unchanged, so it can wait for the next
- * poll.
+ * The resource was Available before the operator restarted and is unchanged. Its database needs no separate
+ * read, because the next poll of the provider account will list it.
  */
 export function canAwaitPoll(ctx: Context): boolean {
   const { object, cache } = ctx;
@@ -60,16 +60,17 @@ export function isMaintenance(ctx: Context): boolean {
   const spec = desiredSpec(ctx.object);
   const database = databaseOf(ctx);
   const { change, pending, immutable } = driftOf(spec, database);
-  // Some providers report the new values before an update ends. Also compare the spec with `status.observed`,
-  // which keeps the old values across operator restarts.
+  // Some providers report the new values before an update ends, which would make the update look like
+  // maintenance. Detect that case with `status.observed`, which keeps the old values even across operator
+  // restarts.
   const { sizeGb = database.sizeGb, version = database.version, instanceClass } = status?.observed ?? {};
   const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version, instanceClass }).change);
   return isEmpty(change) && !pending && !immutable && !updating;
 }
 
 /**
- * Drift must only be reported: the policy forbids repairing it, or it affects only class parameters that the
- * operator may not repair.
+ * The operator reports the drift without repairing it. Either the resource's policy forbids repairs, or only
+ * class parameters differ and the class does not let the operator repair them.
  */
 export function reportsDrift(ctx: Context): boolean {
   if (isObserveOnly(ctx.object)) return true;
@@ -98,7 +99,10 @@ export function isMassAbsence(ctx: Context): boolean {
   return doubtOf(ctx)?.kind === "circuitBreaker";
 }
 
-/** The recorded database is missing, but other databases carry the resource's tags. */
+/**
+ * The database in `status.providerId` is missing, but other databases, such as replicas, have the resource's
+ * tags.
+ */
 export function hasCopies(ctx: Context): boolean {
   return !isObserveOnly(ctx.object) && doubtOf(ctx)?.kind !== "unchecked" &&
     blockingDatabases(ctx).some((d) => d.id !== ctx.object.status?.providerId);
@@ -115,13 +119,15 @@ export function reportsLoss(ctx: Context): boolean {
     (doubt === undefined || doubt === "poll" || doubt === "account");
 }
 
-/** A recent check confirmed that the database is gone, and the policy is to create an empty replacement. */
+/** A recent search confirmed that the database is gone, and the policy is to create a replacement. */
 export function mayRecreate(ctx: Context): boolean {
   return policiesOf(ctx.object).missing === "Recreate" && isAbsenceConfirmed(ctx) &&
     recreationWaitMs(ctx) === 0 && ctx.view.now - ctx.cache.lookedUpAt <= ABSENCE_MAX_AGE_MS;
 }
 
-/** The recorded database lacks the resource's UID tag, and the spec asks to adopt it. */
+/**
+ * The database in `status.providerId` lacks the resource's UID tag, and the spec asks to adopt that database.
+ */
 export function mayRetag(ctx: Context): boolean {
   const { object } = ctx;
   const database = databaseOf(ctx);
@@ -130,16 +136,16 @@ export function mayRetag(ctx: Context): boolean {
 }
 
 /**
- * The last search by tag is older than the last read by ID, so it may have missed another database that took
- * over this database's name.
+ * The search by tag must be repeated, because it is older than the last read by ID. Another database may have
+ * taken over this database's name in between.
  */
 export function needsLookup({ cache }: Context): boolean {
   return cache.lookedUpAt < cache.readAt;
 }
 
 /**
- * The status can be updated after a name change: either the database was simply renamed, or another database
- * took over its name and the resource is not being deleted.
+ * The status may record the result of a name change. That is allowed if the database was only renamed. If
+ * another database took over the name, it is allowed unless the resource is being deleted.
  */
 export function mayFollowIdentifier(ctx: Context): boolean {
   if (successorOf(ctx) !== undefined) return !isTerminating(ctx.object);
@@ -149,21 +155,28 @@ export function mayFollowIdentifier(ctx: Context): boolean {
 }
 
 /**
- * The database was renamed, or another database took over its name. This is handled before a new
- * `spec.providerId`, so that the operator retains the database that is actually in use.
+ * The database was renamed, or another database took over its name. The status must record that before the
+ * resource switches to a new `spec.providerId`. Otherwise, the switch could tag the wrong database as
+ * retained.
  */
 export function isSwitchingOver(ctx: Context): boolean {
   return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
     (needsLookup(ctx) || mayFollowIdentifier(ctx));
 }
 
-/** The provider is applying a new password, which must be published as soon as it takes effect. */
+/**
+ * The provider is applying a new password, which must be made available to applications in the connection
+ * Secret as soon as it takes effect.
+ */
 export function isApplyingPassword(ctx: Context): boolean {
   const database = presentDatabase(ctx);
   return isPasswordPending(ctx) && database?.state === "Modifying" && !database.unknownState;
 }
 
-/** The resource is switching to another database. Its connection Secret is left unchanged until that ends. */
+/**
+ * The resource is switching to the database in `spec.providerId`. The connection Secret is left unchanged
+ * until the switch ends.
+ */
 export function isRepointing({ object }: Context): boolean {
   return object.status?.repointingTo !== undefined;
 }

@@ -1,5 +1,6 @@
 /**
- * Evaluates the access rules that an administrator sets: adoption grants and namespace selectors.
+ * Evaluates the access rules that an administrator sets: which namespaces may use a class, and which existing
+ * databases they may adopt.
  *
  * @module
  */
@@ -8,7 +9,10 @@ import { TAG } from "../../api/constants.ts";
 import type { View } from "../view.ts";
 import type { ExternalState } from "./database.ts";
 
-/** Returns whether an administrator granted a database or snapshot to the namespace. */
+/**
+ * Returns whether an administrator allows the namespace to use an existing database or snapshot, in the
+ * class's `spec.adoption` or, without a class, through the operator's flags.
+ */
 export function isGranted(
   namespace: string,
   { id, tags }: Pick<ExternalState, "id" | "tags">,

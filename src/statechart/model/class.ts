@@ -14,10 +14,12 @@ import { hasFinalizer, isBlockedBeforeStart, isNew } from "./resource.ts";
 import { isObserveOnly, requestedClass, specOf } from "./spec.ts";
 
 /**
- * Returns the name of a resource's class, or "" for the account configured by flags.
+ * Returns the name of a resource's class, or "" if it uses the provider account that the operator's flags
+ * configure.
  *
- * The class cannot change once provisioning starts, because that could duplicate or leak a database. It is
- * pinned in the write that adds the finalizer, and later copied to the status.
+ * The class cannot change once provisioning starts, because that could duplicate or leak a database. The
+ * operator saves the class name in an annotation when it adds the finalizer, and later copies it to the
+ * status.
  */
 export function classNameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
   const { status, metadata } = object;
@@ -31,7 +33,10 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
   return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
 }
 
-/** Returns whether provisioning has started, but only an annotation that users can edit names the class. */
+/**
+ * Returns whether provisioning has started but the status does not name the class yet. Until it does, the
+ * class name is saved only in an annotation, which users can edit.
+ */
 export function isClassUnrecorded(object: ExternalDatabase): boolean {
   const { status } = object;
   return hasFinalizer(object) && status?.className === undefined && status?.providerId === undefined;
@@ -57,7 +62,10 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
   const { name, missing, loading } = view.class ?? { name: "" };
   if (loading) {
     return transient(
-      unknown("ClassMissing", `Waiting for the list of classes: ${missing ?? "no response yet"}`),
+      unknown(
+        "ClassMissing",
+        `Waiting for the list of ExternalDatabaseClasses: ${missing ?? "no response yet"}`,
+      ),
     );
   }
   if (missing !== undefined) return no("ClassMissing", `Cannot reconcile: ${missing}`);
@@ -87,7 +95,7 @@ export function classlessDeletion(object: ExternalDatabase, view: View): Conditi
   if (loading) {
     return transient(unknown(
       "ClassMissing",
-      `Deletion is waiting for the list of classes: ${missing ?? "no response yet"}`,
+      `Deletion is waiting for the list of ExternalDatabaseClasses: ${missing ?? "no response yet"}`,
     ));
   }
   if (missing === undefined) return undefined;
@@ -95,7 +103,7 @@ export function classlessDeletion(object: ExternalDatabase, view: View): Conditi
     "ClassMissing",
     `Deletion is blocked: ${
       missing.replace(/\.$/, "")
-    }. Restore the class, or annotate the resource with ${ANNOTATION.abandon}=${object.metadata.uid} to remove it and keep the database.`,
+    }. Restore the class. To remove the resource and keep the database instead, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
   );
 }
 
@@ -120,7 +128,7 @@ const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class
 export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">): string | undefined {
   const { name = "", allowed, closed } = view.class ?? {};
   if (closed) {
-    return "This resource has the operator's finalizer but no class, and new databases must use a class. Delete the resource and apply it again without metadata.finalizers.";
+    return "New databases must use a class, but no class can be assigned to this resource because it already has the operator's finalizer. Delete the resource and apply it again without metadata.finalizers.";
   }
   // The extension allowlist applies even if the class does not set it. In that case, no extension is allowed.
   const extension = name === ""

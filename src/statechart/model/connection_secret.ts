@@ -44,20 +44,23 @@ export type ObservedSecret =
     readonly resourceVersion: string;
     /** ID of the database that the passwords are for. */
     readonly providerId?: string | undefined;
-    /** Random ID of a new password that is stored in the Secret but not yet offered to applications. */
+    /**
+     * Whether the pending password is for the second of the two database users that rotations alternate
+     * between.
+     */
     readonly pending?: string | undefined;
     /** Whether the pending password is for the alternate login. */
     readonly pendingAlternate?: boolean | undefined;
     /** Random ID of the password that applications use. Absent if that password was edited or removed. */
     readonly revision?: string | undefined;
     /**
-     * The serialized connection details. Empty if the Secret's URI or labels are wrong, which forces a
-     * rewrite.
+     * The connection details, as {@linkcode serializeDetails} formats them. Empty if the Secret's URI or
+     * labels are wrong, so that the Secret counts as outdated and is rewritten.
      */
     readonly facts: string;
     /**
-     * The {@linkcode extrasVersion} of the Secret's TLS keys and user-defined entries. Absent if they are
-     * missing or were edited.
+     * A checksum of the Secret's TLS keys and user-defined entries, from {@linkcode extrasVersion}. Absent if
+     * those entries are missing or were edited.
      */
     readonly extras?: string | undefined;
   }
@@ -86,8 +89,8 @@ export function connectionDetails(
   const { access, endpoint } = database;
   const where = endpoint === undefined ? undefined : splitEndpoint(endpoint);
   return {
-    // The Secret can be created before the database, and its type cannot change later. So fall back to the
-    // engine's type.
+    // The Secret can be created before the database exists, and a Secret's type is immutable. Until the
+    // provider reports a type, derive it from the engine.
     type: access?.type ?? uriSchemeOf(engine),
     provider,
     host: where?.host,

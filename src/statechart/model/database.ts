@@ -16,7 +16,9 @@ export interface ExternalState {
    * True if the operator created this database, false for a copy that inherited its tags. Absent if unknown.
    */
   readonly original?: boolean | undefined;
-  /** The database may hold data even if it has no endpoint. */
+  /**
+   * Set if the provider cannot rule out that the database holds data, even if the database has no endpoint.
+   */
   readonly mayHoldData?: true | undefined;
   /** The database's name on its SQL server. */
   readonly databaseName?: string | undefined;
@@ -65,7 +67,7 @@ export type Observation =
     readonly kind: "present";
     readonly database: ExternalState;
     readonly sentAt: number;
-    /** The database was read for an ObserveOnly resource, which may observe it but does not own it. */
+    /** Set if the database was read for an ObserveOnly resource that is authorized to observe it. */
     readonly onlyObserved?: true;
   }
   | { readonly kind: "absent"; readonly id: string; readonly sentAt: number };
@@ -82,8 +84,9 @@ export function idOf(observation: Observation): string {
 }
 
 /**
- * Returns whether the database is tagged as kept after its owner gave it up. The tag must hold the current
- * owner's UID, because a previous owner's tag request can be applied late.
+ * Returns whether the database is tagged as retained, which means that its resource stopped using it but did
+ * not delete it. The tag counts only if it holds the UID in the database's owner tag, because the provider
+ * can apply a previous owner's tag request late.
  */
 export function isRetained({ tags }: Pick<ExternalState, "tags">): boolean {
   return tags[TAG.retained] !== undefined && tags[TAG.retained] === tags[TAG.uid];

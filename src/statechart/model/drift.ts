@@ -41,7 +41,9 @@ export interface Drift {
 /** The fields of a database that are known. */
 export type Observed = { readonly [K in keyof ExternalState]?: ExternalState[K] | undefined };
 
-/** An observed database. Only the fields that `status.observed` also has are required. */
+/**
+ * A database to compare with a spec. Most fields are optional, so that `status.observed` can be compared too.
+ */
 export type Compared = Pick<ExternalState, "engine" | "version" | "sizeGb"> & Observed;
 
 /** How one field differs from the spec. */
@@ -159,8 +161,8 @@ const PARAMETER = "parameters.";
 
 /**
  * Returns {@linkcode COMPARED_FIELDS} plus an entry for each class parameter that differs on the database.
- * Parameters are skipped if the database is only observed or was created by hand. A spec field overrides the
- * parameter of the same name.
+ * Class parameters are not compared if the resource is ObserveOnly or the database was created outside the
+ * operator. A parameter is also skipped if the spec sets a field of the same name.
  */
 export function comparedFields(
   spec: Partial<ExternalDatabaseSpec>,
@@ -203,7 +205,8 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const immutable = differences.some((d) => d.immutable);
   const { deletionProtection } = change;
   return {
-    // If an immutable field differs, the spec describes another database, so change only deletion protection.
+    // If an immutable field such as the engine differs, the spec may be meant for another database. Apply
+    // none of its changes, except to deletion protection.
     change: !immutable ? change : deletionProtection === undefined ? {} : { deletionProtection },
     pending: differences.some((d) => d.pending),
     irreparable: differences.flatMap((d) => d.irreparable ?? []),

@@ -16,7 +16,8 @@ import { requestedId } from "./spec.ts";
 
 /**
  * Returns who owns a database, judging by its tags and name. The operator changes a database only if the
- * result is `ours`. Copies inherit tags, so callers must also check that the ID is the one in the status.
+ * result is `ours`. A replica or clone inherits the tags and is also `ours`, so callers must check that the
+ * database's ID equals `status.providerId`.
  */
 export function ownership(
   { object, view }: Pick<Context, "object" | "view">,
@@ -55,7 +56,9 @@ export function isOriginal(
   return tag === undefined ? database.original : tag === originalTag(database);
 }
 
-/** Returns the tagged databases that could belong to a resource with no recorded ID. */
+/**
+ * Returns those of the tagged databases that the resource could own. Used when the status has no database ID.
+ */
 export function candidates(
   object: ExternalDatabase,
   tagged: readonly ExternalState[],
@@ -63,8 +66,8 @@ export function candidates(
   const unretained = tagged.filter((d) => !isRetained(d));
   const named = unretained.find((d) => d.id === requestedId(object));
   if (named !== undefined) {
-    // After a blue/green switchover, the spec still names the old instance. Prefer the instance that took
-    // over its name.
+    // In an RDS blue/green switchover, a new instance takes over the name of the old one. `spec.providerId`
+    // still refers to the old instance, so prefer the new one.
     const moved = unretained.find((d) =>
       d.identifier !== undefined &&
       (named.tags[TAG.adopted] === undefined
@@ -100,7 +103,10 @@ export function copiesOf(id: string, tagged: readonly ExternalState[]): readonly
     .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
 }
 
-/** Returns whether `database` has taken over the identifier of the recorded database, as in a blue/green switchover. */
+/**
+ * Returns whether `database` has taken over the name of the database in `status.providerId`, as in an RDS
+ * blue/green switchover.
+ */
 export function isSuccessor({ metadata, status }: ExternalDatabase, database: ExternalState): boolean {
   const { id, identifier, state, tags } = database;
   return identifier !== undefined && id !== status?.providerId && tags[TAG.uid] === metadata.uid &&
@@ -124,8 +130,9 @@ export function asksToAdopt(object: ExternalDatabase, id: string): boolean {
 }
 
 /**
- * Returns whether the resource may try to adopt its recorded database, which lacks its UID tag. A resource never takes
- * a database back from a later owner, because two clusters would then take it from each other indefinitely.
+ * Returns whether the resource may try to adopt the database in `status.providerId`, which lacks the
+ * resource's UID tag. A resource never takes a database back from a later owner, because two clusters would
+ * then take it from each other indefinitely.
  */
 export function mayReclaim({ metadata, status }: ExternalDatabase, { tags }: ExternalState): boolean {
   const restoredFromBackup = (status?.resourceUid ?? metadata.uid) !== metadata.uid;

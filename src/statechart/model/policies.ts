@@ -40,8 +40,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
 /**
  * Returns whether the database `id` was adopted rather than created.
  *
- * If `id` is not in the status yet, the database counts as adopted only if `id` equals `spec.providerId`.
- * Otherwise, setting that field during a create would make the new database look adopted.
+ * If `id` is not in the status yet, it must equal `spec.providerId`. It is not enough that the field is set,
+ * because a user can set it while the operator is creating a different database.
  */
 export function isAdopted(object: ExternalDatabase, id = object.status?.providerId): boolean {
   const { status } = object;
@@ -67,8 +67,9 @@ const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
 /**
  * Returns the deletion policy for a resource that sets none and whose database the operator created.
  *
- * It is the current default or the one saved in the status, whichever keeps more data. If the class forbids
- * that policy, the next safer one that it allows is used.
+ * The default can change over time, so this takes the current default or `status.defaultDeletionPolicy`,
+ * whichever keeps more data. If the class forbids that policy, the result is the next policy that keeps more
+ * data and that the class allows.
  */
 export function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): Policies["deletion"] {
   const current = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";

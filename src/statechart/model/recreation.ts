@@ -27,8 +27,8 @@ export function recentRecreateCount(status: ExternalDatabaseStatus | undefined, 
 export function recreationWaitMs(ctx: Context): number {
   const { status } = ctx.object;
   const losses = recentRecreateCount(status, ctx.view.wallNow);
-  // A user's change skips the delay. Check the backoff reset time too, because the status can mark the change
-  // as handled before the database is recreated.
+  // A user's change to the resource skips the delay. The status can acknowledge the change before the
+  // database is recreated, so also check `backoff.resetAt`, which every such change updates.
   const changedSinceLoss = ctx.backoff.resetAt > ctx.cache.phaseSince;
   if (losses === 0 || changedSinceLoss || reconcileDue(ctx.object) || isEdited(ctx.object)) return 0;
   const wait = exponentialMs(WAIT, losses - 1);

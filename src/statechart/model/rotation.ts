@@ -19,8 +19,8 @@ export interface RotationRecord {
   /** The value of `spec.rotation.overlap`, if the rotation switched logins. */
   readonly overlap?: string | undefined;
   /**
-   * A time just after the password was published, in RFC 3339 format. Recorded only if a rotation interval or
-   * overlap needs it.
+   * A time just after the password was made available to applications, in RFC 3339 format. Set only if
+   * `spec.rotation.interval` or `spec.rotation.overlap` must be measured from it.
    */
   readonly publishedAt?: string | undefined;
 }
@@ -40,9 +40,9 @@ export function needsPublicationTime(object: ExternalDatabase, record: RotationR
 }
 
 /**
- * Returns when the previous database user must be disabled after a rotation, or -Infinity if the rotation had
- * no overlap. Editing `spec.rotation.overlap` changes an overlap in progress, but removing the field does not
- * end it.
+ * Returns when the overlap ends, which is the period after a rotation in which the previous database user can
+ * still log in. Returns -Infinity if the rotation had no overlap. Editing `spec.rotation.overlap` changes the
+ * length of an overlap in progress, but removing the field does not end it.
  */
 export function overlapEnd(object: ExternalDatabase, record: RotationRecord): number {
   if (record.overlap === undefined) return -Infinity;
@@ -58,8 +58,8 @@ export function nextRotation(object: ExternalDatabase, record: RotationRecord): 
 }
 
 /**
- * Returns the rotation details for a new password. With `spec.rotation.overlap`, the password is for the
- * database user that is not in use.
+ * Returns the rotation details for a new password. With `spec.rotation.overlap`, rotations alternate between
+ * two database users, so the new password is for the user that the Secret does not currently name.
  */
 export function nextRecord(object: ExternalDatabase, published: RotationRecord | undefined): RotationRecord {
   const overlap = published && specOf(object).rotation?.overlap;

@@ -15,9 +15,12 @@ export interface SecretKind {
   readonly binding: "binding" | "readOnlyBinding";
   /** Appended to the resource's name to form the Secret's default name. */
   readonly suffix: string;
-  /** The two database users that the Secret alternates between in rotations. It starts with the first. */
+  /** The two database users that the Secret alternates between in rotations. A new Secret uses the first. */
   readonly logins: readonly [Login, Login];
-  /** Each kind has its own operations, so that a failure of one Secret never delays the other. */
+  /**
+   * The operation that performs each step. The two kinds of Secret use different operations, so that the
+   * backoff after a failure of one Secret never delays the other.
+   */
   readonly operations: Readonly<Record<SecretStep, Operation>>;
 }
 

@@ -78,7 +78,10 @@ export function requestedId(object: ExternalDatabase): string | undefined {
   return providerId !== undefined && resolved?.name === providerId ? resolved.id : providerId;
 }
 
-/** Returns the ID that an ObserveOnly resource reads: the database that it owns, else the one that its spec names. */
+/**
+ * Returns the ID of the database that an ObserveOnly resource reads. If the resource already owns a database,
+ * that is the one. Otherwise, it is the database in `spec.providerId`.
+ */
 export function observedId(object: ExternalDatabase): string | undefined {
   const { providerId, observeOnly } = object.status ?? {};
   const named = requestedId(object);

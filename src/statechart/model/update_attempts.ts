@@ -23,8 +23,9 @@ export function permittedChange(
   ctx: Context,
   change: Change,
 ): { readonly change: Change; readonly retryInMs: number | undefined } {
-  // A spec edit or reconcile annotation allows a few more attempts. Limit those too: while status writes
-  // fail, the edit or annotation is never marked as handled.
+  // A spec edit or reconcile annotation overrides the attempt limit, but only for a few more attempts.
+  // Otherwise, updates would repeat endlessly while status writes fail, because only a status write marks the
+  // edit or annotation as handled.
   const retryRequested = ctx.backoff.acceptedUpdates < MAX_UPDATE_ATTEMPTS &&
     (reconcileDue(ctx.object) || ctx.object.status?.observedGeneration !== ctx.object.metadata.generation);
   const sent: Record<string, unknown> = {};
@@ -67,7 +68,10 @@ export function countAttempts(
   return [...kept, ...counted];
 }
 
-/** Drops the counts of fields that are in sync or have a new desired value. */
+/**
+ * Returns the attempt counts that still apply: those of fields that `change` sets to the same value as
+ * before.
+ */
 export function pendingAttempts(
   attempts: readonly UpdateAttempt[],
   change: Change,

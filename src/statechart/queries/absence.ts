@@ -52,7 +52,8 @@ export function doubtOf(ctx: Context): Doubt | undefined {
   }
   const windowEnd = absenceConsistentAt(ctx);
   if (lookedUpAt < windowEnd) return { kind: "consistencyWindow", recheckAt: nextLookupAt(ctx, windowEnd) };
-  // The circuit breaker does not track resources that are being deleted, so they wait whenever it is open.
+  // The circuit breaker opens when many databases disappear at once. It does not track which terminating
+  // resources are affected, so all of them wait while it is open.
   if (unconfirmed && (isTerminating(object) ? view.breakerOpen : view.heldByBreaker)) {
     return { kind: "circuitBreaker", recheckAt: Infinity };
   }
@@ -62,14 +63,15 @@ export function doubtOf(ctx: Context): Doubt | undefined {
     const intervalMs = clamp(absentAt - missingSince, LOOKUP_MIN_MS, view.pollMs);
     return { kind: "gracePeriod", recheckAt: Math.min(absentAt + intervalMs, graceEnd) };
   }
-  // Only a complete poll shows whether other databases are missing too.
+  // Wait for a complete poll of the provider account. If many other databases are missing too, the cause is
+  // probably an outage or wrong credentials.
   if (unconfirmed && view.polledAt < absentAt) return { kind: "poll", recheckAt: Infinity };
   return accountDoubt(view, account, absentAt) ?? accountDoubt(view, account, lookedUpAt);
 }
 
 /**
- * Returns a reason to distrust the response to a provider request sent at `at`. There is none if the
- * credentials were seen to belong to `account` both before and after that time.
+ * Returns a `Doubt` if a request sent at `at` may have reached a provider account other than `account`.
+ * Returns `undefined` if the credentials were verified both shortly before and after that time.
  */
 export function accountDoubt(view: View, account: string | undefined, at: number): Doubt | undefined {
   if (isAccountConfirmed(view, account, at)) return undefined;
@@ -79,9 +81,9 @@ export function accountDoubt(view: View, account: string | undefined, at: number
 }
 
 /**
- * Returns the time from which "not found" can be trusted. Provider reads can lag behind recent changes, so
- * there is normally a wait. No wait follows the operator's own delete, because lag can only delay the
- * database's disappearance.
+ * Returns the time from which "not found" can be trusted. A provider can briefly report a recently created or
+ * changed database as not found, so there is normally a wait. The operator's own delete adds no wait, because
+ * a lagging read would still show the database.
  */
 function absenceConsistentAt(ctx: Context): number {
   const { object, log, view } = ctx;
@@ -91,8 +93,8 @@ function absenceConsistentAt(ctx: Context): number {
   if (!isDeleteRequested(ctx) || log.mutatedAt > deletedAt) {
     return Math.max(consistentAt(ctx), Math.max(log.mutatedAt, deletedAt) + windowMs);
   }
-  // If the provider accepted the delete, skip the wait after an operator restart. That wait covers an
-  // unfinished create, and this database's create has finished.
+  // After an operator restart, there is normally a wait in case the previous process sent a create. Skip it
+  // if the provider accepted a delete of this database, which proves that the create has finished.
   const accepted = log.last((e) => e.kind === "delete" && e.outcome === "accepted")?.id === id;
   return accepted ? log.uncertainSince + windowMs : consistentAt(ctx);
 }

@@ -50,8 +50,8 @@ export function isCreatedElsewhere({ log: { unrecorded, uncertainSince }, view }
 export function accountConflict(view: View, account = ""): ConditionValue {
   return no(
     "Conflict",
-    `The credentials are for account ${quote(view.provider?.account ?? "")}, but this resource uses account ${
-      quote(account)
-    }. Restore the credentials for that account.`,
+    `The provider credentials are for account ${
+      quote(view.provider?.account ?? "")
+    }, but this resource uses account ${quote(account)}. Restore the credentials for the resource's account.`,
   );
 }

@@ -33,7 +33,10 @@ export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["pa
   return managed ? undefined : "always";
 }
 
-/** Returns whether the resource needs a connection Secret. If that is unknown, existing Secrets are left unchanged. */
+/**
+ * Returns whether the resource needs a connection Secret, or `undefined` if that is not known. In that case,
+ * the operator leaves existing Secrets unchanged.
+ */
 export function needsSecret(ctx: Context): boolean | undefined {
   const { object, secret: { kind } } = ctx;
   if (isObserveOnly(object)) return false;
@@ -51,8 +54,9 @@ export function needsSecret(ctx: Context): boolean | undefined {
 }
 
 /**
- * Returns the desired connection details, by default for the login that the Secret uses. Keeps the last known
- * endpoint if the provider reports none.
+ * Returns the connection details that the Secret should contain. `alternate` selects the second database
+ * user, and defaults to the user that the Secret names now. Keeps the last known endpoint if the provider
+ * reports none.
  */
 export function desiredDetails(ctx: Context, alternate = intactSecret(ctx)?.alternate): ConnectionDetails {
   const database = presentDatabase(ctx);
@@ -80,13 +84,16 @@ export function rotationDueAt(ctx: Context): number {
   return fromWallTime(ctx, nextRotation(ctx.object, secret));
 }
 
-/** Returns whether the Secret still needs an annotation with the time at which its password was published. */
+/**
+ * Returns whether the Secret still needs an annotation with the time at which applications received its
+ * password. The rotation interval and overlap are measured from that time.
+ */
 export function isPublicationUnrecorded(ctx: Context): boolean {
   const secret = intactSecret(ctx);
   return secret !== undefined && secret.pending === undefined && needsPublicationTime(ctx.object, secret);
 }
 
-/** Returns the revision of the password that the database should have. */
+/** Returns the random ID (revision) of the password that the database should have. */
 export function desiredRevision(ctx: Context): string | undefined {
   const secret = intactSecret(ctx);
   return secret?.pending ?? secret?.revision;
@@ -127,7 +134,7 @@ function hasObsoleteSecret(ctx: Context): boolean {
   return watchedSecrets(ctx.view, kind).some(({ name, uid }) => name !== wanted && !removed.includes(uid));
 }
 
-/** The revision of the password that the recorded database is known to accept. */
+/** Returns the random ID (revision) of the password that the resource's database is known to accept. */
 export function appliedRevision(ctx: Context): string | undefined {
   const revision = acceptedRevision(ctx);
   const secret = intactSecret(ctx);
@@ -208,8 +215,8 @@ export function bindingStatus(ctx: Context): ExternalDatabaseStatus["binding"] {
   return {
     name,
     ...(id === undefined ? {} : { id }),
-    // Omit the revision while the password is unconfirmed, so that a restarted operator sets the password
-    // again.
+    // Omit the password's revision while a delayed request could still overwrite the password. If the
+    // operator restarts meanwhile, the missing revision makes it set the password again.
     ...(revision === undefined || ctx.secret.password?.provisional ? {} : { revision }),
     ...(rotation === undefined ? {} : { rotation }),
     ...(nextRotationTime === undefined ? {} : { nextRotationTime }),
@@ -252,9 +259,9 @@ export function passwordDueAt(ctx: Context): number {
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return Infinity;
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
-  // A delayed earlier request could overwrite the password, so wait until none can be applied. Just after an
-  // operator restart, a database user's first password is sent at once (`provisional`) and again after that
-  // wait.
+  // Wait until no delayed earlier request can overwrite the password. Just after an operator restart, a
+  // password that could not wait for the previous process's requests is marked `provisional`. Send it again
+  // once those requests can no longer take effect.
   const waits = provisional && !isSwitchingLogin(ctx);
   return Math.max(updateSettlesAt(ctx), waits ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
 }
@@ -270,7 +277,10 @@ export function takesPassword(ctx: Context): boolean {
   return needsSecret(ctx) === true && passwordSupport(ctx) !== undefined;
 }
 
-/** Returns the recorded database if the resource owns it and it is neither failed nor being deleted. */
+/**
+ * Returns the database in `status.providerId` if the resource owns it and it is neither failed nor being
+ * deleted.
+ */
 export function ownedDatabase(ctx: Context): ExternalState | undefined {
   const database = presentDatabase(ctx);
   if (database === undefined || database.id !== ctx.object.status?.providerId) return undefined;
@@ -279,7 +289,10 @@ export function ownedDatabase(ctx: Context): ExternalState | undefined {
   return usable ? database : undefined;
 }
 
-/** Returns the owned database if its Secret can be maintained. */
+/**
+ * Like `ownedDatabase`, but also requires that the operator sets the password and that the Secret's name is
+ * valid.
+ */
 function boundDatabase(ctx: Context): ExternalState | undefined {
   return takesPassword(ctx) && secretName(ctx.object, ctx.secret.kind) !== undefined
     ? ownedDatabase(ctx)

@@ -49,7 +49,10 @@ export function nextPollAt({ cache }: Context, last = cache.readAt, minMs = 500)
   return last + clamp((last - cache.phaseSince) / 3, minMs, POLL_CAP_MS);
 }
 
-/** Returns when to read a stable database. The account-wide poll covers it unless `spec.pollInterval` is shorter. */
+/**
+ * Returns when to read a stable database by ID. That is needed only if `spec.pollInterval` is shorter than
+ * the interval at which all databases in the provider account are listed.
+ */
 export function nextIdleReadAt(ctx: Context): number {
   if (pollMs(ctx) >= ctx.view.pollMs) return Infinity;
   return ctx.backoff.failures.observe ? -Infinity : ctx.cache.lastReadAt + pollMs(ctx);
@@ -71,7 +74,10 @@ export function consistentAt({ resource, log, view }: Context): number {
   return Math.max(log.uncertainSince, otherProcess) + consistencyWindowMs(view);
 }
 
-/** Returns when to search again for a database that may still appear at the provider until `end`. */
+/**
+ * Returns when to repeat the search by tag. `end` is the latest time at which a database from an earlier
+ * request can appear at the provider.
+ */
 export function nextLookupAt({ cache: { lookedUpAt }, view }: Context, end: number): number {
   if (lookedUpAt === -Infinity) return -Infinity;
   if (view.prefersPoll) return end; // Many resources are searching, so one poll covers them all.
@@ -88,7 +94,8 @@ export function updateSettlesAt({ log, view }: Context): number {
 }
 
 /**
- * Returns when the provider can no longer apply tag requests from an interrupted switch to another database.
+ * Switching to a new `spec.providerId` changes the tags of the old and new databases. If a switch was
+ * interrupted, returns the time after which the provider can no longer apply those tag requests.
  */
 export function repointingSettlesAt(ctx: Context): number {
   if (ctx.object.status?.repointingTo === undefined) return -Infinity;

@@ -42,8 +42,8 @@ export function discoveredDatabase(ctx: Context): ExternalState | undefined {
 }
 
 /**
- * Returns the last create if it failed with "already exists". A name conflict is forgotten once a user edits
- * the resource.
+ * Returns the log entry of the last create request if it failed with "already exists". If the cause was a
+ * name conflict, the entry is ignored once a user changes the resource, so that the create is retried.
  */
 export function duplicateCreate({ object, log, backoff }: Context): LogEntry | undefined {
   const last = log.last((e) => e.kind === "create");
@@ -56,11 +56,13 @@ export function isTokenError(entry: LogEntry | undefined): boolean {
   return entry?.code === "TokenUsed" || entry?.code === "IdempotencyMismatch";
 }
 
-/** Returns the condition for tagged databases of which none provably belongs to the resource. */
+/**
+ * Returns the condition for a resource whose tags are on databases that may all be copies, such as replicas.
+ */
 export function unprovenOwnership(databases: readonly ExternalState[]): ConditionValue {
   return no(
     "Duplicate",
-    `Cannot prove that this resource owns any of the databases with its tags: ${
+    `Cannot determine which database this resource owns. These have its tags, but may be copies such as replicas: ${
       quoteAll(databases.map((d) => d.id))
     }. Set spec.providerId to select one.`,
   );

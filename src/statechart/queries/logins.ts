@@ -14,7 +14,10 @@ import { appliedRevision, intactSecret, needsSecret, ownedDatabase } from "./con
 import { fromWallTime, updateSettlesAt } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** Returns the database users of this kind of Secret that can still log in but are not published in it. */
+/**
+ * Returns the database users that are still enabled although the Secret no longer names them. Considers only
+ * the two users that belong to this kind of Secret (read-write or read-only).
+ */
 export function unusedLogins(ctx: Context): readonly Login[] {
   const { kind } = ctx.secret;
   const published = needsSecret(ctx) ? loginOf(kind, intactSecret(ctx)?.alternate) : undefined;
@@ -22,7 +25,7 @@ export function unusedLogins(ctx: Context): readonly Login[] {
   return enabled.filter((login) => login !== published && kind.logins.includes(login));
 }
 
-/** Returns when the database users that the Secret no longer publishes must be disabled, ignoring backoff. */
+/** Returns when to disable the database users that the Secret no longer names, ignoring backoff. */
 export function disableDueAt(ctx: Context): number {
   if (unusedLogins(ctx).length === 0 || isObserveOnly(ctx.object)) return Infinity;
   const database = ownedDatabase(ctx);

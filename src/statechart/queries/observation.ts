@@ -31,7 +31,9 @@ export function presentDatabase(ctx: Context): ExternalState | undefined {
  */
 export function databaseOf(ctx: Context): ExternalState {
   const database = presentDatabase(ctx);
-  if (database === undefined) throw new Error("The current state requires a cached database");
+  if (database === undefined) {
+    throw new Error("Bug in the statechart: the current state needs a database, but none is cached");
+  }
   return database;
 }
 
@@ -41,8 +43,9 @@ export function quotedId({ object }: Context): string {
 }
 
 /**
- * Returns an owned database whose ID is not in the status yet. It either has the resource's UID tag or is the
- * untagged result of a create. Observing a database does not make the resource its owner.
+ * Returns the cached database if the resource owns it but the status has no database ID yet. The database
+ * must have the resource's UID tag, or be the result of a create that has no UID tag yet. An untagged
+ * database that was read for an ObserveOnly resource does not count.
  */
 export function unrecordedDatabase({ object, cache: { observation } }: Context): ExternalState | undefined {
   if (object.status?.providerId !== undefined || observation?.kind !== "present") return undefined;
@@ -52,7 +55,10 @@ export function unrecordedDatabase({ object, cache: { observation } }: Context):
   return owner === undefined && !onlyObserved && !isObserveOnly(object) ? database : undefined;
 }
 
-/** Returns whether the status may describe the observed database: the resource owns it or was authorized to observe it. */
+/**
+ * Returns whether the status may show details of the cached database, such as its endpoint. The resource must
+ * own the database or be authorized to observe it.
+ */
 export function mayBeShown({ object, cache: { observation } }: Context): boolean {
   if (observation?.kind !== "present") return false;
   if (observation.onlyObserved && isObserveOnly(object)) return true;
@@ -83,7 +89,10 @@ export function isDeleteRequested({ object: { status }, resource, log }: Context
       (resource.inheritedIntent === id && status?.deletingProviderId === id));
 }
 
-/** Returns whether the recorded database must be read, because a poll missed it or the cache was invalidated. */
+/**
+ * Returns whether the database must be read by ID, because the last poll did not list it or the cache was
+ * invalidated.
+ */
 export function isReadDue({ object, cache }: Context): boolean {
   return object.status?.providerId !== undefined &&
     (cache.invalid || (cache.observation?.kind !== "absent" && cache.unlistedAt > cache.readAt));

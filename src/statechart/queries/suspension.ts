@@ -78,8 +78,9 @@ function unsupportedSpec(ctx: Context): ConditionValue | undefined {
 }
 
 /**
- * Returns whether the provider may accept a password, which is all that a rotation needs. An existing or restored
- * database can accept one even if the provider manages the passwords of new databases.
+ * Returns whether the operator may be able to set the database's password, which `spec.rotation` requires.
+ * For an existing or restored database that has not been read yet, assume that it can, even if the provider
+ * manages the passwords of new databases.
  */
 function mayTakePassword(ctx: Context): boolean {
   const { spec: { restoreFrom, providerId }, status } = ctx.object;

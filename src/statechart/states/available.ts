@@ -33,13 +33,14 @@ export const Available: StateConfig = {
     inSync: operation("observe", {
       ...IDLE,
       description:
-        "The database needs no changes. An actor that stays idle is stopped until something changes.",
+        "The database needs no changes. After a few idle seconds, the operator stops this state machine until something changes.",
       synced: inSyncCondition,
       ready: stillServing,
     }),
     awaitingPoll: operation("observe", {
       ...IDLE,
-      description: "Keeps the stored status after a restart, until the first poll arrives.",
+      description:
+        "After an operator restart, keeps the existing status until the first poll of the provider completes.",
       synced: (ctx) => {
         const stored = storedCondition(ctx.object, "Synced")!;
         return pollFailure(ctx) ??

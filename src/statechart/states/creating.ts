@@ -106,7 +106,7 @@ export const Creating: StateConfig = {
     }),
     requesting: operation("create", {
       description:
-        "Sends the create request, or authorizes and restores the snapshot in spec.restoreFrom. If the response is lost, returns to Pending to search for the database.",
+        "Requests a database, empty or from spec.restoreFrom. If the response is lost, returns to Pending to search for the database.",
       synced: () => unknown("Creating", "Waiting for the provider to respond to the create request."),
       ready: (_, synced) => synced.reason === "Creating" ? no(synced.reason, synced.message) : synced,
       next: "#Creating.recordingId",

@@ -73,13 +73,16 @@ export const Deleting: StateConfig = {
   },
   states: {
     resolving: classifying(),
-    present: choice("The database exists, and the policy is Delete or Snapshot.", [
-      { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
-      { guard: "isBeingDeleted", target: "awaitingDeletion" },
-      { guard: "isProtected", target: "blocked" },
-      { guard: "mayDelete", target: "requesting" },
-      { target: "recordingIntent" },
-    ]),
+    present: choice(
+      "Selects the next step in deleting a database that exists and whose deletion policy is Delete or Snapshot.",
+      [
+        { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
+        { guard: "isBeingDeleted", target: "awaitingDeletion" },
+        { guard: "isProtected", target: "blocked" },
+        { guard: "mayDelete", target: "requesting" },
+        { target: "recordingIntent" },
+      ],
+    ),
     awaitingStableState: operation("confirm", {
       description: "Polls until provisioning or an update finishes, so that the database can be deleted.",
       ...changing(),
@@ -87,7 +90,7 @@ export const Deleting: StateConfig = {
     }),
     blocked: waiting({
       description:
-        "Waits for a user to turn off deletion protection or change an unsupported Snapshot policy.",
+        "Waits for a spec edit, because deletion protection is on or the provider cannot take the requested final snapshot.",
       synced: protection,
     }),
     recordingIntent: operation("recordIntent", {
@@ -130,21 +133,21 @@ export const Deleting: StateConfig = {
     }),
     discovering: operation("lookup", {
       description:
-        "The status has no database ID. Searches by tag until one match is clearly this resource's, or none is left.",
+        "The status has no database ID. Searches by tag until it finds the one database that the resource owns, or finds none.",
       dueAt: nextDiscoveryAt,
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
       synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(),
     }),
     notOwned: operation("confirm", {
       description:
-        "The database lacks the resource's tags. Waits until they are restored, it is gone or a user abandons it.",
+        "The database lacks the resource's tags. Waits until the tags return, the database is gone or the abandon annotation is set.",
       dueAt: nextOwnerCheckAt,
       synced: (ctx) =>
         isAdoptionUnfinished(ctx) ? deleting() : no(
           "Conflict",
           `Cannot delete database ${quotedId(ctx)} because it does not have this resource's tags. ` +
-            `Restore its ${TAG.uid} tag, or annotate the resource with ` +
-            `${ANNOTATION.abandon}=${ctx.object.metadata.uid} to remove it and keep the database.`,
+            `Restore its ${TAG.uid} tag. To remove the resource and keep the database instead, set the annotation ` +
+            `${ANNOTATION.abandon}=${ctx.object.metadata.uid}.`,
         ),
     }),
     renamed,
@@ -183,8 +186,8 @@ function nextDiscoveryAt(ctx: Context): number {
 }
 
 /**
- * Returns when to check the database's tags again, at growing intervals. The account-wide poll cannot detect
- * the change, because it omits untagged databases.
+ * Returns when to check whether the database's tags were restored. The interval grows over time. The poll of
+ * the provider account cannot replace this read, because it omits untagged databases.
  */
 function nextOwnerCheckAt(ctx: Context): number {
   const { cache: { readAt, phaseSince }, backoff } = ctx;
@@ -220,14 +223,14 @@ function doubtCondition(ctx: Context): ConditionValue {
     case "consistencyWindow":
       return no(
         "Deleting",
-        "The database was not found. Waiting until no earlier request can still take effect.",
+        "The database was not found. Waiting before removing the finalizer, in case a recent request still makes it appear.",
       );
     case "gracePeriod":
     case "poll":
       return no(
         "Deleting",
         `Database ${quotedId(ctx)} is missing, but the operator did not delete it. ` +
-          "Waiting for the grace period in case it returns.",
+          "Waiting for the grace period (--missing-grace-period) in case the database reappears.",
       );
     case "account": {
       if (isOtherAccount(view, expectedAccount(ctx))) return accountConflict(view, expectedAccount(ctx));
@@ -236,7 +239,7 @@ function doubtCondition(ctx: Context): ConditionValue {
       if (error !== undefined) {
         return providerError(
           undefined,
-          "Deletion is waiting for the provider to confirm the account ID",
+          "Deletion is waiting for the provider to confirm which account the credentials belong to",
           error,
         );
       }

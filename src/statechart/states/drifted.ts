@@ -60,7 +60,7 @@ const spec: StateConfig = {
     }),
     awaitingUpdate: operation("observe", {
       description:
-        "Polls until the provider has applied the update. The account-wide poll covers an update that waits for the maintenance window.",
+        "Polls until the provider has applied the update. Polls only at the normal interval while waiting for the maintenance window.",
       ...changing((ctx) => awaitedWindow(ctx) === undefined ? nextPollAt(ctx) : nextIdleReadAt(ctx)),
       wakeAt: (ctx) => awaitedWindow(ctx) === undefined ? Infinity : unreadAt(ctx),
       synced: awaitingUpdate,
@@ -97,7 +97,7 @@ const spec: StateConfig = {
 };
 
 const missing: StateConfig = {
-  description: "The provider does not return the recorded database.",
+  description: "The database that the status names was not found at the provider.",
   initial: "detected",
   states: {
     detected: choice("Confirms that the database is really gone, then applies the onMissing policy.", [
@@ -134,7 +134,7 @@ const missing: StateConfig = {
 };
 
 const notOwned: StateConfig = {
-  description: "The recorded database lacks the resource's tags.",
+  description: "The database that the status names lacks the tags that mark it as this resource's.",
   initial: "detected",
   states: {
     detected: choice("Checks whether the spec asks for an adoption.", [
@@ -142,7 +142,8 @@ const notOwned: StateConfig = {
       { target: "reported" },
     ]),
     retagging: operation("adopt", {
-      description: "Authorizes the adoption and restores the tags.",
+      description:
+        "Checks that the resource may adopt the database, then restores the resource's tags on it.",
       synced: conflict,
     }),
     reported: waiting({
@@ -195,7 +196,8 @@ export const Drifted: StateConfig = {
       synced: unhealthy,
     }),
     repointing: operation("repoint", {
-      description: "Retains the current database and adopts the one that spec.providerId names.",
+      description:
+        "Switches to the database that spec.providerId names. The previous database is kept and tagged as retained.",
       dueAt: (ctx) =>
         classLimit(ctx)
           ? Infinity
@@ -204,7 +206,7 @@ export const Drifted: StateConfig = {
           : repointingSettlesAt(ctx),
       synced: (ctx) =>
         classLimit(ctx) ??
-          no("Pending", "Repointing the resource to the database that spec.providerId names."),
+          no("Pending", "Switching the resource to the database that spec.providerId names."),
       ready: polledReadiness,
     }),
     refreshing,
@@ -256,7 +258,7 @@ function driftReported(ctx: Context): ConditionValue {
     return no(
       "DriftReported",
       `The database differs from its class: ${differences(ctx)}. ` +
-        "An administrator can change the database or the class, or set the class parameter repairDrift.",
+        "An administrator can change the database or the class, or set the class parameter repairDrift so that the operator updates the database.",
     );
   }
   const fix = isObserveOnly(ctx.object)
@@ -300,12 +302,12 @@ function lossAdvice(ctx: Context): string {
     return `Restore it from a backup, or set spec.onMissing to Recreate for ${newDatabaseText(object)}.`;
   }
   if (recreationWaitMs(ctx) === 0) {
-    return `After the grace period, the operator creates ${
+    return `If it is still missing after the grace period, the operator creates ${
       newDatabaseText(object)
     }, unless you set spec.onMissing to Report.`;
   }
   const losses = recentRecreateCount(object.status, view.wallNow);
-  return `Recreation is delayed after repeated losses (${losses} before this one). ` +
+  return `Recreation is delayed because the database keeps disappearing (recent recreations: ${losses}). ` +
     `Set the ${ANNOTATION.reconcile} annotation to recreate it now.`;
 }
 
@@ -314,8 +316,10 @@ function copyFound(ctx: Context): ConditionValue {
   return no(
     "ExternalMissing",
     `Database ${quotedId(ctx)} is missing. ` +
-      `Nothing is created because other databases carry this resource's tags: ${quoteAll(copies)}. ` +
-      "To adopt one, set spec.providerId to its ID. A copy needs an administrator's grant in the class's spec.adoption.",
+      `The operator does not recreate it, because possible copies have this resource's tags: ${
+        quoteAll(copies)
+      }. ` +
+      "To adopt one, set spec.providerId to its ID. An administrator must allow the adoption of a copy in the class's spec.adoption.",
   );
 }
 
@@ -328,7 +332,7 @@ function conflict(ctx: Context): ConditionValue {
   return limit ??
     no(
       "Conflict",
-      `Database ${id} does not carry this resource's UID, so the operator does not manage it.` +
+      `Database ${id} is not tagged with this resource's UID, so the operator does not manage it.` +
         (reclaimable ? ` To adopt it, set spec.providerId to ${id}.` : ""),
     );
 }

@@ -98,7 +98,8 @@ export const Pending: StateConfig = {
           : unknown("Pending", "Checking whether an earlier request already created the database."),
     }),
     adopting: operation("adopt", {
-      description: "Authorizes the adoption of an existing database and tags it.",
+      description:
+        "Checks that the resource may adopt an existing database, then tags the database as the resource's.",
       synced: (ctx) => unknown("Pending", `Adopting database ${quote(adoptionTarget(ctx) ?? "")}.`),
     }),
     checkingTagged: operation("lookup", {
@@ -115,7 +116,9 @@ export const Pending: StateConfig = {
       synced: (ctx) => ({
         ...no(
           "CreateFailed",
-          `The create request returned ${quote(duplicateCreate(ctx)?.code ?? "exists")}, ` +
+          `The provider rejected the create request as a duplicate (${
+            quote(duplicateCreate(ctx)?.code ?? "exists")
+          }), ` +
             "but no database is tagged with this resource's UID. Waiting for the database to appear.",
         ),
         retrying: ctx.cache.lookedUpAt < consistentAt(ctx),
@@ -127,7 +130,8 @@ export const Pending: StateConfig = {
       synced: () => no("Pending", "The previous database is gone or being deleted. Preparing a new one."),
     }),
     databaseExists: waiting({
-      description: "Reports the database of an earlier resource with the same name.",
+      description:
+        "Reports that an earlier resource with the same namespace and name left a database behind. Creates nothing.",
       // Check every five seconds whether the existing database was deleted or adopted. This uses only cached
       // data.
       wakeAt: ({ view }) => view.now + 5_000,
@@ -203,7 +207,7 @@ function databaseExists(ctx: Context): ConditionValue {
 function blockedCondition(ctx: Context): ConditionValue {
   const { log, view } = ctx;
   if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
-  const message = "Waiting for the first list of the account's databases";
+  const message = "Waiting for the provider to list its databases, to check whether this one already exists";
   return classLimit(ctx) ??
     (view.listError
       ? providerError(view.listError.errorClass, message, view.listError.message)

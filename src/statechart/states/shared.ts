@@ -37,13 +37,15 @@ export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
 
 /**
  * Returns the timers of a state that waits for a database to change. The state reads the database at
- * `nextReadAt`, unless so many databases are changing that the poller lists them all.
+ * `nextReadAt`. If many databases are changing, it relies on frequent polls of the whole provider account
+ * instead.
  */
 export function changing(
   nextReadAt: (ctx: Context) => number = nextPollAt,
 ): Pick<StateMeta, "dueAt" | "pollNeed"> {
   const pollNeed: StateMeta["pollNeed"] = (ctx) => {
-    // Polls do not list an ObserveOnly database, and only a read by ID shows that a database is gone.
+    // A poll cannot replace the read in these cases: polls do not list an ObserveOnly resource's database,
+    // and only a read by ID shows that an unlisted database is gone.
     if (isObserveOnly(ctx.object) || isReadDue(ctx)) return undefined;
     const intervalMs = nextReadAt(ctx) - lastSeenAt(ctx);
     return intervalMs >= ctx.view.pollMs ? undefined : { kind: "read", intervalMs };
@@ -116,7 +118,7 @@ export const held: StateConfig = waiting({
     no(
       "MassAbsence",
       `Database ${quotedId(ctx)} and many others disappeared at once, so the operator takes no action. ` +
-        `Check the provider account, region and credentials. If the database no longer exists, set the ${ANNOTATION.confirmAbsence} annotation.`,
+        `Check the provider account, region and credentials. If the database no longer exists, set the ${ANNOTATION.confirmAbsence} annotation to a new value.`,
     ),
 });
 
@@ -124,7 +126,7 @@ export const held: StateConfig = waiting({
 export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description:
-      "Keeps looking for the database until provider lag, a brief outage and wrong credentials are ruled out.",
+      "Keeps looking for the database until a stale response, a brief outage or wrong credentials cannot explain its absence.",
     dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
     // Use a timer while waiting for a poll or for the provider account to be verified, because neither is
     // guaranteed to wake the resource when it completes.
@@ -184,7 +186,7 @@ export const renamed: StateConfig = {
     }),
     reported: operation("confirm", {
       description:
-        "Waits for a blue/green switchover to finish. If the resource is being deleted, a user must decide what happens to the two databases.",
+        "Waits for a blue/green switchover to finish. If the resource is being deleted, a user must decide about the old and new databases.",
       dueAt: ({ cache }) => cache.readAt + POLL_CAP_MS,
       synced: switchoverConflict,
     }),
@@ -194,7 +196,9 @@ export const renamed: StateConfig = {
 function identifierChanged(ctx: Context): ConditionValue {
   return no(
     "Conflict",
-    `The identifier ${quote(ctx.object.status?.identifier ?? "")} no longer names database ${quotedId(ctx)}.`,
+    `Checking whether another database took over the name ${
+      quote(ctx.object.status?.identifier ?? "")
+    } from database ${quotedId(ctx)}.`,
   );
 }
 
@@ -204,11 +208,13 @@ function switchoverConflict(ctx: Context): ConditionValue {
   return no(
     "Conflict",
     successor === undefined
-      ? `Database ${quotedId(ctx)} was retired as ${quote(databaseOf(ctx).identifier ?? "")}. ` +
+      ? `Database ${quotedId(ctx)} was renamed to ${
+        quote(databaseOf(ctx).identifier ?? "")
+      }, as in a blue/green switchover. ` +
         `Waiting for an instance named ${quote(status?.identifier ?? "")} with this resource's tags. ` +
         "Finish the blue/green switchover, or rename the database back."
-      : `Deletion is blocked because the identifier of database ${quotedId(ctx)} ` +
-        `moved to ${quote(successor.id)}. ` +
+      : `Deletion is blocked because the name of database ${quotedId(ctx)} ` +
+        `now belongs to database ${quote(successor.id)}, so it is unclear which one to delete. ` +
         `To keep both and remove the resource, annotate it with ${ANNOTATION.abandon}=${metadata.uid}.`,
   );
 }

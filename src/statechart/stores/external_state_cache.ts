@@ -19,8 +19,8 @@ export class ExternalStateCache {
   /** Why the last poll failed. The next successful read clears it. */
   error: { readonly errorClass: string; readonly message: string } | undefined;
   /**
-   * When the database last became missing, stable or busy. The longer it stays that way, the less often it is
-   * read.
+   * When the database entered its current phase: missing, stable or changing. The longer a phase lasts, the
+   * less often the database is read.
    */
   phaseSince: number;
   /** When the provider last returned a result for this resource, or when the cache was created. */

@@ -8,8 +8,8 @@ import type { ExternalDatabase, UpdateAttempt } from "../../api/schema.ts";
 /** A mutation and its outcome. */
 export interface LogEntry {
   /**
-   * The type of request. `retain` is not a request: it notes that tagging a database as retained has
-   * finished.
+   * The type of request. A `retain` entry is a marker rather than a request. It means that the operator has
+   * finished tagging the database as retained.
    */
   readonly kind: "create" | "update" | "adopt" | "tag" | "retain" | "delete" | "removeFinalizer";
   /**
@@ -41,15 +41,15 @@ export class OperationLog {
   /** When the provider last accepted a create, update or delete. */
   mutatedAt = -Infinity;
   /**
-   * When this process added the finalizer to a new resource, which cannot have had a database yet. Any
-   * mutation resets this to -Infinity.
+   * When this process added the finalizer to a new resource. No database could exist at that time, so a
+   * create that follows soon can skip the search for one. Any mutation resets this to -Infinity.
    */
   provenNewAt = -Infinity;
   /** The last value of `status.account`. It is kept even if someone clears the status. */
   account: string | undefined;
   /**
-   * The provider account that received a create request, until the database's ID is in the status. `seen`
-   * means that the database was found in that account.
+   * The provider account that received a create request. Set only until the database's ID is in the status.
+   * `seen` means that the database was found in that account.
    */
   unrecorded: { readonly account: string; readonly seen: boolean } | undefined;
   /** Updates that the provider accepted but has not applied. */
@@ -98,8 +98,8 @@ export class OperationLog {
   }
 
   /**
-   * Forgets the requests to delete or retain the database. If it disappears later, that counts as an
-   * unexpected loss.
+   * Forgets the requests to delete or retain the database, for example after a cluster restore undid the
+   * resource's deletion. If the database disappears later, that counts as an unexpected loss.
    */
   revokeCleanup(): void {
     this.#entries = this.#entries.filter((e) => !["retain", "delete", "removeFinalizer"].includes(e.kind));

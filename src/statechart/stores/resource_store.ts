@@ -37,7 +37,10 @@ export class ResourceStore {
    * for it.
    */
   seenSinceNew: boolean;
-  /** The first write by another operator process to a resource that this process considered new. */
+  /**
+   * Set if another operator process started work on a resource that this process considered new. Identifies
+   * the write that revealed this.
+   */
   foreignWrite: { readonly at: number; readonly resourceVersion: string } | undefined;
   /** Whether a database ID has, or may have, appeared in the status. */
   idPublished: boolean;
@@ -49,8 +52,8 @@ export class ResourceStore {
   /** Whether the resource is being deleted because its CRD is. */
   crdTerminating = false;
   /**
-   * The last status change sent to the API server. Once the write succeeds, this keeps only the fields that
-   * an older CRD pruned, if any.
+   * The last status change sent to the API server. After a successful write, this keeps only the fields that
+   * the API server dropped because the installed CRD is too old to define them.
    */
   lastWrite: { readonly change: ExternalDatabaseStatus; readonly resourceVersion?: string } | undefined;
 

@@ -22,10 +22,13 @@ export interface AcceptedPassword {
   readonly revision: string;
   /**
    * When the provider started to apply the password. Cleared once a later read shows the database as
-   * available.
+   * available, which means that the password has taken effect.
    */
   readonly pendingSince?: number | undefined;
-  /** A delayed request from the previous process could still overwrite the password, so it is sent again later. */
+  /**
+   * Set if the password was sent just after an operator restart. A delayed request from the previous process
+   * could still overwrite it, so it is sent again later.
+   */
   readonly provisional?: boolean | undefined;
 }
 
