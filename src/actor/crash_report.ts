@@ -32,7 +32,7 @@ export function reportCrash(
 ): void {
   const { namespace, name, uid } = object.metadata;
   const message = messageOf(error);
-  env.log.log("error", "An actor crashed and will be restarted from cluster state", {
+  env.log.log("error", "The actor that reconciles this resource crashed and will be restarted", {
     code: "ActorCrashed",
     namespace,
     name,

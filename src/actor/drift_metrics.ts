@@ -1,5 +1,6 @@
 /**
- * Counts detected and repaired drift. A spec edit passes through the same states but is not counted.
+ * Counts detected and repaired drift. A spec edit also makes the database differ from the spec, but is not
+ * counted as drift.
  *
  * @module
  */

@@ -27,7 +27,10 @@ import type { ActorStores } from "./stores.ts";
 export interface AccountEnv {
   readonly client: ProviderClient;
   readonly view: (uid: string) => View;
-  /** Requests an early list of all databases, which shows whether one database is missing or many are. */
+  /**
+   * Requests an early poll of all databases in the provider account. The result shows whether only one
+   * database is missing or many are.
+   */
   readonly requestPoll: () => void;
   /**
    * Starts a check of which provider account the credentials belong to. "Not found" from the wrong account
@@ -39,7 +42,10 @@ export interface AccountEnv {
    * that call has succeeded or failed.
    */
   readonly awaitAccountCheck: (since: number, signal: AbortSignal) => Promise<void>;
-  /** Reports to the circuit breaker that a read by ID did not find the resource's database. */
+  /**
+   * Reports that a read by ID did not find the resource's database. When many databases are missing at once,
+   * the circuit breaker stops the operator from treating them as deleted.
+   */
   readonly noteAbsent: (uid: string) => void;
   /** Reports that a read by ID found the resource's database, which overrides a poll that missed it. */
   readonly notePresent: (uid: string) => void;
@@ -116,7 +122,11 @@ export class SupersededError extends Error {
 
 /** Throws {@linkcode SupersededError} unless the precondition holds. */
 export function precondition(holds: unknown): asserts holds {
-  if (!holds) throw new SupersededError("The resource or its database changed before the request was sent");
+  if (!holds) {
+    throw new SupersededError(
+      "Canceled because the resource or its database changed before the request was sent",
+    );
+  }
 }
 
 /** Converts any error to an `OperationError`. An unexpected type of error gets the class `bug`. */

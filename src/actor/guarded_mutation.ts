@@ -1,8 +1,9 @@
 /**
- * Sends every change to a database, after checking again that the change is still wanted.
+ * Every request that changes a database goes through this module, which first checks that the change is still
+ * wanted.
  *
- * The statechart's earlier decision can be outdated, because a call can wait minutes in the rate limiter and
- * a watch can lag.
+ * The statechart's decision to make the change can be outdated, because a call can wait minutes in the rate
+ * limiter and a watch can lag.
  *
  * @module
  */
@@ -45,8 +46,9 @@ export interface MutationOptions {
 }
 
 /**
- * Waits for a slot in the rate limiter, rereads the resource, checks the preconditions and runs `work`. The
- * slot is held throughout, so that `work` does not queue again between reading a database and changing it.
+ * Waits until the rate limiter allows another concurrent provider call, then rereads the resource, checks the
+ * preconditions and runs `work`. All calls in `work` share that turn, so they do not queue again between
+ * reading a database and changing it.
  * @throws {SupersededError} If a precondition fails.
  */
 export function guardedMutation(
@@ -109,8 +111,9 @@ export class Mutation {
       await this.#send("create", undefined, async (...args) => {
         const response = await env.client.create(request, ...args);
         if (!belongsToOther(ctx, response.value)) return response;
-        const message = `The idempotency token returned database ${quote(response.value.id)}, ` +
-          "which belongs to another resource";
+        const message =
+          "Cannot create the database because the request's idempotency token was already used " +
+          `for database ${quote(response.value.id)}, which belongs to another resource`;
         throw new ProviderError("exists", message, { code: "TokenUsed" });
       }),
     );
@@ -149,8 +152,8 @@ export class Mutation {
   }
 
   /**
-   * Adds a mutation's outcome to the operation log. Call it directly for a step that completed without a
-   * request.
+   * Adds the outcome of a change to the operation log. Call this directly when the change needed no request,
+   * for example because the database already had the desired tags.
    */
   log(kind: LogEntry["kind"], id: string | undefined, outcome: LogEntry["outcome"], code?: string): void {
     const { env, stores, ctx } = this.run;

@@ -1,9 +1,10 @@
 /**
- * Handles a resource that vanished, finalizer included, during its first create.
+ * Handles a resource that was removed despite its finalizer, while its first database was being created.
  *
- * The API server checks finalizers when a DELETE starts and removes the object moments later, even if a finalizer was
- * added in between. The new database's ID was never published, so nobody uses it and it can be deleted. In every other
- * case, the database is kept and reported as an orphan.
+ * This is a race in the API server: it checks for finalizers when a DELETE starts and removes the object
+ * moments later, even if the operator added its finalizer in between. The new database's ID never reached the
+ * status, so no application uses the database and it can be deleted. If a resource vanishes in any other
+ * situation, its database is kept and reported as an orphan.
  *
  * @module
  */

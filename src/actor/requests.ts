@@ -1,5 +1,6 @@
 /**
- * Requests to the API server and the provider. Responses about the resource go straight into its stores.
+ * Sends an operation's requests to the API server and the provider. Responses about the resource or its
+ * database also update the actor's in-memory data (`ActorStores`).
  *
  * @module
  */
@@ -42,8 +43,8 @@ export async function patchResource(
     return await request(run, "write", () => env.cluster[verb](keyOf(ctx.object), operations, { signal }));
   } catch (error) {
     if (!isConflict(error)) throw error;
-    // Refresh the resource after a conflict. If that fails, throw the patch's error, since the patch may have
-    // been applied.
+    // Reread the resource after a conflict. If the read fails, throw the patch's error instead of the read's,
+    // so that the caller can detect that the patch may have been applied (see `mayHaveSucceeded`).
     if (await readResource(run).catch(() => Promise.reject(error)) === undefined) return undefined;
     throw new OperationError("conflict", error.message, { cause: error });
   }
@@ -70,16 +71,16 @@ async function request(
     throw error;
   });
   signal.throwIfAborted();
-  // Discard the response if the cluster was restored during the request. The response has a higher
-  // resourceVersion than the restored resource, so the store would ignore the restored one as outdated.
+  // Discard the response if etcd was restored from a backup during the request. A response from before the
+  // restore has a higher resourceVersion, so caching it would make the restored resource look outdated.
   precondition(resource.restores === restores);
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
     return undefined;
   }
   if (removed) resource.reappear();
-  // Different content with the same resourceVersion normally means that etcd was restored. The exception is
-  // the response to removing the last finalizer.
+  // If two copies of a resource have the same resourceVersion but different content, etcd was restored from a
+  // backup. The response to removing the last finalizer can look the same, so exclude that case.
   const finalized = isTerminating(object) && !object.metadata.finalizers?.length;
   if (!finalized && provesRestore(object, before)) {
     env.requestRelist();
@@ -134,7 +135,8 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
   if (isObserveOnly(ctx.object)) return;
   env.requestAccountCheck();
   if (isDeleteRequested(ctx)) return;
-  // Skip a removed resource, because nothing would clear its entry in the circuit breaker.
+  // Count the database as missing in the circuit breaker, unless the resource no longer exists. In that case,
+  // nothing would ever remove it from the count.
   if (!stores.resource.removed) env.noteAbsent(uid);
   env.requestPoll();
 }

@@ -1,5 +1,6 @@
 /**
- * Runs the actor of one resource: owns its stores and timer, restarts it and hibernates it.
+ * Runs the actor of one resource and holds its in-memory data and timer. Restarts the actor after a crash,
+ * and stops it while it is idle ("hibernation").
  *
  * @module
  */
@@ -83,8 +84,8 @@ export interface RunnerEnv {
   /** Called when a resource change is reconciled from the cache, without a provider call. */
   readonly onCacheHit: () => void;
   /**
-   * Returns the tracker of actors that wait on the resource's provider account. When many wait, one list of
-   * all databases replaces their individual reads.
+   * Returns the object that tracks which actors are waiting to read a database in the resource's provider
+   * account. When many are waiting, one request that lists all databases replaces their individual reads.
    */
   readonly pollDemand?: (object: ExternalDatabase) => PollDemand;
   /** Called when an actor reaches its final state. */
@@ -132,16 +133,17 @@ export class ActorRunner implements Host {
   #secretAt = Infinity;
   #startedAt = 0;
   /**
-   * When a hibernating actor must wake to report Unknown conditions, unless a poll reads its database first.
-   * In monotonic milliseconds.
+   * When the conditions become Unknown if no poll has read the database by then, in monotonic milliseconds.
+   * An actor that was stopped while idle must be restarted to report that.
    */
   #unreadAt = Infinity;
   /** True until a new actor takes its first step. False if the actor resumed from hibernation. */
   #firstStep = true;
   #crashes = 0;
   /**
-   * The provider account's tracker in which this runner is registered as waiting. It is stored so that the
-   * runner can unregister even if the resource moves to another account.
+   * Where this runner is registered as waiting to read its database (see `RunnerEnv.pollDemand`). Each
+   * provider account has its own, so it is stored in case the resource changes accounts before the runner
+   * unregisters.
    */
   #demand: PollDemand | undefined;
 
@@ -263,11 +265,15 @@ export class ActorRunner implements Host {
     else if (this.operation !== "writeStatus") this.#actor.send({ type });
   }
 
-  /** Delivers a watch event. After a cluster restore, `lost` is the resourceVersion that no longer exists. */
+  /**
+   * Handles a copy of the resource from the watch. If etcd was restored from a backup, `lost` is the
+   * resourceVersion that the restore rolled back.
+   */
   upsert(object: ExternalDatabase, lost?: string): void {
     const { resource, cache } = this.stores;
     const before = this.object;
-    // Kubernetes cannot undo a deletion or add a finalizer during one, so either change indicates a restore.
+    // The actor has finished, but the resource has its finalizer again or is no longer being deleted.
+    // Kubernetes allows neither change, so the cluster must have been restored from a backup.
     const revived = this.finished && isOlder(before, object) &&
       (hasFinalizer(object) || !isTerminating(object));
     if (revived || (lost !== undefined && !isOlderVersion(before.metadata.resourceVersion, lost))) {
@@ -292,7 +298,10 @@ export class ActorRunner implements Host {
     if (cache.observation?.kind === "present" && waiting) this.env.onCacheHit();
   }
 
-  /** Delivers a poll result. A hibernating actor wakes only if the result changed. */
+  /**
+   * Caches the database that a poll returned. An actor that was stopped while idle is restarted only if
+   * something changed.
+   */
   listed(database: ExternalState, sentAt: number, copies: readonly string[]): void {
     const { cache } = this.stores;
     const known = cache.observation?.kind === "present" ? cache.observation.database : undefined;
@@ -316,8 +325,8 @@ export class ActorRunner implements Host {
   }
 
   /**
-   * Wakes a hibernating actor whose conditions are outdated because polls have stalled. Calling this periodically
-   * takes less memory than a timer for each resource.
+   * Restarts an idle actor if no poll has read its database for too long, so that it sets its conditions to
+   * Unknown. Calling this periodically takes less memory than a timer for each resource.
    */
   wakeIfUnread(now: number): void {
     if (now < this.#unreadAt) return;

@@ -1,5 +1,6 @@
 /**
- * Owns the stores of one resource, keeps them consistent with each other and builds the machine's context.
+ * Holds the in-memory data (the "stores") of one resource, keeps the stores consistent with each other and
+ * builds the statechart's context from them.
  *
  * @module
  */

@@ -15,18 +15,22 @@ const labelSelectorSchema = z.object({
   ),
   matchExpressions: z.array(z.object({
     key: z.string().min(1).max(317).describe("Label key."),
-    operator: z.enum(["In", "NotIn", "Exists", "DoesNotExist"]).describe("How the label relates to values."),
+    operator: z.enum(["In", "NotIn", "Exists", "DoesNotExist"]).describe(
+      "How to test the label. In and NotIn compare it with the values list. Exists and DoesNotExist check only whether it is set.",
+    ),
     values: z.array(z.string().max(63)).max(256).optional().describe("Label values, for In and NotIn."),
   })).max(64).optional().describe("Requirements that the namespace's labels must all meet."),
 });
 
 const adoptionGrantSchema = z.object({
-  namespace: z.string().min(1).max(63).describe("Namespace whose resources receive the grant."),
+  namespace: z.string().min(1).max(63).describe(
+    "Namespace whose resources get access to the databases and snapshots that this entry selects.",
+  ),
   providerIds: z.array(z.string().min(1).max(253)).max(256).optional().describe(
     "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
   ),
   fromCluster: z.string().min(1).max(256).optional().describe(
-    "Cluster ID in the database's tags. Without providerIds, grants every database and snapshot of the namespace with the same name in that cluster.",
+    "Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.",
   ),
 }).meta({
   "x-kubernetes-validations": [{
@@ -58,14 +62,14 @@ export const classSpecSchema = z.object({
     ),
   }).optional()
     .describe(
-      "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres and mysql; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart.",
+      "Secret that holds the provider credentials. The http provider reads the key token. The postgres and mysql providers read the key servers, with one URL per line. The aws-rds provider reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Changes take effect without a restart.",
     ),
   allowed: z.object({
     namespaceSelector: labelSelectorSchema.optional().describe(
       "Selects the namespaces that may use this class. Default: all namespaces.",
     ),
     deletionPolicies: z.array(deletionPolicy.unwrap()).min(1).max(3).optional().describe(
-      "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies.",
+      "Deletion policies that a resource may set. If a resource that sets any other policy is deleted, the deletion waits until its policy is allowed. Default: all policies.",
     ),
     engines: z.array(z.string().min(1).max(63)).max(32).optional()
       .describe("Allowed engines. Default: all engines that the provider supports."),
@@ -88,7 +92,7 @@ export const classSpecSchema = z.object({
     "Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.",
   ),
   adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
-    "Grants that let a namespace adopt, observe or restore databases that it did not create. No grant overrides a live owner in this cluster.",
+    "Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A database that another resource in this cluster still owns cannot be adopted or observed.",
   ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(
@@ -123,7 +127,7 @@ const classConditionSchema = conditionSchema.extend({
 /** Schema of a class's `status`. */
 export const classStatusSchema = z.object({
   account: z.string().max(1024).optional().describe(
-    "Account ID that the provider last reported.",
+    "ID of the provider account that the class's credentials belong to, as last reported by the provider.",
   ),
   observedGeneration: z.int32().min(0).optional()
     .describe("The metadata.generation that the operator last reconciled."),

@@ -27,7 +27,10 @@ export const FINALIZER = "db.my.domain/finalizer";
 export const ANNOTATION = {
   /** Any new value triggers an immediate reconcile with a fresh read of the database. */
   reconcile: "db.my.domain/reconcile",
-  /** Set to the resource's UID to remove its finalizer without calling the provider. */
+  /**
+   * Any new value confirms that a missing database is really gone. The operator then acts on the loss even if
+   * many databases are missing at once, which normally makes it wait.
+   */
   abandon: "db.my.domain/abandon",
   /** Any new value confirms that a missing database is really gone, which overrides the circuit breaker. */
   confirmAbsence: "db.my.domain/confirm-absence",
@@ -43,14 +46,21 @@ export const SECRET_ANNOTATION = {
   checksum: "db.my.domain/password-checksum",
   /** Value of the `rotate-password` annotation when the password was generated. */
   rotation: "db.my.domain/password-rotation",
-  /** "alternate" if the password belongs to the second of the Secret's two logins. */
+  /**
+   * A rotation with an overlap alternates between two database users. The value is "alternate" if the
+   * password belongs to the second user.
+   */
   login: "db.my.domain/password-login",
   /** How long the previous database user can still log in, if the last rotation switched users. */
   overlap: "db.my.domain/password-overlap",
-  /** When the password was published. The rotation interval and the overlap are measured from this time. */
+  /**
+   * When the password became the Secret's current one. `spec.rotation.interval` and `spec.rotation.overlap`
+   * are measured from this time.
+   */
   publishedAt: "db.my.domain/password-published-at",
   /**
-   * The `pending*` annotations mirror those above, for a new password that is stored but not yet published.
+   * The `pending*` annotations mirror those above. They describe the next password, which is stored in the
+   * Secret during a rotation but is not yet given to applications.
    */
   pendingRevision: "db.my.domain/pending-password-revision",
   pendingChecksum: "db.my.domain/pending-password-checksum",
@@ -104,8 +114,8 @@ export const TAG = {
   /** Marks a restored database that still has the password and some settings of its snapshot. */
   restoring: "db.my.domain/restoring",
   /**
-   * Lists checksums of the tag keys that the resource and its class set, so that removed tags can be
-   * detected.
+   * Lists checksums of the tag keys that came from `spec.tags` of the resource or its class. When a key is
+   * removed from the spec, this list shows that the operator set the tag and may remove it.
    */
   userTags: "db.my.domain/user-tags",
 } as const;

@@ -176,8 +176,8 @@ export function customResourceDefinition(): Json {
       status: {
         ...structuralSchema(statusSchema),
         description: "Observed state of the database. Set by the operator.",
-        // Without this default, a JSON patch could not add a status field to a new resource, and Helm and Flux
-        // would consider that resource ready.
+        // Give every new resource a status. A JSON patch cannot add a field to a status that does not exist,
+        // and Helm and Flux consider a resource without a status ready.
         default: { observedGeneration: 0 },
       },
     },

@@ -32,7 +32,7 @@ function secretRefSchema(suffix: string) {
       ),
     extraKeys: z.record(z.string(), z.string()).optional()
       .describe(
-        "Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.",
+        "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI.",
       ),
   });
 }
@@ -41,7 +41,7 @@ function secretRefSchema(suffix: string) {
 export const specSchema = z.object({
   engine: z.string().min(1).max(63).regex(/^[A-Za-z][A-Za-z0-9-]*$/)
     .describe(
-      "Database engine, such as postgres or mysql. A change after the database exists is reported and not applied.",
+      "Database engine, such as postgres or mysql. If you change it after the database exists, the operator reports the change but does not apply it.",
     ),
   version: z.string().min(1).max(63).regex(/^[0-9A-Za-z][0-9A-Za-z._+-]*$/)
     .describe(
@@ -51,7 +51,7 @@ export const specSchema = z.object({
     .describe("Minimum storage size in GiB. A larger database is left at its size."),
   databaseName: z.string().min(1).max(253).optional()
     .describe(
-      "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the class's prefix. A name that is taken is reported as a Conflict. A change after the database exists is reported and not applied. Default: a generated name.",
+      "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name.",
     ),
   extensions: z.array(z.string().min(1).max(63)).max(32).optional()
     .describe(
@@ -67,15 +67,15 @@ export const specSchema = z.object({
     ),
   restoreFrom: z.object({
     snapshot: z.string().max(253).regex(/^[A-Za-z][A-Za-z0-9:-]*$/).describe(
-      "Name of the snapshot, not its ARN. A snapshot of a database that this namespace did not create needs a grant on the class.",
+      "Name of the snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
     ),
   }).optional()
     .describe(
-      "Creates the database from a snapshot, on RDS only. A change after the database exists is reported and not applied.",
+      "Creates the database from a snapshot, on RDS only. If you change it after the database exists, the operator reports the change but does not apply it.",
     ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
-      "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere.",
+      "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere.",
     ),
   deletionProtection: z.boolean().optional()
     .describe(
@@ -91,17 +91,17 @@ export const specSchema = z.object({
     ),
   onMissing: z.enum(["Recreate", "Report"]).optional()
     .describe(
-      "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report for an adopted database or with restoreFrom. For a created database, the class default, else Recreate.",
+      "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report if the database was adopted or restoreFrom is set. Otherwise, the class default, or Recreate if the class has none.",
     ),
   ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
     .describe(
-      "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
+      "What to do when the provider account already holds a database from an earlier resource with the same namespace and name. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
     ),
   pollInterval: z.string().max(32).optional()
     .meta({
       "x-kubernetes-validations": [{
-        // Limit the length so that duration() cannot overflow. A rule that fails to evaluate blocks all later
-        // patches.
+        // Limit the length so that duration() cannot overflow. If a stored value made this rule fail with an
+        // error, the API server would reject every later patch to the resource.
         rule:
           "size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')",
         message: "pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m",
@@ -112,11 +112,11 @@ export const specSchema = z.object({
     ),
   className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
     .describe(
-      "Name of the ExternalDatabaseClass that selects the provider account. A change after provisioning starts is reported and not applied. If unset or empty: the default class, else the account configured by the operator's flags.",
+      "Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.",
     ),
   providerId: z.string().min(1).max(253).optional()
     .describe(
-      "ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.",
+      "ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.",
     ),
   connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(
@@ -124,14 +124,14 @@ export const specSchema = z.object({
     ),
   readOnlySecretRef: secretRefSchema("-read-only").optional()
     .describe(
-      "Requests a second connection Secret, whose login can read all tables and write none. Removing this field revokes the login. Only for the postgres and mysql providers.",
+      "Requests a second connection Secret, for a database user that can read all tables and write none. Removing this field disables that user. Only for the postgres and mysql providers.",
     ),
   rotation: z.object({
     interval: durationSchema.describe(
-      "Time between the publication of a password and the next rotation, such as 720h. At least 1s.",
+      "How often to rotate the password, such as 720h, measured from when the current password appeared in the Secret. At least 1s.",
     ),
     overlap: durationSchema.optional().describe(
-      "How long the previous credentials keep working after new ones are published, such as 1h. Two logins then alternate, and no rotation starts during an overlap. Only for the postgres and mysql providers. If unset, the previous password stops working at once.",
+      "How long the previous credentials keep working after the Secret gets new ones, such as 1h. If set, each rotation switches the Secret between two database users, and the next rotation waits until the overlap ends. Only for the postgres and mysql providers. If unset, the previous password stops working at once.",
     ),
   }).optional().describe("Rotates the passwords in the resource's Secrets on a schedule."),
   paused: z.boolean().optional()
@@ -161,7 +161,7 @@ export const updateAttemptSchema = z.object({
   field: z.string().max(63).describe("The field being updated."),
   attempts: z.int32().min(0).describe("Number of updates sent for the desired value."),
   desired: z.string().max(63).describe(
-    "The desired value, or its checksum if it is long. Changing it resets the count.",
+    "The value that the updates request, or its checksum if it is long. When this value changes, the attempts count is reset.",
   ),
   lastAttemptTime: z.string().meta({ format: "date-time" }).describe("When the last update was sent."),
 });
@@ -179,7 +179,7 @@ const bindingSchema = z.object({
     "When the next rotation starts.",
   ),
   overlapEndTime: z.string().meta({ format: "date-time" }).optional().describe(
-    "When the overlap of the last rotation ends, and the previous login is disabled.",
+    "When the credentials from before the last rotation stop working. See spec.rotation.overlap.",
   ),
 });
 
@@ -202,16 +202,16 @@ export const statusSchema = z.object({
     name: z.string().max(253).describe("The value of spec.providerId."),
     id: z.string().max(253).describe("ID of the database that had this name."),
   }).optional().describe(
-    "Set if spec.providerId is a name or ARN. The name is resolved once, because it can pass to another database.",
+    "The database ID that spec.providerId resolved to, if that field holds a name or ARN. The name is looked up only once, because another database could take the same name later.",
   ),
   supersededProviderId: z.string().max(253).optional().describe(
-    "The value of spec.providerId that a blue/green switchover made obsolete. The operator ignores this value in the spec.",
+    "Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.",
   ),
   defaultDeletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
-    "The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.",
+    "The deletion policy to use if spec.deletionPolicy is unset. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.",
   ),
   repointingTo: z.string().max(253).optional().describe(
-    "ID of the database that the resource is being repointed to.",
+    "ID of the database that the resource is switching to after a change to spec.providerId.",
   ),
   copies: z.array(z.string().max(253)).max(10).optional().describe(
     "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",

@@ -30,7 +30,7 @@ export async function archiveCredentials(
   for (const secret of await ownSecrets(env, client, object)) await archive(env, client, object, secret);
 }
 
-/** Copies a connection Secret to a backup Secret that the operator never changes or deletes. */
+/** Archives a connection Secret: copies it to a backup Secret that the operator never changes or deletes. */
 export async function archive(
   env: OperationEnv,
   client: SecretClient,
@@ -44,7 +44,7 @@ export async function archive(
     if (equal(existing.data ?? {}, copy.data)) return;
     throw new OperationError(
       "taken",
-      `Cannot archive credentials because Secret ${name} has other contents. Rename that Secret`,
+      `Cannot archive credentials because the backup Secret ${name} already exists with different contents. Copy that Secret to another name if you need it, then delete it`,
     );
   }
   await client.create(copy);

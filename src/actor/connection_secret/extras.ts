@@ -1,8 +1,9 @@
 /**
- * Tracks the extras of a connection Secret: the TLS keys, `jdbc-uri` and the entries that the spec adds.
+ * Tracks the optional entries ("extras") of a connection Secret: the TLS keys, `jdbc-uri`, and the keys,
+ * labels and annotations that the spec adds.
  *
- * Users and other controllers can add entries too, such as their own `ca.crt`. An annotation therefore lists the
- * extras that the operator wrote, and the operator removes only those.
+ * Users and other controllers can add entries too, such as their own `ca.crt`. An annotation therefore lists
+ * the entries that the operator wrote, and the operator removes only those.
  *
  * @module
  */
@@ -63,8 +64,8 @@ export function storedExtrasVersion(secret: StoredSecret): string | undefined {
 }
 
 function checksumOf(written: Names, sections: Sections): string {
-  // Remove duplicate keys. Anyone who can edit the Secret could list the key of one large value many times in
-  // the annotation, which would exhaust the operator's memory.
+  // Remove duplicate keys. Anyone who can edit the Secret could repeat the key of a large value many times in
+  // the annotation. Serializing the value once per repeat would exhaust the operator's memory.
   const entries = (section: keyof Sections) =>
     [...new Set(written[section])].map((key) => [key, sections[section][key]]);
   return checksum(JSON.stringify([entries("data"), entries("labels"), entries("annotations")]));

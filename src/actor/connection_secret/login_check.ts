@@ -1,6 +1,6 @@
 /**
- * Detects a published password that no longer works, for example because the tenant changed it or a failover
- * lost a rotation.
+ * Detects that the password in a connection Secret no longer works, for example because a user changed it in
+ * the database, or the server failed over to a replica that still has the previous password.
  *
  * @module
  */

@@ -56,24 +56,28 @@ export function setPassword(run: OperationRun, kind: SecretKind): Promise<void> 
     const { id, state, unknownState, access } = await mutation.readOwned();
     precondition(state === "Available" && !unknownState);
     const { password, revision, alternate } = await readPassword(run, kind);
-    // An outdated Secret may describe another database, so it must be updated first.
+    // Cancel if the Secret is outdated. It may still describe another database, so the statechart must
+    // rewrite it before its password is applied.
     const ctx = forSecret(stores.context(), kind);
     precondition(isSecretInSync(ctx));
     const rotates = intactSecret(ctx)?.pending === revision;
     const login = loginOf(kind, alternate);
-    // A provider that supports only one database user would ignore `login` and change the primary user's
-    // password.
+    // Only some providers support additional database users, such as a read-only one. Any other provider
+    // would ignore `login` and change the main user's password instead.
     if (login !== "primary" && access?.logins === undefined) {
       throw new OperationError(
         "rejected",
-        "The Secret is for a database user that the provider does not support. Delete the Secret",
+        "Cannot set the password because the connection Secret is for an additional database user, which the provider does not support. Delete the Secret so that the operator recreates it",
       );
     }
     const updated = await mutation.update(id, login === "primary" ? { password } : { password, login });
     if (ctx.secret.suspect && !rotates) {
       const refusal = await env.client.tryLogin(updated, login, password, priority, run.signal);
       if (refusal !== undefined) {
-        throw new OperationError("rejected", `The server still refuses the Secret's credentials: ${refusal}`);
+        throw new OperationError(
+          "rejected",
+          `The password was set again, but the server still refuses the Secret's credentials: ${refusal}`,
+        );
       }
     }
     ctx.secret.accept({

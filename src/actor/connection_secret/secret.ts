@@ -76,7 +76,8 @@ const SLOTS = {
 type Slot = typeof SLOTS[keyof typeof SLOTS];
 
 /**
- * Replaces the owner's UID in the label of an archived Secret (a backup copy), so that no resource owns it.
+ * The value of the owner label on a backup copy of a Secret. The label normally holds a resource's UID, so
+ * this value means that no resource owns the copy.
  */
 export const ARCHIVED = "archived";
 
@@ -168,8 +169,9 @@ export function credentialsOf(secret: StoredSecret): Credentials {
 }
 
 /**
- * Returns whether a Secret is for this database. Matching connection details count as well as a matching ID,
- * because a blue/green switchover changes only the ID.
+ * Returns whether a Secret is for this database: either the database ID or the connection details match. The
+ * details count because an RDS blue/green switchover replaces the database with one that has a new ID but the
+ * same address and credentials.
  */
 export function isForDatabase(
   secret: StoredSecret,

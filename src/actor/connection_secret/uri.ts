@@ -30,7 +30,8 @@ export function jdbcUriOf(facts: ConnectionDetails, password: string): string | 
 }
 
 function tlsParameters({ type, sslmode }: ConnectionDetails): Parameters {
-  // Optional TLS is libpq's default, and node-postgres would treat it as mandatory.
+  // Omit `sslmode` when TLS is optional. libpq treats TLS as optional by default, and node-postgres would
+  // interpret `prefer` or `allow` as requiring TLS.
   if (sslmode === undefined || sslmode === "prefer" || sslmode === "allow") return {};
   if (type === "postgresql") return { sslmode };
   if (type !== "mysql" || sslmode === "disable") return {};

@@ -62,11 +62,12 @@ export async function writeSecret(run: OperationRun, kind: SecretKind): Promise<
   for (const obsolete of former) await discard(context, obsolete, secret);
   ctx.secret.removed = watchedSecrets(ctx.view, kind).flatMap((s) => s.name === name ? [] : [s.uid]);
   ctx.secret.put(secret === undefined ? { kind: "unasked" } : summarizeSecret(secret), ctx.view.now);
-  // Throw so that the retry backs off. Otherwise the Secret would be rewritten in a tight loop.
+  // The stored Secret differs from what was just written. Throw so that the retry backs off. Otherwise the
+  // Secret would be rewritten in a tight loop.
   if (secret !== undefined && storedExtrasVersion(secret) === undefined) {
     throw new OperationError(
       "taken",
-      `An admission controller changed entries of the Secret. Remove those entries from spec.${kind.field}, or exempt the Secret`,
+      `An admission controller changed keys, labels or annotations that the operator wrote to the connection Secret. Remove those entries from spec.${kind.field}, or exempt the Secret from the admission controller`,
     );
   }
 }
@@ -172,8 +173,9 @@ async function findKept(
 }
 
 /**
- * Advances a password rotation. Makes the pending password current once the provider has applied it. A later
- * call stores when that happened. Generates a new pending password if one is needed.
+ * Returns the passwords to write to the Secret, moving a password rotation forward. The pending password
+ * becomes the current one once the provider has applied it, and a later call stores when that happened.
+ * Generates a pending password if the Secret has no password or a rotation is due.
  */
 function advance(context: SecretWrite, { published, pending }: Credentials): Credentials {
   const { env, ctx, kind: { readOnly } } = context;

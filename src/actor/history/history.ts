@@ -1,7 +1,9 @@
 /**
- * Records the recent steps of every actor: the event, the guards that passed, the transition and the result.
+ * Records the recent steps of every actor. A step is one handled event, with the guards that passed, the
+ * transition and the results of the operations that it started.
  *
- * History is keyed by UID, so it survives actor restarts and hibernation. It contains no credentials.
+ * History is keyed by the resource's UID, so it survives when an actor crashes or is stopped while idle. It
+ * contains no credentials.
  *
  * @module
  */
@@ -51,7 +53,10 @@ export class History {
   readonly calls: CallRecorder;
   readonly #live = new Map<string, ResourceHistory>();
   readonly #gone = new Map<string, ResourceHistory>();
-  /** The histories of the most recently active resources. An evicted history loses its steps. */
+  /**
+   * The histories of the most recently active resources. When a history is evicted from this cache, its steps
+   * are discarded to save memory.
+   */
   readonly #active: LRUCache<string, ResourceHistory>;
   readonly #transitions: Counts;
   readonly #tallies = new Map<string, { calls: Counts; failures: Counts }>();
@@ -144,8 +149,8 @@ export class History {
   };
 
   /**
-   * Records that an actor has handled an event. `first` is true for the first step of a new actor, unless the
-   * actor resumed from hibernation.
+   * Records that an actor has handled an event. `first` is true for the first event of a new actor, unless
+   * that actor replaces one that was stopped for being idle.
    */
   step({ context, value }: DatabaseSnapshot, { ready, synced }: Conditions, first: boolean): void {
     this.#guarded(() => {

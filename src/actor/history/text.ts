@@ -58,8 +58,8 @@ export function valueText(value: unknown): string {
 }
 
 /**
- * Masks the credentials in URLs, then truncates the text. After truncation, a credential could go
- * unrecognized.
+ * Masks the credentials in URLs, then truncates the text. Masking comes first, because it might not recognize
+ * a URL that was cut off.
  */
 function sanitize(text: string, maxLength: number): string {
   const safe = oneLine(maskUrls(text.slice(0, 4 * MAX_MESSAGE_LENGTH)));

@@ -74,7 +74,8 @@ function adoptionsOf({ client, clock }: OperationEnv) {
  * Runs `work` while no other resource is adopting the database. Two resources could otherwise overwrite each
  * other's ownership tags.
  *
- * If the tag request gets no clear response, the lock is held until the provider can no longer apply it.
+ * If the outcome of the request that writes the tags is unknown, for example after a timeout, the database
+ * stays locked for as long as the provider could still apply that request.
  */
 export async function exclusively<T>(
   env: OperationEnv,
@@ -87,7 +88,10 @@ export async function exclusively<T>(
   while (adoptions.get(id)?.until === Number.POSITIVE_INFINITY) await adoptions.get(id)?.finished;
   const earlier = adoptions.get(id);
   if (earlier !== undefined && earlier.uid !== uid) {
-    throw new OperationError("busy", `Another resource may be adopting database ${quote(id)}`);
+    throw new OperationError(
+      "busy",
+      `Cannot adopt database ${quote(id)} yet because another resource may be adopting it`,
+    );
   }
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const mine = { uid, until: Number.POSITIVE_INFINITY, finished };
@@ -144,7 +148,7 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
       "taken",
       `Database ${
         quote(id)
-      } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it, or rename the retired database to adopt it.`,
+      } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it. To adopt the retired database anyway, rename it so that its name does not end in -old and a number.`,
     );
   }
   const { state, unknownState, providerState } = database;
@@ -168,7 +172,8 @@ export async function writeOwnerTags(
   const { env, ctx: { object } } = mutation.run;
   const { id } = database;
   const { namespace, uid } = object.metadata;
-  // Restoring the tags of a database that this resource created does not make it adopted.
+  // A resource also gets here to repair the ownership tags of a database that it created. Do not mark such a
+  // database as adopted.
   const adopted = object.status?.providerId !== id || isAdopted(object);
   const provisioned = adopted && TAG.uid in database.tags && !(TAG.adopted in database.tags);
   const tags = {

@@ -53,9 +53,10 @@ export async function checkNamespaceSelector(
 /**
  * Checks that the resource may adopt or observe a database.
  *
- * No other resource in this cluster may own the database. An administrator must also have granted it to the
- * namespace, unless it came from this cluster, namespace and class and is not a copy.
- * @returns Whether the authorization depends on a grant.
+ * Access is refused if another resource in this cluster owns the database. Otherwise, one of these must hold:
+ * - An administrator granted the namespace access, for example in the class's `spec.adoption`.
+ * - The database is tagged with this cluster, namespace and class, and is not a copy such as a replica.
+ * @returns Whether an administrator granted access.
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
 export async function authorizeAccess(
@@ -110,8 +111,8 @@ export function accessRefused(id: string): OperationError {
     "taken",
     `Access to database ${
       quote(id)
-    } is not authorized. An administrator must grant it in the class's spec.adoption ` +
-      "(or with --allow-adoption if there is no class), and no other resource may own it",
+    } is not authorized. Check that no other resource owns the database, and ask an administrator ` +
+      "to grant access in the class's spec.adoption (or with --allow-adoption if there is no class)",
   );
 }
 
@@ -136,9 +137,13 @@ async function taggedResource(
       if (error.kind === "notFound") return undefined;
       // Hide the API server's message, because it would reveal the owner's name to another tenant.
       if (error.kind !== "forbidden") {
-        throw new OperationError("kubernetes", `Cannot check for another owner (${error.kind})`, {
-          cause: error,
-        });
+        throw new OperationError(
+          "kubernetes",
+          `Cannot check whether another resource owns the database (Kubernetes API error: ${error.kind})`,
+          {
+            cause: error,
+          },
+        );
       }
     }
   }

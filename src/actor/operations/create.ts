@@ -34,8 +34,8 @@ export async function create(run: OperationRun): Promise<void> {
   const { object, resource, log } = ctx;
   const namespaceUid = await authorizeNamespace(env, object, signal);
   const restore = await prepareRestore(run, namespaceUid);
-  // A create is sent only after the finalizer is added. So if this process just added it to a new resource,
-  // no database can exist yet, and searching for one is unnecessary.
+  // The operator never sends a create request before it adds the finalizer. If this process just added the
+  // finalizer to a new resource, no database can exist yet, so the search for one can be skipped.
   const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
   const isWanted = (ctx: Context) => mayCreate(ctx) && (restore?.isAuthorized(ctx.view) ?? true);
   const options = { priority: "create", isWanted, readAt: log.provenNewAt } as const;
@@ -84,13 +84,13 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   if (account !== undefined) await env.awaitAccountCheck(sentAt, signal);
   const ctx = stores.context();
   precondition(sentAt >= consistentAt(ctx) && mayCreate(ctx));
-  // Continue if the search ran in the provider account that should hold the database. Also continue if the
-  // credentials switched accounts at about the time of the earlier create, because it is then unknown which
-  // account received that create.
+  // The search found no database. Trust that result if the search ran in the provider account that received
+  // the earlier create request. Also continue if the credentials switched accounts at about the time of that
+  // request, because waiting would not reveal which account received it.
   if (isAccountConfirmed(ctx.view, account, sentAt) || isOtherAccount(ctx.view, account)) return;
   throw new OperationError(
     "retryable",
-    `Cannot check for an existing database until the credentials are confirmed to belong to provider account ${
+    `Cannot check whether an earlier request already created the database. Waiting for the provider to confirm that the operator's credentials belong to account ${
       quote(account ?? "")
     }`,
   );

@@ -83,8 +83,8 @@ export async function recordId(run: OperationRun): Promise<void> {
   precondition(!resource.removed && ctx.object.status?.providerId === previous);
   precondition(!observing || isObserveOnly(ctx.object));
   precondition((previous ?? id) === id || !isOtherAccount(ctx.view, log.account));
-  // Emit the `Created` Event only for a create sent since the last actor crash or cluster restore. The Event
-  // for an earlier create may already have been emitted.
+  // Emit the `Created` Event only if the create request was sent after the last actor crash or cluster
+  // restore. For an older request, the Event may already have been emitted.
   const sent = log.sent("create");
   const created = sent !== undefined && sent.at >= log.uncertainSince;
   const written = await writeId(run, ctx, observation, account).catch((error: unknown) => {
@@ -120,8 +120,8 @@ export async function writeId(
   const recorded = { ...ctx, object: { ...object, status }, cache: new ExternalStateCache(view.now, copies) };
   recorded.cache.put(observation, view.now);
   const report = run.report;
-  // In Drifted, the ID or name of a running database is changing. Keep `Ready` true if it accepts
-  // connections.
+  // In the Drifted state, this write follows a rename or a switch to another running database. Compute
+  // `Ready` from that database, so that the condition stays true if it accepts connections.
   const ready = report.state === "Drifted" ? readiness(recorded, report.synced) : report.ready;
   const written = await new StatusWriter(run).write(object, statusOf(recorded, { ...report, ready }));
   if (written === undefined) return undefined;
@@ -143,8 +143,8 @@ function databaseToRecord(ctx: Context): Present {
 }
 
 /**
- * Confirms that database `id` has taken over the name of the resource's database, as in a blue/green
- * switchover. The takeover was seen in a list of databases, which may be stale.
+ * Reads database `id` to confirm that it now has the name that the resource's database had, as after an RDS
+ * blue/green switchover. So far, only a list of databases has shown this, and lists can be stale.
  */
 async function verifySuccessor(run: OperationRun, id: string): Promise<Present> {
   const read = await readById(run, id, "create");
@@ -152,7 +152,9 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
   await lookUp(run);
   throw new OperationError(
     "retryable",
-    `Cannot confirm yet that database ${quote(id)} replaced the current one in a blue/green switchover`,
+    `Cannot confirm yet that database ${
+      quote(id)
+    } replaced this resource's database in a blue/green switchover`,
   );
 }
 
@@ -164,9 +166,9 @@ function identityOf({ object, cache: { lookup } }: Context, database: ExternalSt
   const { status = {} } = object;
   if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
   const named = requestedId(object);
-  // Detect a blue/green switchover, after which `spec.providerId` names the old instance and must be ignored.
-  // If the status has no ID, assume a switchover when the spec names another database with this resource's
-  // tags.
+  // After an RDS blue/green switchover, `spec.providerId` still names the old instance and must be ignored.
+  // If the status has no ID to compare with, assume a switchover when both the database in the spec and
+  // `database` carry this resource's tags, and the resource owns `database`.
   const switched = status.providerId === undefined
     ? lookup?.found.some((d) => d.id === named && !isRetained(d)) &&
       ownedAmong(object, lookup.found)?.id === id

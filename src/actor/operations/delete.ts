@@ -79,11 +79,15 @@ function reportDelete({ env, ctx }: OperationRun, id: string, snapshot?: string)
 
 function logUnrecorded({ env, ctx }: OperationRun, id: string): void {
   const { namespace, name, uid } = ctx.object.metadata;
-  env.log.log("warn", "Deleting a new database because its resource was removed during the create", {
-    code: "UnrecordedDatabaseDeleted",
-    namespace,
-    name,
-    uid,
-    providerId: id,
-  });
+  env.log.log(
+    "warn",
+    "Deleting a new database because its resource was removed while the database was being created",
+    {
+      code: "UnrecordedDatabaseDeleted",
+      namespace,
+      name,
+      uid,
+      providerId: id,
+    },
+  );
 }

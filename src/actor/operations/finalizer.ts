@@ -49,8 +49,8 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
 }
 
 /**
- * A resource without a finalizer or status that is older than this, in milliseconds, may have been restored
- * from a backup.
+ * A resource with no finalizer or status looks new. If it is older than this many milliseconds, it may
+ * instead have been restored from a backup and already have a database.
  */
 const YOUNG_MS = 60_000;
 
@@ -113,8 +113,8 @@ export function releaseCause(ctx: Context): ReleaseCause {
 }
 
 /**
- * Returns a patch test that fails if the resource is no longer ObserveOnly. It may then own a database, which
- * would be orphaned if the finalizer were removed.
+ * Returns a JSON Patch `test` operation that fails if `spec.managementPolicy` is no longer ObserveOnly. After
+ * such an edit the resource may own a database, which removing the finalizer would orphan.
  */
 function stillObserved(object: ExternalDatabase): JsonPatchOperation[] {
   if (!isObserveOnly(object)) return [];

@@ -37,8 +37,8 @@ export async function modify(run: OperationRun): Promise<void> {
 }
 
 /**
- * Sends all changed fields in one update. If the provider refuses it, tries one field at a time until one is
- * accepted. Returns the fields that the provider accepted.
+ * Sends all changed fields in one update. If the provider refuses the update, tries one field at a time until
+ * one is accepted. Returns the fields that the provider accepted.
  */
 async function sendAny(mutation: Mutation, id: string, change: Change): Promise<Change> {
   const parts = partsOf(change);

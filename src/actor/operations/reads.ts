@@ -51,8 +51,9 @@ export async function confirm(run: OperationRun): Promise<void> {
   if (isNotFound(ctx)) await checkAccount(run);
   if (await readRecorded(run) !== undefined) return;
   await checkAccount(run);
-  // After the operator's own delete, the search can skip unreachable SQL servers. The server that held the
-  // database has reported it gone, other servers can hold only copies, and no replacement will be created.
+  // If the operator itself deleted the database, an unreachable SQL server need not fail the search. The
+  // server that held the database has confirmed that it is gone, so any match on another server would only be
+  // a copy. The resource is being deleted, so no new database is created based on the result.
   const skipUnreachable = isTerminating(ctx.object) && isDeleteRequested(ctx);
   const { found } = await lookUp(run, { skipUnreachable });
   stores.cache.copies = copiesOf(id, found.filter((d) => !belongsToOther(ctx, d)));

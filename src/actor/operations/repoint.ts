@@ -1,8 +1,9 @@
 /**
- * Repoints a resource to the database that `spec.providerId` names, and retains the previous database.
+ * Switches ("repoints") a resource to the database that `spec.providerId` names. The previous database is
+ * kept and tagged as retained.
  *
- * Every step is idempotent, so the operation resumes after a crash by running again. While `status.repointingTo` is
- * set, deleting the resource retains both databases.
+ * Every step is idempotent, so the operation resumes after a crash by running again. If the resource is
+ * deleted during the switch, while `status.repointingTo` is set, both databases are kept.
  *
  * @module
  */
@@ -59,7 +60,9 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
     throw new OperationError(
       "rejected",
-      `Database ${quote(target)} runs a different engine than spec.engine. Check spec.providerId`,
+      `Cannot switch to database ${
+        quote(target)
+      } because it runs a different engine than spec.engine. Check spec.providerId`,
     );
   }
   if (object.status?.repointingTo === undefined) {
@@ -76,7 +79,7 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
     type: "Normal",
     reason: "Repointed",
     action: "Adopt",
-    note: `Repointed from database ${quotedId(run.ctx)} to ${quote(target)}. ` +
+    note: `Switched this resource from database ${quotedId(run.ctx)} to ${quote(target)}. ` +
       "The previous database is not deleted.",
   });
 }

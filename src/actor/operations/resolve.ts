@@ -12,10 +12,11 @@ import { StatusWriter } from "../status/status_writer.ts";
 import { accessRefused, authorizeAccess } from "./authorize.ts";
 
 /**
- * Reads a database that the resource asks to adopt or observe. If `target` turns out to be a name, writes the
- * database's ID to the status and cancels the operation. The statechart then starts over with the ID.
+ * Reads a database that the resource asks to adopt or observe. If `target` is the database's name rather than
+ * its ID, writes the ID to the status and cancels the operation. The statechart then starts over with the ID.
  *
- * @throws {OperationError} {@linkcode accessRefused} if the resource may not learn the ID.
+ * @throws {OperationError} {@linkcode accessRefused} if `target` names a database that the resource is not
+ * authorized to access. The ID is then not revealed.
  */
 export async function readTarget(
   run: OperationRun,

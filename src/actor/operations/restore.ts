@@ -25,9 +25,9 @@ export interface Restore {
 }
 
 /**
- * Reads and authorizes the snapshot in `spec.restoreFrom`, if there is one. Unless an administrator granted
- * access, it must be a snapshot of a database that came from this cluster, namespace and class and was not a
- * copy.
+ * Reads the snapshot in `spec.restoreFrom`, if set, and checks that the resource may restore it. Either an
+ * administrator granted access, or the snapshot's source database belonged to this cluster, namespace and
+ * class and was not a copy such as a replica.
  *
  * @throws {OperationError} If the snapshot is missing, is not authorized or does not fit the spec or the
  * class.
@@ -74,6 +74,6 @@ function refused(name: string): OperationError {
     `Snapshot ${
       quote(name)
     } does not exist, or access to it is not authorized. Check spec.restoreFrom.snapshot, ` +
-      "or ask an administrator to grant it in the class's spec.adoption",
+      "or ask an administrator to grant access in the class's spec.adoption",
   );
 }

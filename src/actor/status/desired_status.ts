@@ -119,14 +119,15 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
 
-  // Many databases are missing, and the operator did not delete this one. Clear `deletingProviderId`.
-  // Otherwise, a restarted operator would assume that its own delete succeeded and remove the finalizer.
+  // MassAbsence means that many databases seem to be missing at once, so this one may still exist. Clear
+  // `deletingProviderId`, which marks a delete as started. Otherwise, a restarted operator would assume that
+  // its own delete removed the database, and would remove the finalizer.
   if (report.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   if (asked !== undefined && isReconcileHandled(ctx)) status.lastHandledReconcile = asked;
   const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
-  // Once the database exists, mark the confirm-absence annotation as handled, so that it cannot confirm a
-  // later loss.
+  // The confirm-absence annotation lets a user confirm that a missing database is really gone. Mark it as
+  // handled once a database exists, so that the old value does not apply if a database goes missing later.
   if (confirmed !== undefined && (report.synced.status === "True" || isPresent(ctx, report))) {
     status.lastHandledConfirmation = confirmed;
   }
@@ -138,7 +139,10 @@ function drop(status: Draft, field: Exclude<keyof Draft, "state" | "conditions">
   if (status[field] !== undefined) status[field] = undefined;
 }
 
-/** Returns the class name if provisioning may have started. */
+/**
+ * Returns the name of the resource's class once provisioning may have started, because from then on the class
+ * cannot change. Returns `undefined` before that.
+ */
 function pinnedClassName(object: ExternalDatabase): string | undefined {
   const begun = hasFinalizer(object) || object.status?.providerId !== undefined;
   return begun ? object.class?.name : undefined;

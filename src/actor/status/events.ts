@@ -49,9 +49,9 @@ export function emitRecorded(
       ? ["Renamed", `Database ${quote(id)} was renamed to ${quote(identifier)}.`]
       : [
         "SwitchedOver",
-        `The identifier ${quote(identifier)} moved from database ${quote(previous)} to ${
+        `The name ${quote(identifier)} moved from database ${quote(previous)} to ${
           quote(id)
-        }. The previous database is no longer managed.`,
+        }, as in a blue/green switchover. This resource now manages the new database. The previous database is no longer managed.`,
       ];
     return emit(env, after, { type: "Normal", reason, action: "Record", note });
   }
@@ -83,7 +83,7 @@ export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, af
   if (copies.length > 0) {
     const note = `Other databases carry this resource's tags: ${
       quoteAll(copies)
-    }. The operator does not modify or delete them.`;
+    }. They may be replicas or restored snapshots. The operator does not modify or delete them.`;
     emit(env, after, { type: "Normal", reason: "CopyFound", action: "Observe", note });
   }
   const was = condition(before, "Synced");
@@ -145,7 +145,7 @@ const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly message
     },
     abandon: {
       reason: "Abandoned",
-      message: (id) => `Kept database ${id} because the abandon annotation is set.`,
+      message: (id) => `Kept database ${id} because the db.my.domain/abandon annotation is set.`,
     },
     observeOnly: {
       reason: "Released",
@@ -185,7 +185,10 @@ export function reportFinalizerRemoved(
   return note;
 }
 
-/** Returns false if a database to retain was last observed missing or being deleted. */
+/**
+ * Returns false if the database was to be retained, but the last read showed it missing or being deleted.
+ * Returns true in all other cases.
+ */
 function kept(cause: ReleaseCause, ctx: Context): boolean {
   const { observation } = ctx.cache;
   if (cause !== "retain" || observation === undefined) return true;

@@ -12,7 +12,10 @@ import { patchResource } from "../requests.ts";
 import { changedFields, statusOf, type TimelessStatus, withTimes } from "./desired_status.ts";
 import { emitStatusEvents } from "./events.ts";
 
-/** Writes the status on behalf of an operation. The runner starts one at a time, so writes never overlap. */
+/**
+ * Writes the status on behalf of an operation. A resource runs one operation at a time, so its status writes
+ * never overlap.
+ */
 export class StatusWriter {
   constructor(private readonly run: OperationRun) {}
 
