@@ -30,10 +30,14 @@ export interface AccountResources {
   expectedCount(account: ProviderAccount): number;
   /** Delivers a complete list of the account's databases to its resources. */
   onList(list: ListResult, account: ProviderAccount): Promise<void>;
-  /** Notifies the resources that reads from the provider are failing. */
+  /**
+   * Notifies the resources that reads from the provider are failing. With `once`, skips the resources that
+   * already have this kind of error.
+   */
   onUnreadable(error: ProviderError, account: ProviderAccount, once?: boolean): void;
   /**
-   * Notifies the resources that the provider account's state changed, for example its ID or circuit breaker.
+   * Reconciles the resources again after the provider account's state changed, for example its ID or circuit
+   * breaker. Resources whose `Synced` condition is True are skipped unless `all` is set.
    */
   onAccountChanged(account: ProviderAccount, all?: boolean): void;
   /** Whether all resources have been listed and delivered to their actors. */
@@ -54,7 +58,10 @@ export interface AccountSettings {
 
 /** Options for a {@linkcode ProviderAccount}. */
 export interface ProviderAccountOptions extends AccountSettings {
-  /** Name of the class that configures this provider account, or `""` if command-line flags configure it. */
+  /**
+   * Name of the ExternalDatabaseClass that configures this provider account, or `""` if command-line flags
+   * configure it.
+   */
   readonly name: string;
   readonly provider: DatabaseProvider;
   readonly cluster: Cluster;
@@ -68,8 +75,9 @@ export interface ProviderAccountOptions extends AccountSettings {
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
   /**
-   * Throws unless this shard has held the provider account's Leases since the time `readAt`. Omit if the
-   * operator is not sharded.
+   * Throws unless this shard has held the provider account's Leases ever since the database was read at
+   * `readAt`. Without them, another shard could have changed the database. Omit if the operator is not
+   * sharded.
    */
   readonly checkLeases?: ((account: ProviderAccount, readAt: number) => void) | undefined;
   readonly resources: AccountResources;
@@ -102,7 +110,10 @@ export class ProviderAccount {
    */
   blockedReason: string | undefined;
   #periodMs: number;
-  /** When the last database list that reached all of the provider's servers was requested. */
+  /**
+   * Start time of the last database list during which every server responded. A SQL provider can have several
+   * servers.
+   */
   #completeAt = Number.NEGATIVE_INFINITY;
   #listError: ProviderError | undefined;
 
@@ -134,7 +145,8 @@ export class ProviderAccount {
         this.#assertMutable(readAt);
       },
       onCall: options.onCall,
-      // Verify the credentials again now, so that the class's status reports that they were rejected.
+      // When a call's credentials are rejected, request the account ID again now. The class's status shows
+      // the error from that request.
       onUnauthorized: options.name === "" ? undefined : () => this.identity.requestRefresh(),
       // Report throttling to the resources directly. The poller normally reports failures, but its calls have
       // the lowest priority and may not run while the account is throttled.
@@ -164,7 +176,7 @@ export class ProviderAccount {
           active ? "error" : "info",
           active
             ? "Many databases went missing at once; recreation is suspended"
-            : "Missing databases are accounted for; recreation is enabled again",
+            : "The number of missing databases is back to normal; recreation is enabled again",
           { code: active ? "CircuitBreakerOpened" : "CircuitBreakerClosed", held },
         );
         resources.onAccountChanged(this);
@@ -185,8 +197,8 @@ export class ProviderAccount {
           const [outage] = outages;
           const wasBlocked = !this.listed && this.#listError !== undefined;
           this.#listError = outage && new ProviderError("retryable", outage.message);
-          // Creates wait until every server has been listed, because an unlisted server may hold the database
-          // of an earlier resource with the same name.
+          // Creates wait until every server has been listed. A server that did not respond may hold the
+          // database of an earlier resource with the same name, to which `spec.ifExists` must be applied.
           if (outage === undefined) this.#completeAt = sentAt;
           else if (outages.some((o) => o.unreachable === "always")) {
             this.#completeAt = Number.NEGATIVE_INFINITY;
@@ -252,12 +264,14 @@ export class ProviderAccount {
       throw new Error(`Changes at the provider are blocked: ${this.blockedReason}`);
     }
     if (this.identity.infoAt < this.identity.replacedAt) {
-      throw new Error("The class changed and its provider account has not been verified yet");
+      throw new Error(
+        "Request not sent: the class changed, and the provider has not confirmed its account ID yet",
+      );
     }
     // If the provider account changed after the database was read, the same ID may now name a different
     // database.
     if (readAt <= Math.max(this.identity.replacedAt, this.identity.changedAt)) {
-      throw new Error("The provider account may have changed since the database was read");
+      throw new Error("Request not sent: the provider account may have changed since the database was read");
     }
   }
 
@@ -283,8 +297,8 @@ export class ProviderAccount {
       previousAccount: identity.previous,
       providerError: identity.error,
       providerErrorClass: identity.errorClass,
-      // Listing a large account can outlast the poll interval. Use the longer time, so that data does not
-      // look stale.
+      // Listing a large account can take longer than the poll interval. Report the longer of the two, so that
+      // resources do not conclude that polling has stalled.
       pollMs: Math.max(this.#periodMs, poller.listDurationMs),
       prefersPoll: poller.demand.active,
       heldByBreaker: breaker.isBlocked(uid),

@@ -9,7 +9,8 @@ import type { Clock } from "../util/clock.ts";
 import { isObserveOnly } from "../statechart/model/spec.ts";
 
 /**
- * The breaker opens when more than 3 databases, and more than 5% of all, go missing within one poll interval.
+ * The breaker opens, which blocks recreation, when more than 3 databases go missing within one poll interval
+ * and they are more than 5% of the account's databases.
  */
 const THRESHOLD_COUNT = 3;
 const THRESHOLD_FRACTION = 0.05;
@@ -17,7 +18,8 @@ const THRESHOLD_FRACTION = 0.05;
 /** Tracks missing databases by resource UID and blocks their recreation while the breaker is open. */
 export class CircuitBreaker {
   /**
-   * When each database first went missing (monotonic milliseconds), and whether a read by ID confirmed it.
+   * The missing databases, by resource UID. `since` is when the database went missing, in monotonic
+   * milliseconds. `byId` is true if a read by ID also failed to find it, and false if only a list omitted it.
    */
   readonly #absent = new Map<string, { readonly since: number; readonly byId: boolean }>();
   readonly #blocked = new Set<string>();
@@ -119,8 +121,8 @@ export class CircuitBreaker {
 }
 
 /**
- * Returns whether a complete list should include the resource's database. Observe-only databases are
- * untagged, so lists omit them.
+ * Returns whether a complete list should include the resource's database. Lists select databases by the
+ * operator's tags, so they omit ObserveOnly databases, which the operator never tags.
  */
 export function isExpected(object: ExternalDatabase): boolean {
   const { metadata, status } = object;

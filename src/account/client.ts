@@ -39,7 +39,9 @@ export interface TimedResponse<T> {
 
 /** A finished provider call. */
 export interface ProviderCall {
-  /** Identifies the operation that made the call. */
+  /**
+   * The abort signal of the operation that made the call. Each operation has its own, so it serves as an ID.
+   */
   readonly signal: AbortSignal;
   readonly verb: string;
   readonly outcome: string;
@@ -69,13 +71,16 @@ export interface ProviderClientOptions {
   readonly tracing?: Tracing | undefined;
   /** Timeout of one call in milliseconds, excluding time in the queue. */
   readonly callTimeoutMs: number;
-  /** Returns how long a call can still take effect after it times out, in milliseconds. @default 0 */
+  /**
+   * Returns how long the provider may still apply a request after the call timed out, in milliseconds.
+   * @default 0
+   */
   readonly effectBoundMs?: (() => number) | undefined;
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
   /**
-   * Throws if changes are blocked, or if the account may have changed since the database was read at
-   * `readAt`.
+   * Throws if creates, updates and deletes are blocked, or if the credentials may have switched to another
+   * provider account since the database was read at `readAt`.
    */
   readonly assertMutable?: ((readAt?: number) => void) | undefined;
   /** Called when the provider rejects the credentials. */
@@ -121,8 +126,9 @@ export class ProviderClient {
   #provider: DatabaseProvider;
   readonly #lock: MutationLock;
   /**
-   * The database names that each operation has read, by database ID. The operation's updates and deletes pass
-   * the name along, so that the provider can refuse them if the database was renamed in between.
+   * For each operation (keyed by its signal), the names of the databases that it has read, by database ID.
+   * Updates and deletes include the name, so that the provider can refuse them if the database was renamed
+   * after the read.
    */
   readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   #mutations = 0;
@@ -163,7 +169,10 @@ export class ProviderClient {
     return this.#mutations;
   }
 
-  /** Runs `work` in one of the rate limiter's concurrency slots. Calls made with `signal` reuse that slot. */
+  /**
+   * Runs `work` as one of the concurrent calls that the rate limiter allows. Provider calls that `work` makes
+   * with `signal` do not count toward that limit again.
+   */
   withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { clock, limiter, tracing = noTracing } = this.#o;
     const queuedAt = clock.monotonic();
@@ -206,8 +215,8 @@ export class ProviderClient {
   }
 
   /**
-   * Tests a password. Returns the server's message if it is refused. The user name comes from the provider and not
-   * from a Secret, so a tenant cannot test the passwords of other users.
+   * Tests a password by logging in to the database. Returns the server's message if the login is refused. The
+   * user name comes from the provider, so a tenant cannot edit a Secret to test another user's password.
    */
   async tryLogin(
     { id, access }: Pick<ExternalState, "id" | "access">,
@@ -251,8 +260,8 @@ export class ProviderClient {
     const broken = (how: "circle" | "endless") =>
       new ProviderError(
         "retryable",
-        `The provider's database list ${
-          how === "circle" ? "repeats a page token" : "has too many pages for one UID"
+        `Cannot search for the database by tag: the provider's list ${
+          how === "circle" ? "repeats a page token" : "has too many pages"
         }`,
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
@@ -399,7 +408,7 @@ export class ProviderClient {
         if (precondition !== undefined) this.#mutations++;
         let outcome = "ok";
         try {
-          this.#fence(); // reads also require leadership; beforeSend checks mutations again
+          this.#fence(); // only the leader may call the provider, even to read
           const value = await withDeadline(
             { clock, ms: callTimeoutMs, action: `${verb} at ${this.name}`, signal },
             (inner) => call({ signal: inner, beforeSend }),

@@ -24,8 +24,9 @@ const RETRY = { baseMs: 1_000, capMs: 30_000 };
  */
 const MIN_INTERVAL_MS = 1_000;
 /**
- * How many timestamps of successful provider account checks are kept. They must span the longest wait in the
- * reconcile queue. Otherwise, a queued resource could not verify its last read and would repeat it.
+ * Number of timestamps to keep for successful account ID requests. A resource uses them to verify that its
+ * last read went to the right provider account. They must cover the longest wait in the reconcile queue, or a
+ * queued resource would have to read its database again.
  */
 const MAX_CONFIRMATIONS = 2_048;
 
@@ -41,9 +42,9 @@ export class AccountIdentity {
   #pending: Promise<boolean> | undefined;
   /** Number of consecutive failed requests for the provider account ID. */
   #failures = 0;
-  /** Earliest time at which a failed account check can be retried. */
+  /** Earliest time at which a failed request for the provider account ID can be retried. */
   #retryAt = Number.NEGATIVE_INFINITY;
-  /** When the last `info` request that got a non-empty response was sent. */
+  /** Send time of the last `info` request whose response described the account, instead of being empty. */
   #describedAt = Number.NEGATIVE_INFINITY;
   #replacedAt = Number.NEGATIVE_INFINITY;
   /**
@@ -113,7 +114,8 @@ export class AccountIdentity {
   }
 
   /**
-   * Records that the provider instance was replaced, so that the old instance's capabilities no longer apply.
+   * Records that a new provider instance is in use, for example after the class's parameters changed, and
+   * requests its account ID and capabilities.
    */
   replaced(): void {
     this.#replacedAt = this.options.clock.monotonic();
@@ -136,8 +138,8 @@ export class AccountIdentity {
   }
 
   /**
-   * Reads the provider account ID periodically until the signal aborts. Each run resets the backoff, because
-   * the credentials may be new.
+   * Reads the provider account ID periodically until the signal aborts. Calling this again resets the retry
+   * backoff, because the caller may have restarted it with new credentials.
    */
   async run(signal: AbortSignal): Promise<void> {
     this.#running = signal;
@@ -151,7 +153,8 @@ export class AccountIdentity {
   }
 
   /**
-   * Returns the result of the account check in progress. If there is none, starts one after any retry delay.
+   * Joins the request for the account ID that is in progress, or sends one after any retry delay. Returns
+   * whether the request succeeded.
    */
   #sharedRefresh(signal: AbortSignal): Promise<boolean> {
     this.#pending ??= this.#refreshAfterBackoff(signal).finally(() => this.#pending = undefined);
@@ -219,14 +222,18 @@ export class AccountIdentity {
   /**
    * Returns `response` with its missing fields copied from the provider's previous response.
    *
-   * Throws if the response is suddenly empty, because it then probably comes from a proxy. Accepting it would
-   * discard the provider's timing guarantees, which the operator needs to avoid creating a database twice.
+   * Throws if the response is empty although an earlier one was not, because a proxy probably sent it.
+   * Accepting it would discard the provider's limits on how late a create can take effect and become visible.
+   * The operator needs those limits to avoid creating a database twice.
    */
   #mergeWithPrevious(response: ProviderInfo, sentAt: number): ProviderInfo {
     const before = this.#describedAt > this.#replacedAt ? this.#info : undefined;
     if (reportsNothing(response)) {
       if (before === undefined) return response;
-      throw new ProviderError("retryable", "The provider stopped returning its account information");
+      throw new ProviderError(
+        "retryable",
+        "Cannot verify the provider account: the provider returned no account information, although it did before",
+      );
     }
     this.#describedAt = sentAt;
     return before === undefined ? response : mergeInfo(response, before);

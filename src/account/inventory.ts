@@ -17,8 +17,9 @@ export class Inventory {
   readonly #updatedAt = new Map<string, number>();
 
   /**
-   * Replaces the contents with a list that reflects every change made before `asOf` (monotonic milliseconds).
-   * A partial list removes nothing.
+   * Replaces the index with `databases`, a list that reflects every change made before `asOf` (monotonic
+   * milliseconds). Entries that were updated since then are kept. Set `partial` if some servers could not be
+   * listed, to also keep the entries that the list omits.
    */
   replace(databases: Iterable<Database>, asOf: number, partial = false): void {
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);

@@ -15,7 +15,7 @@ export type MutationKind = "metadata" | "values" | "delete";
 
 /**
  * How long to remember that a database's tags were changed. This must exceed the time that a call can be
- * queued.
+ * queued, so that a queued call still detects that the database may have a new owner.
  */
 const TAGGED_MS = 3_600_000;
 
@@ -55,7 +55,7 @@ export class MutationLock {
   readonly #pendingTags = new Map<string, number>();
   /** Time of the last tag write that succeeded or may have succeeded. */
   readonly #taggedAt = new Map<string, number>();
-  /** When each operation, identified by its signal, last read each database. */
+  /** When each operation last read each database. Operations are keyed by their abort signals. */
   readonly #reads = new WeakMap<AbortSignal, Map<string, number>>();
 
   /** `effectBoundMs` returns how long a call can still take effect after it times out. */

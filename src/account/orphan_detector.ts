@@ -15,14 +15,15 @@ import { isRetained } from "../statechart/model/database.ts";
 const MAX_CHECKS = 20;
 
 /**
- * Reports a database as orphaned if its resource is missing in two consecutive polls and in a direct read.
+ * Reports a database as orphaned if it has no resource in two consecutive polls, and the API server then
+ * confirms that the resource does not exist.
  */
 export class OrphanDetector {
   /** IDs of the databases that had no resource in the previous poll. */
   #suspects = new Set<string>();
   /**
-   * IDs of suspected orphans whose resource turned out to exist, for example in another shard. They are not
-   * checked again until all other suspects have been.
+   * IDs of the databases that looked orphaned, but whose resource the API server found, for example because
+   * another shard serves it. They are skipped until all other possible orphans have been checked.
    */
   readonly #owned = new Set<string>();
   readonly #orphans = new Map<string, Database>();
@@ -56,7 +57,8 @@ export class OrphanDetector {
       this.#suspects.has(id) && !this.#orphans.has(id) && !this.#owned.has(id)
     ).slice(0, MAX_CHECKS);
     if (repeated.length === 0) this.#owned.clear();
-    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id)); // a database that cannot be parsed may still be an orphan
+    // A possible orphan remains one while its list entry cannot be parsed.
+    const unread = [...unreadable.keys()].filter((id) => this.#suspects.has(id));
     this.#suspects = new Set([...ownerless.map((d) => d.id), ...unread]);
     for (const [id] of this.#orphans) if (!this.#suspects.has(id)) this.#orphans.delete(id);
     for (const database of repeated) await this.#check(database, signal);

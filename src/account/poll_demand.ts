@@ -26,8 +26,8 @@ export class PollDemand {
   constructor(private readonly onActive: () => void) {}
 
   /**
-   * The interval between lists that refreshes the waiting resources as often, on average, as their own
-   * polling would, in milliseconds.
+   * How often to list all databases while `active`, in milliseconds. On average, the waiting resources then
+   * get new data as often as if each polled its own database.
    */
   get intervalMs(): number {
     let rate = 0;
@@ -35,7 +35,10 @@ export class PollDemand {
     return this.#needs.size === 0 ? Infinity : Math.floor(this.#needs.size / rate);
   }
 
-  /** Records how a waiting resource polls the provider. An undefined `need` removes the resource. */
+  /**
+   * Records how a waiting resource would poll for its own database. Pass `undefined` as `need` when the
+   * resource stops waiting.
+   */
   set(waiter: object, need: PollNeed | undefined): void {
     if (this.#needs.get(waiter)?.kind === "search") this.#searches--;
     if (need?.kind === "search") this.#searches++;
@@ -48,9 +51,9 @@ export class PollDemand {
   }
 
   /**
-   * Stops the frequent lists if they cost more than polling each database. Call this just before delivering a
-   * list, because resources resume their own polling on delivery. `listCost` is the number of provider calls
-   * that one list causes.
+   * Decides again whether frequent lists are cheaper than polling each database, and updates `active`.
+   * `listCost` is the number of provider calls that one list causes. Call this just before delivering a list,
+   * because that is when resources check `active` and can resume their own polling.
    */
   review(listCost: number): void {
     this.#listCost = listCost;
@@ -58,7 +61,8 @@ export class PollDemand {
   }
 
   #isListCheaper(): boolean {
-    // On providers that cannot filter by tag, each search costs as much as a list.
+    // If the provider cannot filter by tag, each search for a database by tag costs as much as a full list.
+    // Searches are therefore not compared with `#listCost`.
     return this.#searches >= MIN_WAITERS || this.#needs.size >= Math.max(MIN_WAITERS, this.#listCost);
   }
 }

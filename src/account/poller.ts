@@ -76,8 +76,8 @@ export interface PollerOptions {
 const REPORT_AFTER_FAILURES = 2;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
 /**
- * How long the first poll waits for all resources to load. The wait is limited, so that one unreadable
- * namespace cannot block the others.
+ * How long the first poll waits for all ExternalDatabase resources to load. The wait is limited, so that a
+ * namespace whose resources cannot be listed does not delay polling for the other namespaces.
  */
 const SYNC_WAIT = { stepMs: 20, maxMs: 15_000 };
 
@@ -126,7 +126,8 @@ export class Poller {
   }
 
   /**
-   * Delays the first list until the resources have loaded. A resource that missed it would request another.
+   * Delays the first database list until the resources have loaded. Otherwise, resources that load after that
+   * list would request a second one.
    */
   async #waitForResources(signal: AbortSignal): Promise<void> {
     const { clock, isSynced = () => true } = this.#o;
@@ -185,7 +186,8 @@ export class Poller {
         failures: failures + 1,
       });
       if (failures + 1 >= REPORT_AFTER_FAILURES) {
-        this.demand.review(Infinity); // Reads by ID may still work.
+        // Lists are failing, so let waiting resources poll their own databases, which may still work.
+        this.demand.review(Infinity);
         sink.onUnreadable(known);
       }
       return false;
@@ -200,7 +202,7 @@ export class Poller {
       if (this.#logged.has(id)) continue;
       this.#o.log.log(
         "warn",
-        "Skipping a listed database that cannot be parsed; it does not count as missing",
+        "Cannot parse a database in the provider's list; skipping it without treating it as missing",
         {
           code: "DatabaseUnreadable",
           ...(id === "" ? {} : { providerId: id }),
@@ -224,7 +226,10 @@ export class Poller {
     let pages = 0;
     const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", signal);
     const broken = () =>
-      new ProviderError("retryable", "The provider's database list never reaches a last page");
+      new ProviderError(
+        "retryable",
+        "Cannot list the databases: the provider repeats a page token or returns too many pages",
+      );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);
       pages++;

@@ -13,8 +13,8 @@ import type { Clock, TimerId } from "../util/clock.ts";
 /** Call priorities, highest first. */
 export const PRIORITIES = ["urgent", "create", "followUp", "poll"] as const;
 /**
- * `urgent` is for deletes and user edits, `create` for new databases, `followUp` for databases that are
- * changing, and `poll` for everything else.
+ * The priority of a provider call: `urgent` for deletes and user edits, `create` for new databases,
+ * `followUp` for checking on databases that are changing, and `poll` for everything else.
  */
 export type Priority = (typeof PRIORITIES)[number];
 
@@ -80,11 +80,15 @@ export class RateLimiter {
   #window: number;
   /** How many times throttling has paused the limiter since the last successful call. */
   #pauses = 0;
-  /** Calls that need no new concurrency slot, usually because their operation holds one. They start first. */
+  /**
+   * Queued calls that do not count toward the concurrency limit, usually because their operation already does
+   * (see `withSlot`). They start before all other calls.
+   */
   readonly #slotted = new Queue();
   /**
-   * The operations that hold a concurrency slot, keyed by their signals. Taking a slot uses one rate limit
-   * token, so the operation's first call is `prepaid` and needs no further token.
+   * The operations that are running in `withSlot`, keyed by their signals. Starting an operation counts as
+   * one call toward the rate limit. `prepaid` exempts the operation's first call, so that it is not counted
+   * twice.
    */
   readonly #holders = new WeakMap<AbortSignal, { prepaid: boolean }>();
   #slots = 0;

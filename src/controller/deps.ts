@@ -21,7 +21,7 @@ import type { RunnerEnv, Transition } from "../actor/runner.ts";
 /** The operator's dependencies and settings. Times are in milliseconds. */
 export interface OperatorDeps {
   readonly cluster: Cluster;
-  /** How long a database must be missing before it counts as gone. @default 300_000 */
+  /** How long a database must be missing before the operator treats it as lost. @default 300_000 */
   readonly missingGraceMs?: number | undefined;
   /** Lets every namespace adopt any ownerless database that `provider` can access. @default false */
   readonly allowAdoption?: boolean | undefined;

@@ -22,8 +22,9 @@ export async function fanOut(
   { breaker, poller }: ProviderAccount,
   clock: Clock,
 ): Promise<void> {
-  // Decide whether frequent polls are still cheaper than individual reads. A poll costs one call per page,
-  // plus one per ObserveOnly resource, because those reread their database after every poll.
+  // Decide whether listing all databases frequently is still cheaper than reading each one. A list costs one
+  // call per page, plus one per ObserveOnly resource, because each list makes such a resource read its
+  // database again.
   poller.demand.review(list.pages + runners.filter(({ object }) => isObserveOnly(object)).length);
   // Report all missing databases to the circuit breaker first. Otherwise, an actor could recreate its
   // database before the breaker detects that many are missing.
@@ -47,8 +48,9 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     return runner.resync();
   }
   if (listed) runner.listed(listed.database, listed.sentAt, copiesOf(listed.database.id, found));
-  // Cache the databases tagged with this resource's UID. Never cache an empty result, because it would allow
-  // a create, and a poll misses a database whose cluster or managed-by tag was changed.
+  // Cache the databases tagged with this resource's UID, which saves the actor a search by tag. Never cache
+  // an empty result, because the actor would conclude that it can create a database. The list cannot prove
+  // that: it omits a database whose cluster or managed-by tag was changed.
   if (found.some((d) => id === undefined || isSuccessor(object, d))) {
     cache.putLookup({ found, sentAt: list.sentAt }, now);
     runner.resync();

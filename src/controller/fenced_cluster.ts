@@ -54,7 +54,9 @@ export function fencedLease(lease: LeasePort, fence: (() => void) | undefined): 
   };
 }
 
-/** Runs `fence` and then starts the write in the same tick. */
+/**
+ * Calls `fence`, which throws if writes are not allowed, and then starts the write with no delay in between.
+ */
 async function fenced<T>(fence: () => void, write: () => Promise<T>): Promise<T> {
   try {
     fence();

@@ -48,7 +48,10 @@ export interface LeaderRunnerOptions<O extends Runnable> {
   readonly callTimeoutMs: number;
 }
 
-/** Extra shutdown time for recording the result of the last call, in milliseconds. */
+/**
+ * Time that shutdown waits beyond the provider call timeout, so that the result of the last call can be
+ * written to its resource, in milliseconds.
+ */
 const DRAIN_EXTRA_MS = 5_000;
 /** Maximum shutdown time in milliseconds. It must fit in the pod's 60-second termination grace period. */
 const DRAIN_CAP_MS = 50_000;
@@ -88,7 +91,7 @@ export class LeaderRunner<O extends Runnable> {
     const { log } = this.#o;
     const leading = Promise.withResolvers<void>();
     const lost = Promise.withResolvers<never>();
-    lost.promise.catch(() => {}); // avoids an unhandled rejection after the races below
+    lost.promise.catch(() => {}); // avoids an unhandled rejection if the lease is lost during shutdown
     // Use a separate signal so that renewals continue during shutdown, until `release` stops them.
     elector.run(new AbortController().signal, {
       onStartedLeading: () => leading.resolve(),
@@ -113,10 +116,14 @@ export class LeaderRunner<O extends Runnable> {
     const open = this.operator.mutationsInFlight;
     if (open === 0) await this.elector?.release(new AbortController().signal);
     else {
-      log.log("warn", "Provider calls did not finish before shutdown; leaving the lease to expire", {
-        code: "DrainTimedOut",
-        open,
-      });
+      log.log(
+        "warn",
+        "Database changes are still in flight at shutdown; the leader election Lease will expire instead of being released",
+        {
+          code: "DrainTimedOut",
+          open,
+        },
+      );
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Tests the credentials in the connection Secrets of SQL databases after each poll, without waking any actor
- * whose credentials work.
+ * After each poll, logs in to SQL databases to test the credentials in their connection Secrets. The tests
+ * run outside the actors, so an idle actor does not have to be restarted unless its credentials fail.
  *
  * @module
  */

@@ -276,8 +276,8 @@ export class Operator {
     const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     const standing = this.shard?.standing(account);
-    // After a shard gains a class, it lists the resources and then their Secrets again. The Secret cache is
-    // incomplete until both lists finish.
+    // When a shard starts serving another class, it lists the resources again, and then their Secrets. Until
+    // both lists finish, a Secret that is not in the cache may still exist.
     const reassigning = this.shard !== undefined && (this.reflector.listing || this.secretInformer.listing);
     return {
       ...account.view(uid),
@@ -297,13 +297,14 @@ export class Operator {
     };
   }
 
-  /** Drops a resource if it belongs to another shard. Returns whether it does. */
+  /** Stops reconciling a resource if it belongs to another shard. Returns true in that case. */
   #releaseIfForeign(object: ExternalDatabase): boolean {
     if (this.shard === undefined || this.shard.serves(this.classes.nameOf(object))) return false;
     const { uid } = object.metadata;
     this.supervisor.release(uid);
-    // Keep the resource's class in memory until `status.className` is set. Otherwise, a user could edit the
-    // annotation that pins the class, and get a second database from this shard.
+    // Until `status.className` is set, only an annotation names the resource's class, so keep the class in
+    // memory. Otherwise, a user could edit the annotation to move the resource to this shard, which would
+    // create a second database.
     if (!isClassUnrecorded(object)) {
       this.reflector.forget(uid);
       this.classes.forget(uid);

@@ -1,8 +1,9 @@
 /**
  * Limits how many resources are reconciled at once, and decides which one is next.
  *
- * A runner holds a slot only while its actor makes requests, not while it waits for a database or backs off.
- * Each provider account has its own slots, so a slow account does not delay the others.
+ * Each resource has a runner, which must take one of a limited number of slots before it runs the resource's
+ * actor. The runner frees the slot whenever the actor waits, for example for provisioning or a retry. Each
+ * provider account has its own slots, so a slow account does not delay the others.
  *
  * @module
  */
@@ -14,9 +15,15 @@ import { isEdited, isTerminating } from "../statechart/model/resource.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 
 /**
- * The kinds of work, most urgent first. `started` continues earlier work, and `resync` reevaluates a resource
- * that was Available, for example after a poll. `abandon` deletes a resource but leaves its database. It
- * needs no provider call, so it must not queue behind work that does.
+ * The kinds of work, most urgent first:
+ *
+ * - `edit`: applies a spec change.
+ * - `abandon`: deletes a resource but leaves its database. It has its own queue because it needs no provider
+ *   call.
+ * - `started`: continues work in progress, such as provisioning or deleting a database.
+ * - `delete`: starts deleting a resource.
+ * - `resync`: checks an Available resource again, for example after a poll.
+ * - `create`: starts provisioning a new resource.
  */
 const KINDS = ["edit", "abandon", "started", "delete", "resync", "create"] as const;
 type Kind = typeof KINDS[number];
@@ -27,8 +34,8 @@ type Kind = typeof KINDS[number];
  */
 const MIN_SLOTS = 64;
 /**
- * Each kind of work can hold this many slots even if the provider account has none free, so that no kind
- * starves.
+ * Each kind of work can reconcile this many resources at once, even if the provider account is at its limit.
+ * Otherwise, more urgent kinds could block it indefinitely.
  */
 const GUARANTEED_SLOTS = 8;
 /**
@@ -98,8 +105,8 @@ export class ReconcileQueue implements Slots {
     if (this.#active.has(runner)) return true;
     const account = this.accountOf(runner.object);
     const lane = this.#lanesOf(account)[KINDS.indexOf(kindOf(runner))]!;
-    // A resource that no longer exists skips the queue. Its runner must be dropped promptly, and rarely needs
-    // to make an API call first.
+    // A resource that no longer exists skips the queue, so that its runner is removed promptly. This adds
+    // little load, because stopping its actor rarely takes an API call.
     const granted = runner.stores.resource.removed !== undefined ||
       (!this.#backlogged.has(account) && this.#hasSlot(account, lane));
     if (granted) this.#grant(runner, lane);
@@ -189,8 +196,8 @@ function kindOf({ object, state: current, stores }: ActorRunner): Kind {
   if (isTerminating(object) && isAbandoned({ object })) return "abandon";
   if (isTerminating(object)) return state === "Deleting" ? "started" : "delete";
   if (state === "Pending") return "create";
-  // The retry of a failed update also counts as an edit. `isEdited` misses it, because
-  // `status.observedGeneration` is already current by then.
+  // Give the retry of a failed update the same priority as the spec edit. `isEdited` is false by then,
+  // because `status.observedGeneration` already matches the generation.
   if (isEdited(object) || stores.backoff.failures.modify) return "edit";
   return state === "Available" ? "resync" : "started";
 }

@@ -11,8 +11,9 @@ import type { ActorRunner } from "../actor/runner.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 
 /**
- * Notifies an actor if a list shows that its Secret was deleted or rolled back, because a watch can miss
- * both. The list may be stale, so the actor then reads the Secret to confirm.
+ * Notifies an actor if `listed` shows that its connection Secret was deleted or restored to an older version,
+ * because a watch can miss both changes. The list may be stale, so the actor then reads the Secret to
+ * confirm.
  */
 export function notifySecretsListed(runner: ActorRunner, listed: readonly ObservedSecret[]): void {
   const { stores, object: { status } } = runner;

@@ -1,5 +1,6 @@
 /**
- * Shares namespace reads. Every create reads its namespace, so a burst of creates would repeat the same request.
+ * Lets concurrent operations share one request for a Namespace object. Every create reads its resource's
+ * Namespace, so a burst of creates would otherwise repeat the same request.
  *
  * @module
  */

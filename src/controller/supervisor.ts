@@ -155,14 +155,17 @@ export class Supervisor {
     return this.#runners.get(uid)?.object;
   }
 
-  /** Returns whether `object` is a copy from before the operator removed its finalizer. */
+  /**
+   * Returns whether `object` is an outdated copy that still has the finalizer, although the resource's actor
+   * has finished.
+   */
   predatesFinalization(object: ExternalDatabase): boolean {
     return this.#runners.get(object.metadata.uid)?.finished === true && hasFinalizer(object);
   }
 
   /**
-   * Queues an added or updated resource. After a cluster restore, `lost` is the resourceVersion that was
-   * rolled back.
+   * Queues an added or updated resource. If an etcd restore rolled the resource back, `lost` is the
+   * resourceVersion that it had before the restore.
    */
   onUpsert(object: ExternalDatabase, lost?: string): void {
     this.#queue.push({ kind: "upsert", object, lost });
@@ -217,8 +220,8 @@ export class Supervisor {
   }
 
   /**
-   * Notifies the actors that use a provider account that reads from it are failing. With `once`, skips actors
-   * that already have this kind of error.
+   * Notifies the actors of a provider account that calls to read their databases are failing. With `once`,
+   * skips actors that already have this kind of error.
    */
   onUnreadable(error: ProviderError, account: ProviderAccount, once = false): void {
     for (const runner of this.#runnersOf(account)) {
@@ -231,8 +234,8 @@ export class Supervisor {
   }
 
   /**
-   * Reconciles the resources in a provider account whose `Synced` condition is not True. With `all`, also
-   * reconciles synced and hibernating resources.
+   * Reconciles the resources in a provider account whose `Synced` condition is not True. With `all`,
+   * reconciles every resource in the account.
    */
   onAccountChanged(account: ProviderAccount, all = false): void {
     for (const runner of this.#runnersOf(account)) {
@@ -265,8 +268,8 @@ export class Supervisor {
   }
 
   /**
-   * Until the signal aborts, periodically hibernates idle actors, and wakes those whose database has not been
-   * read by a poll for too long.
+   * Periodically stops (hibernates) idle actors to save memory, until the signal aborts. Also restarts a
+   * stopped actor if no poll has read its database for so long that its conditions are outdated.
    */
   async sweep(signal: AbortSignal): Promise<void> {
     const { clock, hibernateAfterMs = SWEEP_MS } = this.#o;
@@ -326,8 +329,8 @@ export class Supervisor {
     const runner = new ActorRunner(this.#env, object, this.#tombstones.delete(uid) || lost !== undefined);
     this.#runners.set(uid, runner);
     runner.start();
-    // A new actor whose resource already has a database gets its state from the next poll, so request one
-    // early.
+    // If the resource already has a database, its new actor waits for the next poll to read that database.
+    // Request the poll now to shorten the wait.
     if (object.status?.providerId === undefined) return;
     const { poller } = this.#o.accountOf(object);
     if (Number.isFinite(poller.listedAt)) poller.requestPoll();
@@ -349,7 +352,8 @@ export class Supervisor {
     runner.stop();
     const { uid } = runner.object.metadata;
     this.#runners.delete(uid);
-    this.#o.clearMissing(uid); // its last operation may have reported a missing database
+    // The actor's last operation may have reported its database to the circuit breaker as missing.
+    this.#o.clearMissing(uid);
     this.#tombstones.add(uid);
     this.#o.history?.retire(uid);
     this.#o.onRemoved(uid);
@@ -371,7 +375,7 @@ export class Supervisor {
     if (forced && !redelivered) {
       this.#o.log.log(
         "error",
-        "The resource was removed before it was finalized; its database may be orphaned",
+        "The resource disappeared before the operator finished cleaning up; its database may still exist at the provider",
         {
           code: "PossibleOrphan",
           namespace: metadata.namespace,
@@ -384,7 +388,7 @@ export class Supervisor {
     if (unconfirmed) {
       this.#o.log.log(
         "warn",
-        "The resource is gone, but the API server did not confirm the removal of its finalizer",
+        "The resource is gone, but the operator's request to remove its finalizer had an unknown outcome",
         {
           code: "FinalizerRemovalUnconfirmed",
           namespace: metadata.namespace,

@@ -1,6 +1,7 @@
 /**
  * Checks resources that reappear after deletion. The cause is either a stale watch event, which must be
- * ignored, or a cluster restore. Only a quorum read can distinguish the two.
+ * ignored, or a cluster restore. Only reading the resource directly from the API server can distinguish the
+ * two.
  *
  * @module
  */
@@ -47,10 +48,14 @@ export class TombstoneVerifier {
       } catch (error) {
         if (signal.aborted) return;
         const fields = { namespace, name, uid, error: messageOf(error) };
-        log.log("warn", "Failed to verify a resource that reappeared after deletion", {
-          code: "TombstoneCheckFailed",
-          ...fields,
-        });
+        log.log(
+          "warn",
+          "Failed to check whether a deleted resource that reappeared in the watch exists; retrying",
+          {
+            code: "TombstoneCheckFailed",
+            ...fields,
+          },
+        );
         await sleep(clock, backoffMs(BACKOFF, failures, random), signal).catch(() => {});
       }
     }

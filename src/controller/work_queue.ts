@@ -12,7 +12,7 @@ export type WorkItem =
   | {
     readonly kind: "upsert";
     readonly object: ExternalDatabase;
-    /** After a cluster restore, the resourceVersion that was rolled back. */
+    /** If an etcd restore rolled the resource back, the resourceVersion that it had before the restore. */
     readonly lost?: string | undefined;
   }
   | { readonly kind: "gone"; readonly object: ExternalDatabase };
@@ -43,8 +43,8 @@ export class WorkQueue {
     if (this.#closed) return;
     const { uid } = item.object.metadata;
     const before = this.#waiting.get(uid);
-    // `lost` signals a cluster restore. Keep it when replacing a queued item, so that the actor still
-    // receives it.
+    // `lost` is set only on the event that reports an etcd restore. Copy it to the item that replaces that
+    // event, so that the actor still detects the restore.
     const lost = before?.kind === "upsert" && item.kind === "upsert" && item.lost === undefined
       ? before.lost
       : undefined;

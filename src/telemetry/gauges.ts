@@ -67,13 +67,13 @@ function resourceGauges(
 ): (actors: Iterable<ActorSample>) => void {
   const actors = instruments.gauge(
     "externaldatabase_actors",
-    "Resources by top-level state and the reason of their most significant condition.",
+    "Number of resources, by state and by the reason of the Ready condition (or of Synced, if only Synced is not True).",
     "state",
     "reason",
   );
   const asleep = instruments.gauge(
     "externaldatabase_actors_asleep",
-    "Idle actors that are suspended until their resource or database changes.",
+    "Idle resources whose state machine (actor) is stopped to save memory until something changes.",
   );
   const queued = instruments.gauge(
     "externaldatabase_actors_queued",
@@ -94,7 +94,7 @@ function resourceGauges(
   );
   const lastReplacement = instruments.gauge(
     "externaldatabase_last_replacement_timestamp_seconds",
-    "Time of the latest replacement in any resource's status, or 0 if there is none.",
+    "When a missing database of any existing resource was last replaced by an empty one, or 0 if never.",
   );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
@@ -154,7 +154,7 @@ function accountGauges(
   );
   const listed = classGauge(
     "externaldatabase_last_list_timestamp_seconds",
-    "Start time of the account's last complete database list, or of polling if no list has completed.",
+    "When the last complete list of the provider account's databases started. Before the first list, when polling started.",
   );
   const period = classGauge(
     "externaldatabase_list_period_seconds",
@@ -162,7 +162,7 @@ function accountGauges(
   );
   const absent = classGauge(
     "externaldatabase_mass_absence",
-    "Resources blocked by the circuit breaker because many of the account's databases disappeared at once.",
+    "Resources whose missing database is not recreated, because many databases in the provider account disappeared at once (the circuit breaker is open).",
   );
   const orphans = classGauge(
     "externaldatabase_orphans",

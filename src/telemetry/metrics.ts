@@ -22,17 +22,25 @@ export interface AccountLabels {
 
 /** Records counters and histograms. Durations are in seconds. */
 export interface Metrics {
-  /** Records a completed operation. */
+  /** Records a completed operation of an actor, such as creating a database. */
   reconcile(result: ReconcileResult, seconds: number, operation: string): void;
-  /** Records a top-level transition. `from` is undefined when an actor starts, and `to` when it stops. */
+  /**
+   * Records a transition between top-level states, such as Creating to Available. `from` is undefined when an
+   * actor starts, and `to` is undefined when it stops.
+   */
   transition(from: string | undefined, to: string | undefined): void;
-  /** Records a completed provider call. `outcome` is `ok` or a provider error class. */
+  /**
+   * Records a completed provider call. `outcome` is `ok`, `notSent` or a kind of error, such as `throttled`.
+   */
   cloudCall(account: AccountLabels, verb: string, outcome: string, seconds: number): void;
   /** Records how long a provider call waited in the rate limiter. */
   queued(databaseClass: string, priority: string, seconds: number): void;
   /** Records a completed Kubernetes request. `code` is the HTTP status or an error kind. */
   kubeRequest(verb: string, code: string, seconds: number): void;
-  /** Records a lookup in an actor's external state cache. */
+  /**
+   * Records whether an actor reused its cached copy of a database (`hit`) or had to read it from the
+   * provider.
+   */
   cache(hit: boolean): void;
   /** Records that a watch reconnected. */
   watchRestart(cause: string): void;

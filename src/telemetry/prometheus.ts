@@ -77,13 +77,13 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const operationTime = instruments.histogram(
     "externaldatabase_effect_duration_seconds",
-    "Duration of reconcile operations, by operation (the effect label).",
+    "Duration of reconcile operations. The effect label names the operation, such as create.",
     CALL_SECONDS,
     "effect",
   );
   const retries = instruments.counter(
     "externaldatabase_retries_total",
-    "Retries of failed operations, by operation (the effect label) and error class.",
+    "Retries of failed operations. The effect label names the operation, and the class label is the kind of error.",
     "effect",
     "class",
   );
@@ -106,17 +106,17 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const repaired = instruments.counter(
     "externaldatabase_drift_repaired_total",
-    "Times that a drifted database matched its spec again, by the reason reported at detection.",
+    "Times that a drifted database matched its spec again, by the condition reason that reported the drift.",
     "reason",
   );
   const released = instruments.counter(
     "externaldatabase_released_total",
-    "External databases that were kept when their resource was deleted, by cause.",
+    "External databases that were kept when their resource was deleted, by cause, such as retain or abandon.",
     "cause",
   );
   const cloudCalls = instruments.counter(
     "externaldatabase_cloud_calls_total",
-    "Provider calls, by outcome (ok, an error class, or notSent).",
+    "Provider calls, by outcome: ok, notSent, or a kind of error such as throttled.",
     "provider",
     "database_class",
     "verb",
@@ -160,7 +160,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const misses = instruments.counter(
     "externaldatabase_cache_misses_total",
-    "Provider calls that read a single database by its recorded ID.",
+    "Times that a resource read its database from the provider instead of using cached state.",
   );
   const accesses = instruments.counter(
     "externaldatabase_http_access_total",
@@ -177,7 +177,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const historyFailures = instruments.counter(
     "externaldatabase_history_failures_total",
-    "Transitions and calls that could not be recorded in an actor's history.",
+    "State transitions and API calls that could not be added to a resource's history in the dashboard.",
   );
   const droppedEvents = instruments.counter(
     "externaldatabase_events_dropped_total",
@@ -197,8 +197,8 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
 
   let read: (() => OperatorSample) | undefined;
   /**
-   * Classes whose time-to-ready histogram has been exported. Each starts at 0, because PromQL's `increase()`
-   * would otherwise miss the first observation.
+   * The classes for which a time-to-ready histogram exists. Each histogram is first exported with a count of
+   * 0, because PromQL's `increase()` would otherwise miss its first observation.
    */
   const zeroed = new Set<string>();
   return {

@@ -8,7 +8,7 @@
 export interface ActorSample {
   /** Top-level state of the statechart. */
   readonly state: string;
-  /** Reason of the most significant condition. */
+  /** Reason of the Ready condition, or of the Synced condition if only Synced is not True. */
   readonly reason: string;
   /** Whether the resource needs manual intervention. */
   readonly needsAttention?: boolean;
@@ -35,7 +35,7 @@ export interface AccountSample {
   readonly throttled: boolean;
   /** Total time spent throttled, in milliseconds. */
   readonly throttledMs: number;
-  /** Start time of the last complete database list, or of polling if no list has completed. */
+  /** When the last complete database list started. If no list has completed yet, when polling started. */
   readonly listedAt: number;
   /** Poll interval in milliseconds. */
   readonly periodMs: number;
@@ -50,9 +50,12 @@ export interface OperatorSample {
   /** Whether this replica is the leader. */
   readonly leading: boolean;
   readonly actors: Iterable<ActorSample>;
-  /** The accounts being polled. Empty on a standby replica. */
+  /** The provider accounts that this process polls. Empty unless it is the leader. */
   readonly accounts: readonly AccountSample[];
-  /** Whether this shard serves each class. `""` stands for the resources without one. Set only by a shard's leader. */
+  /**
+   * Whether this shard serves each class, by class name. `""` stands for the resources without a class. Set
+   * only if the operator is sharded and this process is its shard's leader.
+   */
   readonly servedClasses?: ReadonlyMap<string, boolean> | undefined;
   /** Time of the last contact with the API server, if any, in Unix milliseconds. */
   readonly lastKubeContactAt?: number | undefined;

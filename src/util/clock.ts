@@ -33,7 +33,8 @@ export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   setTimeout(fn, ms) {
-    // Deno keeps a list for each distinct delay until it has passed, even if the timer is canceled.
+    // Round long delays up to whole seconds to save memory. Deno keeps a list of timers for each distinct
+    // delay until that delay has passed, even if the timers are canceled.
     const rounded = ms > 60_000 ? Math.ceil(ms / 1_000) * 1_000 : ms;
     return setTimeout(fn, Math.min(Math.max(0, rounded), MAX_TIMER_MS));
   },

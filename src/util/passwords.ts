@@ -15,7 +15,7 @@ export const systemEntropy: Entropy = { bytes: (n) => crypto.getRandomValues(new
 
 /** These characters need no escaping in URLs, shells or SQL. */
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-/** Gives 190 bits of entropy. RDS accepts at most 41 characters. */
+/** A password of this length has 190 bits of entropy and fits the RDS limit of 41 characters. */
 const PASSWORD_LENGTH = 32;
 /** The longest password that Oracle accepts. */
 const ORACLE_PASSWORD_LENGTH = 30;
@@ -36,7 +36,8 @@ function text(entropy: Entropy, length: number): string {
   let result = "";
   while (result.length < length) {
     for (const byte of entropy.bytes(length)) {
-      // Discard the two values beyond the alphabet, so that all characters are equally likely.
+      // Six bits give 64 values, but the alphabet has 62 characters. Skip the other two values, so that all
+      // characters are equally likely.
       const char = ALPHABET[byte & 63];
       if (char !== undefined && result.length < length) result += char;
     }

@@ -2,8 +2,8 @@
  * Watches ExternalDatabaseClasses, selects the default, maps resources to provider accounts and writes class
  * status.
  *
- * A resource that could belong to a class waits until the classes have been listed. A cluster without the
- * class CRD has no classes.
+ * Until the classes have been listed, a resource waits if it names a class or might get the default class. If
+ * the class CRD is not installed, the operator runs without classes.
  *
  * @module
  */
@@ -71,9 +71,9 @@ const NO_CLASS: ClassView = {
   missing: "no class found. Set spec.className or create a default ExternalDatabaseClass",
 };
 
-/** Maximum interval between class status checks, in milliseconds. */
+/** Maximum interval between checks for class statuses that need updating, in milliseconds. */
 const REPORT_MS = 5_000;
-/** Minimum interval between class status checks, in milliseconds. */
+/** Minimum interval between checks for class statuses that need updating, in milliseconds. */
 const MIN_REPORT_MS = 500;
 /** How long to wait for permission to list classes before continuing without them, in milliseconds. */
 const FORBIDDEN_MS = 10_000;
@@ -86,8 +86,8 @@ export class ClassRegistry {
   readonly #o: ClassRegistryOptions;
   readonly #runtimes = new Map<string, ClassRuntime>();
   /**
-   * The class name that each resource is locked to, by UID, because its database may already exist in that
-   * class's provider account. `""` means no class.
+   * The class name of each resource whose provisioning has started, by UID, or `""` for no class. The class
+   * must not change after that, because the database may already exist in its provider account.
    */
   readonly #pinned = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
@@ -180,9 +180,9 @@ export class ClassRegistry {
   }
 
   #view(object: ExternalDatabase): ClassView | undefined {
-    // Trust only the status as proof that a resource already has a database. Users can add the finalizer
-    // themselves, and could use that to bypass the default class and reach the provider account that
-    // `--provider` configures.
+    // Once a default class exists, only resources that were provisioned earlier may use the provider account
+    // that `--provider` configures. Recognize them by their status and not by the finalizer, which users
+    // could add themselves to bypass the default class.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#synced) {
       const probe = "?"; // placeholder for the default class, which is not known yet

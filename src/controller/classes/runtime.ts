@@ -217,7 +217,7 @@ export class ClassRuntime {
       await sleep(clock, 2 * callTimeoutMs, this.#signal).catch(() => {}); // shutdown skips the wait
       await provider.close?.();
     } catch (error) {
-      log.log("warn", "Failed to close a provider that was replaced", {
+      log.log("warn", "Failed to close the previous provider client after the class changed", {
         code: "ProviderCloseFailed",
         databaseClass: this.name,
         error: messageOf(error),
@@ -228,8 +228,8 @@ export class ClassRuntime {
   /** Starts or stops polling the provider account, depending on whether the class is usable. */
   #update(): void {
     this.account.blockedReason = this.missing;
-    // An invalid class blocks changes to its databases. Polling continues as long as the provider settings
-    // are valid.
+    // An invalid class blocks changes to its databases. Polling only reads, so it continues as long as the
+    // class's provider settings are valid.
     const readable = this.#check.spec !== undefined && this.#providerError === undefined;
     const shouldRun = this.#signal !== undefined && !this.#signal.aborted && readable &&
       (this.#secret === undefined || this.#secret.loaded);
@@ -304,8 +304,8 @@ export class ClassRuntime {
   }
 
   /**
-   * If the credentials Secret cannot be read, stops waiting for it and starts polling, so that resources show
-   * the error.
+   * Call periodically. If the credentials Secret cannot be read, starts polling without it. The provider
+   * calls then fail, so the class's resources report the Secret's error instead of waiting.
    */
   tick(): void {
     const watch = this.#secret;
@@ -327,7 +327,9 @@ export class ClassRuntime {
   async #credentials(): Promise<Readonly<Record<string, string>>> {
     const problem = this.#secretProblem();
     const data = this.#secret?.data;
-    if (data === undefined) throw new Error(problem ?? "The class's Secret has not been read yet");
+    if (data === undefined) {
+      throw new Error(problem ?? "The class's credentials Secret has not been read yet");
+    }
     return secretTexts(data);
   }
 }

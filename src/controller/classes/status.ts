@@ -96,11 +96,12 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
       type,
       status: "True",
       reason: "Verified",
-      message: "Every server must present a trusted certificate",
+      message: "Connections to all database servers are encrypted and require a trusted certificate",
     }];
   }
   const message = normalize(
-    `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. Set sslmode=verify-full`,
+    `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. ` +
+      "Set sslmode=verify-full in each server's URL",
   );
   return [{ type, status: "False", reason: "Unverified", message }];
 }

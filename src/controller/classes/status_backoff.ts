@@ -9,7 +9,10 @@
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { exponentialMs } from "../../util/backoff.ts";
 
-/** After a status write, how long to wait for its watch event before writing again, in milliseconds. */
+/**
+ * After a class's status is written, how long to wait for the watch to deliver the updated class before
+ * allowing another write, in milliseconds.
+ */
 const WATCH_WAIT_MS = 30_000;
 /** Backoff for rewriting the same status. */
 const BACKOFF = { baseMs: 60_000, capMs: 30 * 60_000 };

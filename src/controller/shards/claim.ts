@@ -41,7 +41,8 @@ export class Claim {
   }
 
   /**
-   * The identity of the Lease's holder, if another shard has kept the Lease for longer than a handover takes.
+   * The identity of the other shard that holds the Lease. Set only after `CONTESTED_AFTER_MS` of waiting, so
+   * that a normal handover between shards is not reported as a conflict.
    */
   get rival(): string | undefined {
     const { clock, identity } = this.#o;

@@ -33,7 +33,10 @@ export interface ShardDeps {
   readonly selector: LabelSelector;
   /** Whether to serve the resources that have no class, or whose class does not exist. */
   readonly isDefault: boolean;
-  /** Names the shard as a Lease holder. Processes with the same identity must elect a leader. */
+  /**
+   * The holder identity that the shard writes to its Leases. All replicas of a shard share it, so they must
+   * use leader election to ensure that only one is active.
+   */
   readonly identity: string;
   /**
    * Name of the leader election Lease that an unsharded operator would use. The shards hold it to keep such
@@ -44,7 +47,7 @@ export interface ShardDeps {
   readonly lease: (name: string) => LeasePort;
 }
 
-/** Options for a {@linkcode Shard}. The class name `""` stands for the default shard's resources. */
+/** Options for a {@linkcode Shard}. The class name `""` stands for the resources that have no class. */
 export interface ShardOptions extends ShardDeps {
   readonly clock: Clock;
   readonly random: Random;
@@ -90,8 +93,8 @@ const WAITING: Standing = { kind: "waiting" };
 /** The key of the Lease that all shards hold together. */
 const ALL_SHARDS = "shards";
 /**
- * Settings of the Lease that all shards hold together. It lasts twice as long as other Leases, because each
- * shard relies on renewals by other shards and sees them only after a delay.
+ * Settings of the Lease that all shards hold together. Its duration is twice that of the other Leases,
+ * because a shard may depend on another shard to renew it, and sees that renewal only after a delay.
  */
 const SHARED_LEASE = { identity: ALL_SHARDS, shared: true, leaseDurationMs: 30_000, renewDeadlineMs: 20_000 };
 /** Maximum and minimum intervals between recomputing which Leases the shard needs, in milliseconds. */
@@ -175,7 +178,7 @@ export class Shard {
 
   /**
    * Asks the shard to recompute which Leases it needs, after a class or a provider account changed. Set
-   * `reassigned` if the default class changed.
+   * `reassigned` if the default class changed, because that can move resources between shards.
    */
   requestUpdate(reassigned = false): void {
     this.#reassigned ||= reassigned;
@@ -231,7 +234,8 @@ export class Shard {
 
   #keepClaims(wanted: ReadonlySet<string>, stopped: AbortSignal): void {
     for (const [key, claim] of this.#claims) {
-      // Keep the entry until the release ends. Otherwise, the release could undo a new claim on the same Lease.
+      // Keep the entry until the release finishes. That stops the loop below from acquiring the same Lease
+      // again, only to lose it to the release that is still in flight.
       if (!wanted.has(key) && !claim.released) {
         void claim.release(stopped).then(() => this.#claims.delete(key));
       }
@@ -257,8 +261,8 @@ export class Shard {
   }
 
   /**
-   * Returns the key of the Lease that covers the resources of a class. If this shard does not hold the
-   * class's own Lease, that is the default shard's Lease.
+   * Returns the key of the Lease that this shard needs to write to the resources of a class. That is the
+   * class's own Lease if this shard holds it, and otherwise the Lease for resources without a class.
    */
   #classKey(className: string): string {
     return classKey(this.holds(className) ? className : "");
