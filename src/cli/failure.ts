@@ -7,8 +7,8 @@ import { maskUrls } from "../telemetry/mask.ts";
 
 const MAX_CAUSES = 4;
 /**
- * When an error message ends with the text that its cause starts with, that text is printed only once if it
- * has at least this many characters.
+ * An error message can end with the same text that the message of its cause starts with. If the repeated text
+ * has at least this many characters, it is printed only once.
  */
 const MIN_OVERLAP = 16;
 

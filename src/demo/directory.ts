@@ -58,7 +58,8 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
       const earlier = await Deno.readTextFile(pointer).catch(() => undefined);
       if (earlier !== undefined) await removeLocalFolder(earlier.trim(), tools);
       const real = await Deno.realPath(path);
-      await Deno.chmod(real, 0o711); // Let the PostgreSQL user pass through. The files stay private.
+      // PostgreSQL may run as another user, who must be able to traverse this directory but not list it.
+      await Deno.chmod(real, 0o711);
       const reachable = await findInaccessibleFolder(real) === undefined;
       const folder = reachable ? `${real}/${name}` : await Deno.makeTempDir({ dir: "/tmp", prefix: "demo-" });
       await write(`${name}.path`, `${folder}\n`);

@@ -9,8 +9,8 @@ import type { JsonPatchOperation, RequestOptions, Source } from "./port.ts";
 import type { StoredSecret } from "./secrets_port.ts";
 
 /**
- * Accesses classes and their Secrets. Requests reject with a `KubeError`, which has no Secret data, or the
- * abort reason.
+ * Accesses ExternalDatabaseClasses and the Secrets that hold their provider credentials. Requests reject with
+ * a `KubeError` or the signal's abort reason. Errors never include Secret data.
  */
 export interface ClassesPort {
   /** Reads and watches classes. They are cluster-scoped, so `metadata.namespace` is empty. */
@@ -22,8 +22,8 @@ export interface ClassesPort {
     options: RequestOptions,
   ): Promise<ExternalDatabaseClass>;
   /**
-   * Returns a source for one Secret. It selects by name, so that RBAC can restrict access with
-   * `resourceNames`.
+   * Returns a client that reads and watches one Secret. Its lists and watches select the Secret by name, so
+   * an RBAC rule that is limited to that name (`resourceNames`) is sufficient.
    */
   secret(key: ObjectKey): Source<StoredSecret>;
 }

@@ -1,6 +1,8 @@
 /**
- * Caches the state of the ExternalDatabase CRD. Deleting the CRD deletes all its resources, which must not
- * delete their databases.
+ * Caches whether the ExternalDatabase CRD is installed, being deleted or missing.
+ *
+ * When the CRD is deleted, Kubernetes deletes every ExternalDatabase. The operator must keep the databases in
+ * that case, so it checks the CRD before it deletes a database.
  *
  * @module
  */
@@ -9,14 +11,15 @@ import { sleep } from "../util/wait.ts";
 import type { Cluster, CrdState } from "./port.ts";
 import { SharedRead } from "./shared_read.ts";
 
-/** Maximum age of the cached CRD state when a delete is sent, in milliseconds. */
+/** The operator deletes a database only if it has read the CRD within this many milliseconds. */
 const MAX_AGE_MS = 10_000;
 /** How often the CRD is reread while database deletes are queued, in milliseconds. */
 const REFRESH_MS = 4_000;
 
 /**
- * Holds the latest CRD state. It is refreshed while database deletes wait in the rate limiter, so that they
- * can be canceled if someone deletes the CRD in the meantime.
+ * Holds the latest state of the CRD. A request to delete a database can wait a long time for the provider's
+ * rate limit. The state is refreshed during that wait, so that the request can be canceled if someone deletes
+ * the CRD.
  */
 export class CrdStateCache {
   #cached: { readonly state: CrdState; readonly sentAt: number } | undefined;
@@ -69,7 +72,8 @@ export class CrdStateCache {
 
   async #keepFresh(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      // Errors are safe to ignore: the cached state expires, which blocks deletes.
+      // Errors are safe to ignore. If reads keep failing, `isEstablished` becomes false, and the operator
+      // then deletes no databases.
       await sleep(this.clock, REFRESH_MS, signal).then(() => this.read(signal)).catch(() => {});
     }
   }

@@ -1,9 +1,9 @@
 /**
  * Records Kubernetes Events (events.k8s.io/v1) in the background, through a bounded, rate-limited queue.
  *
- * As in client-go, an Event that repeats within six minutes becomes a series. Events that the API server
- * rejects are counted and dropped, so recording never blocks reconciliation. Warnings have their own queue,
- * which is served first.
+ * As in client-go, an Event that repeats within six minutes increments `series.count` on the existing Event
+ * instead of creating a new one. Events that the API server rejects are counted in a metric and dropped, so
+ * recording never blocks reconciliation. Warnings have their own queue, which is served first.
  *
  * @module
  */
@@ -124,7 +124,7 @@ class Recorder implements FlushableEventRecorder {
       const suffix = Math.floor(random.next() * 2 ** 48).toString(16).padStart(12, "0");
       const { apiVersion, kind, metadata: { namespace, resourceVersion } } = event.regarding;
       series = {
-        // Keep only the fields that identify the resource, because a series stays in memory for minutes.
+        // Keep only the fields that identify the resource, because this entry stays in memory for minutes.
         event: {
           ...event,
           regarding: { apiVersion, kind, metadata: { namespace, name, uid, resourceVersion } },
@@ -184,7 +184,7 @@ class Recorder implements FlushableEventRecorder {
         });
       });
       if (this.#dropped > 0) {
-        log.log("debug", "Dropped Events because the queue is full", {
+        log.log("debug", "Dropped Kubernetes Events because too many were waiting to be written", {
           code: "EventQueueFull",
           count: this.#dropped,
         });
@@ -198,8 +198,8 @@ class Recorder implements FlushableEventRecorder {
   }
 
   /**
-   * Returns the log level for a failed Event write. Only the first missing permission is a warning. Other
-   * failures, such as a terminating namespace, are routine.
+   * Returns the log level for a failed Event write. The first failure that is caused by a missing RBAC
+   * permission is a warning. All other failures, such as in a terminating namespace, are logged as debug.
    */
   #level(error: unknown): LogLevel {
     const forbidden = error instanceof KubeError && error.kind === "forbidden" &&

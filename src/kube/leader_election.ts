@@ -1,9 +1,10 @@
 /**
  * Leader election with a Lease, following client-go.
  *
- * At most one identity passes {@linkcode LeaderElector.check} at a time, provided that the clocks run at
- * similar rates. A process can still be suspended between that leadership check and the provider request that
- * follows it. Idempotency tokens and deterministic database names cover that case.
+ * {@linkcode LeaderElector.check} succeeds for at most one holder identity at a time, provided that the
+ * machines' clocks run at similar rates. A process can still be paused after that check, and send its
+ * provider request when it is no longer the leader. Idempotency tokens and deterministic database names keep
+ * such a late request from creating a duplicate database.
  *
  * Expiry is measured on the local monotonic clock, from when the Lease was last seen to change or disappear.
  * The timestamps in the Lease are not trusted, because wall clocks differ between machines.
@@ -31,13 +32,14 @@ export interface LeaderElectorOptions {
   readonly random: Random;
   readonly log: Logger;
   /**
-   * The name that this process writes to the Lease as `holderIdentity`. Electors with the same identity can
-   * all hold the lease at once.
+   * The name that this process writes to the Lease as `holderIdentity`. Processes that use the same name do
+   * not exclude each other: they all count as the holder.
    */
   readonly identity: string;
   /**
-   * Set if several electors keep renewing under this identity. Each then relies on the renewals of the others,
-   * instead of competing with their writes. @default false
+   * Set this if several processes hold the Lease together under the same `identity`. A renewal by any of them
+   * then counts for all, so they do not have to retry conflicting writes.
+   * @default false
    */
   readonly shared?: boolean;
   /** How long a standby waits after the Lease last changed before taking over. @default 15_000 */
@@ -85,7 +87,10 @@ export class LeaderElector {
   #acquiredAt = 0;
   #transitions = 0;
   #held: Deadline | undefined;
-  /** When the most recent successful Lease request was sent, plus `renewDeadlineMs`. */
+  /**
+   * The time at which the last successful Lease request was sent, plus `renewDeadlineMs`. If another process
+   * renews a `shared` Lease after that request, the Lease is valid at least until this time.
+   */
   #recordDeadline = { monotonic: -Infinity, wall: -Infinity };
   #lastRequest: Promise<unknown> = Promise.resolve();
   #problem: string | undefined;
@@ -188,8 +193,8 @@ export class LeaderElector {
     this.#held = undefined;
   }
 
-  // Retries until the lease is acquired. `ended` stops the retries but does not abort a request in flight,
-  // because an aborted request could still acquire the Lease after this process has released it.
+  // Retries until the lease is acquired. `ended` stops the retries, but lets a request in flight finish. The
+  // API server could still apply an aborted request later, and so undo this process's release of the Lease.
   async #acquire(ended: AbortSignal, signal: AbortSignal): Promise<boolean> {
     const { clock, log, random } = this.#o;
     let failures = 0;
@@ -230,7 +235,8 @@ export class LeaderElector {
       await sleep(clock, Math.min(left, jitter(random, this.#retry)), ended).catch(() => {});
       if (ended.aborted) return undefined;
       const time = until - clock.monotonic();
-      if (time < MIN_REMAINING_MS) return "the lease was not renewed within its deadline"; // the process may have been suspended
+      // Check again, because the process may have been paused for much longer than the sleep.
+      if (time < MIN_REMAINING_MS) return "the lease was not renewed within its deadline";
       try {
         if (!await this.#try(signal, time)) {
           if (ended.aborted) return undefined; // released during the renewal
@@ -252,7 +258,8 @@ export class LeaderElector {
   /** Attempts to acquire or renew once. Returns false if another process holds the lease. */
   #try(signal: AbortSignal, ms: number): Promise<boolean> {
     const { clock } = this.#o;
-    const limit = Math.min(ms, this.#deadline / 2); // leaves time to retry after a dropped response
+    // Use at most half of the renew deadline, which leaves time to retry if the response is lost.
+    const limit = Math.min(ms, this.#deadline / 2);
     return this.#exclusive(() =>
       withDeadline(
         { clock, ms: limit, action: "Renewing the lease", signal },
@@ -289,7 +296,9 @@ export class LeaderElector {
     this.#observe(record, sent);
     const ours = record.holderIdentity === identity;
     if (this.#o.shared && ours && changed && this.#held) {
-      this.#held = previous; // the other elector renewed the lease after the previous request was sent
+      // Another process with the same identity renewed the Lease. It did so after this process sent its
+      // previous request, so measure the new deadline from that request.
+      this.#held = previous;
       return true;
     }
     const free = record.holderIdentity === "";
@@ -305,7 +314,8 @@ export class LeaderElector {
    */
   #mayBeHeld(): boolean {
     const known = this.#record;
-    if (known === undefined || this.#held) return false; // first start, or this process is the holder
+    // There is no other holder to wait for if this process never saw the Lease or held it itself.
+    if (known === undefined || this.#held) return false;
     this.#goneAt ??= this.#o.clock.monotonic();
     return !this.#hasExpired(known, this.#goneAt);
   }
@@ -315,7 +325,7 @@ export class LeaderElector {
     return this.#o.clock.monotonic() - since >= Math.max(this.#duration, record.leaseDurationSeconds * 1_000);
   }
 
-  /** Writes the Lease and extends leadership, measured from when the request was sent. */
+  /** Writes the Lease. On success, leadership lasts for `renewDeadlineMs` from when the request was sent. */
   async #store(send: (write: LeaseWrite) => Promise<LeaseRecord>, signal: AbortSignal): Promise<boolean> {
     const sent = this.#deadlineFromNow();
     const record = await send(this.#write());

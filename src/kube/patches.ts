@@ -26,8 +26,9 @@ export function testUid(uid: string): JsonPatchOperation {
 type Resource = Pick<ExternalDatabase, "metadata" | "spec" | "status">;
 
 /**
- * The fields that determine which database a resource owns. Patches test these instead of the `resourceVersion`,
- * which another controller can change faster than the operator can write.
+ * The fields that determine which database a resource owns. A patch that depends on ownership uses `test`
+ * operations to require that these fields are unchanged. Testing `resourceVersion` instead could fail forever
+ * if another controller updates the resource often.
  */
 const OWNERSHIP_FIELDS = {
   metadata: ["deletionTimestamp"],
@@ -42,8 +43,9 @@ function testFields(
   fields: readonly string[],
 ): JsonPatchOperation[] {
   const values = object[section] as Readonly<Record<string, unknown>> | undefined;
-  // A JSON patch cannot test a field whose parent is missing, so test the resourceVersion instead. An empty
-  // spec counts as missing, because the client decodes a missing spec as `{}`.
+  // A JSON patch cannot test a field whose parent is missing. In that case, require an unchanged
+  // resourceVersion instead. An empty spec counts as missing, because the client decodes a missing spec as
+  // `{}`.
   const missing = !values || (section === "spec" && Object.keys(values).length === 0);
   if (fields.some((field) => missing || !isTestable(values[field]))) {
     return [testVersion(object.metadata.resourceVersion)];
@@ -107,7 +109,7 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   const { deletionTimestamp } = metadata;
   return [
     testUid(metadata.uid),
-    // Require that the resource is still being deleted. A cluster restore can undo a deletion.
+    // Require that the resource is still being deleted, because restoring etcd from a backup can undo that.
     ...(deletionTimestamp === undefined
       ? []
       : [{ op: "test" as const, path: "/metadata/deletionTimestamp", value: deletionTimestamp }]),
@@ -116,7 +118,10 @@ export function removeFinalizer(metadata: Metadata, finalizer = FINALIZER): Json
   ];
 }
 
-/** Returns tests that fail if the status no longer has the database ID that `object` shows. */
+/**
+ * Returns `test` operations that fail the patch if `status.providerId` has changed since `object` was read.
+ * Returns none if `object` has no such ID.
+ */
 export function testRecordedId(object: Resource): JsonPatchOperation[] {
   return object.status?.providerId === undefined ? [] : testFields(object, "status", ["providerId"]);
 }
@@ -129,8 +134,9 @@ export type StatusChange = {
 /** Preconditions of a status patch, in addition to the UID. */
 export interface StatusGuard {
   /**
-   * Fails the patch if `status.providerId` has changed since it was read. A patch that writes a new ID also
-   * tests all `OWNERSHIP_FIELDS`. @default true
+   * Fails the patch if `status.providerId` has changed since it was read. A patch that changes the ID also
+   * fails if any of the `OWNERSHIP_FIELDS` has changed.
+   * @default true
    */
   readonly providerId?: boolean;
   /** Fails the patch if `status.incarnation`, the database's sequence number, has changed. @default true */
@@ -143,8 +149,8 @@ export interface StatusGuard {
 }
 
 /**
- * Returns a patch for the status subresource, or `undefined` if nothing would change. The patch also works on
- * a new resource, because the CRD has a default for `status`.
+ * Returns a patch for the status subresource, or `undefined` if nothing would change. The patch never has to
+ * create `/status` itself, because the CRD's default gives every resource a status.
  */
 export function patchStatus(
   object: Resource,

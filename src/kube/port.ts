@@ -83,15 +83,15 @@ export interface EventRecord {
   readonly note: string;
 }
 
-/** The fields of a namespace that identify and authorize a tenant. */
+/** A namespace's UID, which distinguishes it from an earlier namespace with the same name, and its labels. */
 export interface NamespaceInfo {
   readonly uid: string;
   readonly labels: Readonly<Record<string, string>>;
 }
 
 /**
- * The Kubernetes API requests that the operator makes. Each rejects with {@linkcode KubeError} only, or the
- * signal's reason.
+ * The Kubernetes API requests that the operator makes. A request rejects only with a {@linkcode KubeError} or
+ * the signal's abort reason.
  */
 export interface Cluster extends Source {
   /** Applies a JSON patch. The patch must test `/metadata/uid`, because names can be reused. */
@@ -114,7 +114,9 @@ export interface Cluster extends Source {
   namespace(name: string, options: RequestOptions): Promise<NamespaceInfo>;
 }
 
-/** Records Events: best effort, deduplicated, never awaited, never throws. */
+/**
+ * Records Kubernetes Events in the background and merges repeated ones. It may drop Events, but never throws.
+ */
 export interface EventRecorder {
   record(event: EventRecord): void;
 }

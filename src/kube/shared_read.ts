@@ -7,16 +7,19 @@ import { abortable } from "@std/async";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 
-/** Minimum interval between requests, in milliseconds. */
+/** Minimum interval between two requests of one `SharedRead`, in milliseconds. */
 const INTERVAL_MS = 200;
 
-/** Sends at most one request per interval. Callers never share a request that was sent before their call. */
+/**
+ * Combines concurrent reads of the same data, and sends at most one request every `INTERVAL_MS`. A caller
+ * always gets the result of a request that was sent after its call, so the result is never stale.
+ */
 export class SharedRead<T> {
   /** The result of the next request, which is scheduled but not sent yet. New callers share it. */
   #next: Promise<T> | undefined;
   #sentAt = -Infinity;
 
-  /** A request that has not been sent is canceled when `stopped` aborts. */
+  /** `request` performs the read. When `stopped` aborts, a request that is still scheduled is canceled. */
   constructor(
     private readonly request: () => Promise<T>,
     private readonly clock: Clock,

@@ -145,8 +145,8 @@ async function waitForSamples(
   while (!signal.aborted) {
     const rows = fleetRows(operator, clock);
     const elapsedMs = clock.monotonic() - startedAt;
-    // An actor can report Ready before it writes the resource's status. Also wait for the endpoint, which is
-    // read from the status, so that kubectl shows the same result.
+    // The operator's in-memory state can be Ready before the resource's status is written. The endpoint comes
+    // from the status, so waiting for it too ensures that kubectl also shows the resource as Ready.
     const ready = rows.filter((row) => row.ready === "True" && row.endpoint !== undefined).length;
     if (ready >= count || elapsedMs > READY_TIMEOUT_MS) {
       const amount = ready >= count ? "All" : `${ready} of`;

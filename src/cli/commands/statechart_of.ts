@@ -117,8 +117,8 @@ async function getJson<T>(
 /** Suggests a fix for a connection error. */
 function connectionHint(cause: unknown): string {
   return /certificate/i.test(innermostReason(cause))
-    ? "Set --ca-file to the CA that issued its certificate"
-    : "Set --url to its address";
+    ? "Set --ca-file to the CA that issued the operator's certificate"
+    : "Set --url to the address of the operator's dashboard";
 }
 
 /**
@@ -135,7 +135,7 @@ function statusMessage(
         ? `The operator at ${url} requires a token (HTTP 401). Save the output of "kubectl create token" to a file and pass it with --token-file.`
         : `The operator at ${url} rejected the token in --token-file "${tokenFile}" (HTTP 401). The token may have expired or belong to another cluster.`;
     case 403:
-      return `The operator at ${url} denied access (HTTP 403). The user in --token-file needs permission to get the non-resource URL /externaldatabases${path}. The ClusterRole externaldatabase-dashboard-reader grants it.`;
+      return `The operator at ${url} denied access (HTTP 403). The user that the token belongs to needs permission to get the non-resource URL /externaldatabases${path}. The ClusterRole externaldatabase-dashboard-reader grants it.`;
     case 429:
     case 503:
       return `The operator at ${url} is temporarily unavailable (HTTP ${status}). Try again.`;

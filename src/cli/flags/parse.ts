@@ -57,7 +57,7 @@ export async function parseCommandLine(
   args: readonly string[],
   options: CommandLineOptions,
 ): Promise<Invocation> {
-  // The demo's subcommands imitate other programs, so they parse their own arguments.
+  // `demo kubectl`, `demo psql` and `demo console` parse their own arguments, so pass those on unchanged.
   const tool = DEMO_TOOLS.find((name) => args[0] === "demo" && args[1] === name);
   const wantsHelp = args.includes("--help") || args.includes("-h");
   if (tool !== undefined && !wantsHelp) return { command: "demo-tool", tool, args: args.slice(2) };

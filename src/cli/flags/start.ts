@@ -56,7 +56,9 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly leaderElect: boolean;
   readonly leaseNamespace?: string | undefined;
   readonly leaseName: string;
-  /** Label selector for classes. If set, this process manages only the databases whose class matches. */
+  /**
+   * If set, this process manages only the databases whose ExternalDatabaseClass matches this label selector.
+   */
   readonly classSelector?: string | undefined;
   readonly defaultShard: boolean;
   readonly clusterId?: string | undefined;

@@ -55,7 +55,9 @@ export function httpUrl(text: string): string {
     throw new Error("Use an http:// or https:// URL, such as http://127.0.0.1:8090");
   }
   if (url.username !== "" || url.password !== "") {
-    throw new Error("The URL must not contain credentials. Use --cloud-token-file instead");
+    throw new Error(
+      "The URL must not contain credentials. Pass them in a file instead, such as with --cloud-token-file",
+    );
   }
   return url.href.replace(/\/+$/, "");
 }
@@ -97,10 +99,12 @@ export function resourceName(text: string): { readonly namespace: string; readon
   }
 }
 
-/** Validates a cluster ID, which must fit in a tag value. */
+/** Validates `--cluster-id`. The format is restricted because the operator tags each database with the ID. */
 export function clusterIdentity(text: string): string {
   if (!/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/.test(text)) {
-    throw new Error("Use at most 63 letters, digits, dots, dashes and underscores");
+    throw new Error(
+      "Use at most 63 letters, digits, dots, dashes and underscores, starting and ending with a letter or digit",
+    );
   }
   return text;
 }

@@ -1,6 +1,6 @@
 /**
- * Opens the provider accounts that a plan reads: the account configured by flags, and one for each class in
- * use.
+ * Connects to the provider accounts, such as AWS accounts, that the `plan` command reads. The `--provider`
+ * flags configure one account, and each ExternalDatabaseClass in use configures another.
  *
  * @module
  */
@@ -36,8 +36,8 @@ export interface Account {
   readonly info: ProviderInfo | undefined;
   readonly error: ProviderError | undefined;
   /**
-   * The number of databases that should exist in this provider account. If too large a share of them is
-   * missing, the circuit breaker blocks their replacement.
+   * The number of databases that should exist in this provider account. If too many of them are missing at
+   * once, the circuit breaker suspects a provider fault and stops the operator from recreating them.
    */
   expectedCount: number;
   /** Closes the underlying provider. */

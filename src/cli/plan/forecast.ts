@@ -67,8 +67,9 @@ export interface PlanInput {
  */
 const MAX_OPERATIONS = 60;
 /**
- * The operator trusts "not found" only after checking that its credentials still belong to the same provider
- * account. A plan pretends that those checks have been passing for this many milliseconds.
+ * With credentials for the wrong provider account, every database would look deleted. The operator therefore
+ * trusts "not found" only after verifying the account. A plan assumes that the account has been verified for
+ * this many milliseconds.
  */
 const ACCOUNT_VERIFIED_MS = 60_000;
 
@@ -116,8 +117,8 @@ export class Forecast {
       classes.set(each, resolved);
       if (isExpected(each.object)) resolved.account.expectedCount++;
     }
-    // Read all databases before planning any resource. The circuit breaker needs the total number of missing
-    // databases to decide whether replacing them is safe.
+    // Read all databases before planning any resource. The operator does not recreate missing databases if
+    // too many are missing at once, so the plan for each resource depends on the total.
     for (const each of inputs) {
       observations.set(each, await this.#observe(each.object, classes.get(each) as ResolvedClass));
     }
@@ -329,8 +330,8 @@ function toPlannedResource(
   className: string,
 ): PlannedResource {
   const unblocked = synced.status === "True" || IN_PROGRESS.has(synced.reason);
-  // The operator writes the Secret before it tries to create the database. If the resource is blocked, do not
-  // count that write as a change, so that the plan shows the resource as blocked.
+  // The operator writes the connection Secret before it tries to create the database. If it cannot go on to
+  // create the database, the outcome should be `cannot`, so the Secret alone does not count as a change.
   const changes = actions.some(({ action }) => unblocked || action !== "secret");
   return {
     namespace: metadata.namespace,

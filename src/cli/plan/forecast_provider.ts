@@ -80,7 +80,8 @@ export class ForecastProvider implements DatabaseProvider {
     if (response === undefined) {
       response = this.#real.get(id, options);
       this.#responses.set(id, response);
-      response.catch(() => {}); // Not ignored: the await below still throws the error.
+      // Avoid an unhandled rejection. The `await` below still throws.
+      response.catch(() => {});
     }
     return await response;
   }

@@ -59,7 +59,8 @@ function safe(text: string): string {
 function linesOf({ outcome, actions, reason, message }: PlannedResource): Line[] {
   switch (outcome) {
     case "change": {
-      // Show the finalizer removal (`release`) only if it is the sole action. A delete or retain implies it.
+      // Show the finalizer removal (`release`) only if it is the sole action. Otherwise it is implied by the
+      // action that deletes or retains the database.
       const shown = actions.filter((a) => a.action !== "release" || actions.length === 1);
       return shown.map(lineOf);
     }

@@ -68,8 +68,10 @@ export interface PlannedResource {
   /** The source of the spec: `cluster` or a file name. */
   readonly from: string;
   /**
-   * `change` means that there are `actions`. `nothing` means that the resource is in sync or in progress.
-   * `cannot` means that it is blocked, and `invalid` that the API server would reject the manifest.
+   * - `change`: The operator would perform `actions`.
+   * - `nothing`: The database matches the spec, or the operator is waiting for a change to finish.
+   * - `cannot`: The operator cannot reconcile the resource. `reason` and `message` explain why.
+   * - `invalid`: The API server would reject the manifest.
    */
   readonly outcome: "change" | "nothing" | "cannot" | "invalid";
   readonly actions: readonly PlannedAction[];

@@ -2,9 +2,9 @@
  * Runs the operator with leader election and its HTTP server. The `start` and `demo` commands both use this
  * module.
  *
- * On shutdown, the operator stops taking work, waits for provider calls in flight, releases the Lease,
- * flushes Events and closes the server. If a mutation is still in flight, the Lease is left to expire so that
- * the next leader cannot overlap with it.
+ * On shutdown, the operator stops taking work, waits for provider calls in flight, releases the leader
+ * election Lease, flushes Events and closes the server. If a call that changes a database is still in flight,
+ * the operator lets the Lease expire instead. That gives the call time to finish before a new leader starts.
  *
  * @module
  */
@@ -56,9 +56,12 @@ export interface HostOptions {
   readonly namespaces: readonly string[];
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
-  /** How long a database must be missing before it counts as gone, in milliseconds. */
+  /** How long a database must be missing before the operator treats it as deleted, in milliseconds. */
   readonly missingGraceMs?: number;
-  /** Whether every namespace may adopt databases in the provider account that `--provider` configures. */
+  /**
+   * Whether resources in any namespace may adopt (take over) existing databases in the provider account that
+   * `--provider` configures.
+   */
   readonly allowAdoption?: boolean;
   readonly concurrency: number;
   readonly rate: number;
@@ -71,7 +74,7 @@ export interface HostOptions {
    * matches. Requires `lease`.
    */
   readonly classSelector?: string | undefined;
-  /** Whether this shard serves the resources without a class. */
+  /** Whether this process, when `classSelector` is set, also manages the resources that have no class. */
   readonly defaultShard?: boolean;
 }
 
@@ -107,8 +110,8 @@ function shardOf(
   return {
     selector: parseLabelSelector(classSelector),
     isDefault: defaultShard === true,
-    // The shard's identity is also the name of its leader election Lease, so only one process at a time acts
-    // under that identity.
+    // A shard writes this identity into the Leases that it holds. All replicas of the shard share it, which
+    // is safe because it also names their leader election Lease, so only one of them is active at a time.
     identity: leaseName(lease.name, classSelector),
     installationLease: lease.name,
     lease: (name) => createLeasePort(transport, { namespace: lease.namespace, name }),
@@ -123,8 +126,8 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
   const leaseTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 2 });
-  // A shard holds a Lease for each class and provider account. Renew those on a separate transport, so that
-  // they cannot delay the renewal of the leader election Lease.
+  // With `--class-selector`, this process also holds a Lease for each class and provider account that it
+  // manages. Renew those on a separate connection, so that they cannot delay the leader election Lease.
   const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
   const shard = shardOf(options, shardTransport);
   const recorder = createEventRecorder({

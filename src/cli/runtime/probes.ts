@@ -55,12 +55,19 @@ export function checkLiveness({ operator, clock, loop }: ProbeState, phase: Phas
   if (phase === "working" && isIdentified(operator)) {
     const { lastAttempt, lastContact } = operator.reflector;
     const idle = clock.monotonic() - Math.max(lastAttempt, lastContact);
-    if (idle > ATTEMPT_LIMIT_MS) reasons.push(`No attempt to reach the API server for ${seconds(idle)}`);
+    if (idle > ATTEMPT_LIMIT_MS) {
+      reasons.push(
+        `The operator appears stuck: it has not tried to reach the API server for ${seconds(idle)}`,
+      );
+    }
   }
   return { healthy: reasons.length === 0, reasons };
 }
 
-/** Checks that the leader's watch is in sync, or that a standby replica could take over. */
+/**
+ * Checks readiness. The leader is ready if its watch of ExternalDatabases is up to date. Any other replica is
+ * ready unless errors have kept it from ever reading the leader election Lease.
+ */
 export function checkReadiness(
   { operator, clock, holder, leaseError }: ProbeState,
   phase: Phase,
@@ -78,7 +85,7 @@ export function checkReadiness(
   if (!isIdentified(operator)) {
     const { identityError } = operator;
     const reason = identityError === undefined
-      ? "Waiting for the API server to return the cluster ID"
+      ? "Waiting to read the cluster ID (the UID of the kube-system namespace)"
       : `Cannot read the cluster ID: ${identityError}`;
     return { ready: false, reasons: [reason] };
   }

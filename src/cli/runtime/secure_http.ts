@@ -54,9 +54,13 @@ export async function secureHttp(
   let gate: AccessGate | undefined;
   if (httpAuth === "kubernetes") {
     if (pair === undefined && !isLoopback(listen.hostname)) {
-      log.log("warn", "Bearer tokens are sent unencrypted. Set --tls-cert-file to enable HTTPS.", {
-        code: "TokensWithoutTls",
-      });
+      log.log(
+        "warn",
+        "Clients of the dashboard and metrics send their bearer tokens unencrypted. Set --tls-cert-file and --tls-key-file to enable HTTPS.",
+        {
+          code: "TokensWithoutTls",
+        },
+      );
     }
     transport = environment.transport.separate({
       deadlineMs: REVIEW_DEADLINE_MS,

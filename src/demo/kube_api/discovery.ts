@@ -21,7 +21,8 @@ export function discoveryRoutes(registry: Registry): Hono {
   app.get("/version", () => Response.json({ major: "1", minor: "34", gitVersion: "v1.34.0+embedded" }));
   app.get("/api", () => Response.json({ kind: "APIVersions", versions: ["v1"] }));
   app.get("/apis", () => Response.json(groupList(registry.resources)));
-  // kubectl requests this protobuf document before applying a List. An empty one skips client-side validation.
+  // kubectl requests the OpenAPI v2 document before applying a manifest of kind List. An empty response makes
+  // kubectl skip client-side validation.
   app.get("/openapi/v2", () => new Response("", { headers: { "content-type": "application/octet-stream" } }));
   app.get("/openapi/v3", () => {
     const paths = byRoot().keys().map((root) => [root.slice(1), { serverRelativeURL: `/openapi/v3${root}` }]);
@@ -68,7 +69,8 @@ function openApiDocument(resources: readonly Resource[]): JsonObject {
   for (const resource of resources) {
     const { group, version, kind } = resource;
     schemas[kind] = { ...resource.schema, "x-kubernetes-group-version-kind": [{ group, version, kind }] };
-    // kubectl leaves validation to the server if the PATCH operation has the fieldValidation parameter.
+    // Declare the `fieldValidation` parameter on PATCH. kubectl looks for it to decide whether it can leave
+    // validation to the server.
     const patch = {
       "x-kubernetes-group-version-kind": { group, version, kind },
       parameters: [{ name: "fieldValidation", in: "query" }],

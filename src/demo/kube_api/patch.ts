@@ -10,7 +10,10 @@ import { isObject, type KubeObject, splitPointer, valueAt } from "./types.ts";
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
-/** Applies a JSON Patch (RFC 6902). As in Kubernetes, a missing field tests equal to null and can be replaced. */
+/**
+ * Applies a JSON Patch (RFC 6902). As in Kubernetes, a `test` for null matches a missing field, and a
+ * `replace` of a missing field adds it.
+ */
 export function jsonPatch(object: KubeObject, patch: unknown): unknown {
   if (!Array.isArray(patch)) throw badRequest("a JSON patch must be an array of operations");
   try {
@@ -27,7 +30,10 @@ function applyOperation(document: unknown, operation: Operation): unknown {
   return fastJsonPatch.applyOperation(document, operation, true).newDocument;
 }
 
-/** Applies a JSON Merge Patch (RFC 7386). Also removes the fields that are in `previous` but not in `patch`. */
+/**
+ * Applies a JSON Merge Patch (RFC 7386). If `previous`, the last applied manifest, is given, also removes the
+ * fields that it has and `patch` does not.
+ */
 export function mergePatch(target: unknown, patch: unknown, previous?: unknown): unknown {
   if (!isObject(patch)) return patch;
   const fields = new Map(Object.entries(isObject(target) ? target : {}));

@@ -17,7 +17,8 @@ export interface ServeOptions extends Partial<EmbeddedApiOptions> {
   /** The port to listen on. The default, 0, selects a free port. */
   readonly port?: number;
   /**
-   * A secret URL prefix that authenticates clients, because kubectl sends no bearer token over plain HTTP.
+   * A secret prefix that the path of each request must start with. It takes the place of a bearer token,
+   * which kubectl does not send over plain HTTP.
    */
   readonly secretPath?: string | undefined;
 }

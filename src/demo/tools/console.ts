@@ -17,7 +17,9 @@ export async function runTool(args: readonly string[], { directory, print }: Too
   const list = async () => (await request<{ items: Database[] }>(directory, "GET", "/v1/databases")).items;
   const findId = async () => {
     const database = (await list()).find(({ id, tags }) => id === name || tags[TAG.crName] === name);
-    if (database === undefined) throw new Error(`No database has the ID or resource name "${name}"`);
+    if (database === undefined) {
+      throw new Error(`No database has the ID "${name}" or belongs to an ExternalDatabase with that name`);
+    }
     return database.id;
   };
 

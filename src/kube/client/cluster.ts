@@ -146,8 +146,9 @@ class ClientNodeCluster implements Cluster {
   }
 
   /**
-   * Runs a request for one resource. A generic 404 may come from a proxy, so it becomes `notFound` only if
-   * the CRD turns out to be missing.
+   * Runs a request for one resource. A 404 response that does not name the resource comes either from a proxy
+   * or from an API server without the CRD. Reads the CRD to find out which, and reports `notFound` only if
+   * the CRD is missing.
    */
   async #runOnResource<T>(call: Call, work: () => Promise<T>): Promise<T> {
     try {
@@ -175,8 +176,8 @@ function toObject(value: unknown, call: Call): ExternalDatabase {
   const { generation } = toMetadata(value, call);
   const object = value as Partial<ExternalDatabase>;
   const { managedFields: _, ...kept } = object.metadata as ObjectMeta & { managedFields?: unknown };
-  // Keep `annotations` even if it becomes empty. A JSON patch must be built differently if the field is
-  // absent.
+  // Keep `annotations` even if it becomes empty here. It still exists on the server, and a later JSON patch
+  // that assumed it was absent would fail.
   if (kept.annotations?.[LAST_APPLIED] !== undefined) {
     const { [LAST_APPLIED]: _, ...annotations } = kept.annotations;
     kept.annotations = annotations;

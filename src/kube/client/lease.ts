@@ -42,8 +42,8 @@ export interface LeasePort {
 }
 
 /**
- * Creates a client for one Lease. Use `Transport.separate`, so that renewals do not queue behind other
- * requests.
+ * Creates a client for one Lease. Pass a transport from `Transport.separate`, so that renewals do not queue
+ * behind other requests.
  */
 export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort {
   const api = new CoordinationV1Api(apiConfiguration(transport));

@@ -26,7 +26,8 @@ export interface Reviews {
 }
 
 /**
- * Creates a review client. Use a separate transport, so that a flood of tokens cannot delay reconciliation.
+ * Creates a client for TokenReviews and SubjectAccessReviews. Pass a transport from `Transport.separate`, so
+ * that a flood of requests to the operator's HTTP server cannot delay reconciliation.
  */
 export function createReviews(transport: Transport): Reviews {
   const authentication = new AuthenticationV1Api(apiConfiguration(transport));

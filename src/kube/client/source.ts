@@ -74,7 +74,7 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
         for await (const line of lines(stream.body, call.action)) {
           yield toEvent(line, call, decode, transport.clock.now());
         }
-        // Deno ends the stream without an error if its HTTP client is closed.
+        // An aborted stream can end without an error in Deno. Do not mistake that for the end of the watch.
         signal.throwIfAborted();
       } catch (error) {
         if (signal.aborted) throw signal.reason;

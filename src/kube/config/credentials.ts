@@ -43,8 +43,8 @@ export function fileToken(
   headers: Readonly<Record<string, string>> = {},
 ): Credentials {
   return rereading(clock, async () => {
-    const token = (await readText("Reading the token file", file)).trim();
-    if (token === "") throw new ConfigError(`Reading the token file: "${file}" is empty`);
+    const token = (await readText("Cannot read the Kubernetes API token", file)).trim();
+    if (token === "") throw new ConfigError(`Cannot read the Kubernetes API token: "${file}" is empty`);
     return { headers: { ...headers, Authorization: `Bearer ${token}` } };
   });
 }
@@ -63,8 +63,8 @@ export function pluginCredentials(
   const fresh = () => {
     const own = new KubeConfig();
     own.loadFromOptions({
-      // client-node rejects an http: URL without skipTLSVerify. Setting it is safe: this config only runs the
-      // plugin.
+      // client-node rejects an http: URL unless skipTLSVerify is set. Setting it is safe, because this
+      // KubeConfig only runs the credential plugin and never connects to the cluster.
       clusters: [cluster.server.startsWith("http:") ? { ...cluster, skipTLSVerify: true } : cluster],
       users: config.getUsers(),
       contexts: config.getContexts(),
@@ -84,7 +84,12 @@ export function pluginCredentials(
         );
       } catch (cause) {
         const why = messageOf(cause).trim().split("\n")[0]?.slice(0, 300);
-        throw new ConfigError(`${action}: ${why || "it failed without a message"}`, { cause });
+        throw new ConfigError(
+          `Credential plugin "${command}" of kubeconfig user "${user.name}" failed: ${
+            why || "no error message"
+          }`,
+          { cause },
+        );
       }
       // Use the client certificate only if the plugin returned it, in which case it is a string. A
       // certificate from the kubeconfig itself is loaded by `readTls`.
@@ -119,7 +124,8 @@ function rereading(clock: Clock, read: () => Promise<Identity>, drop: () => void
       try {
         return await readNow();
       } catch (error) {
-        if (known) return known; // the file may be rotating, so try the previous token
+        // The token file may be in the middle of being replaced, so keep using the previous credentials.
+        if (known) return known;
         throw error;
       }
     },

@@ -19,7 +19,7 @@ export interface TlsMaterial {
 }
 
 /**
- * Reads a text file.
+ * Reads a text file. `action` starts the error message, such as "Cannot read the kubeconfig".
  * @throws {ConfigError} If the file cannot be read.
  */
 export async function readText(action: string, file: string): Promise<string> {

@@ -32,7 +32,7 @@ export async function readKubeconfig(paths: string, origin: string): Promise<Loa
       await Deno.stat(file);
     } catch (cause) {
       if (cause instanceof Deno.errors.NotFound && files.length > 1) continue;
-      throw new ConfigError(`Reading the kubeconfig from ${origin}: ${fileProblem(file, cause)}`, {
+      throw new ConfigError(`Cannot read the kubeconfig from ${origin}: ${fileProblem(file, cause)}`, {
         cause,
       });
     }
@@ -41,14 +41,14 @@ export async function readKubeconfig(paths: string, origin: string): Promise<Loa
   }
   if (read.length === 0) {
     throw new ConfigError(
-      `Reading the kubeconfig from ${origin}: none of these files exist: "${paths}"`,
+      `Cannot read the kubeconfig from ${origin}: none of these files exist: "${paths}"`,
     );
   }
   return { config: merged, file: read.join(":") };
 }
 
 async function readOne(file: string, origin: string): Promise<KubeConfig> {
-  const action = `Reading the kubeconfig from ${origin}`;
+  const action = `Cannot read the kubeconfig from ${origin}`;
   const text = await readText(action, file);
   const config = new KubeConfig();
   try {

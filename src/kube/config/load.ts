@@ -29,7 +29,8 @@ export interface ClusterConfig {
   readonly inCluster: boolean;
   readonly proxyUrl: string | undefined;
   /**
-   * Whether the kubeconfig disables TLS verification. Deno supports this only through a command-line flag.
+   * Whether the kubeconfig sets `insecure-skip-tls-verify`. The operator only warns about the setting,
+   * because Deno cannot disable certificate verification for a single client.
    */
   readonly skipTlsVerify: boolean;
   /** Reads the CA and client certificate. The result is not cached, because the files can rotate. */
@@ -99,7 +100,7 @@ async function fromServiceAccount(
 ): Promise<ClusterConfig> {
   const dir = options.serviceAccountDir ?? SERVICE_ACCOUNT_DIR;
   const tokenFile = `${dir}/token`, caFile = `${dir}/ca.crt`;
-  const what = "Reading the pod's service account";
+  const what = "Cannot read the pod's service account";
   await readText(what, tokenFile);
   const namespace = await readText(what, `${dir}/namespace`).then((text) => text.trim(), () => undefined);
   const readTls = async () => ({ caCerts: [certificates(await readText(what, caFile), caFile)] });
@@ -128,34 +129,36 @@ async function fromKubeconfig(
   const known = config.getContexts().map((c) => `"${c.name}"`).join(", ") || "none";
   if (!name) {
     throw new ConfigError(
-      `Choosing a context: ${where} has no current-context; set --context (available: ${known})`,
+      `Cannot use ${where}: it has no current-context. Set --context (available: ${known})`,
     );
   }
   const context = config.getContextObject(name);
   if (!context) {
-    throw new ConfigError(`Choosing a context: ${where} has no context "${name}" (available: ${known})`);
+    throw new ConfigError(
+      `Cannot use ${where}: it has no context "${name}". Set --context (available: ${known})`,
+    );
   }
   config.setCurrentContext(name);
   const cluster = config.getCluster(context.cluster);
   if (!cluster) {
     throw new ConfigError(
-      `Choosing a context: "${name}" in ${where} refers to the undefined cluster "${context.cluster}"`,
+      `Cannot use ${where}: context "${name}" refers to cluster "${context.cluster}", which is not defined`,
     );
   }
   const user = context.user ? config.getUser(context.user) : null;
   if (context.user && !user) {
     throw new ConfigError(
-      `Choosing a context: "${name}" in ${where} refers to the undefined user "${context.user}"`,
+      `Cannot use ${where}: context "${name}" refers to user "${context.user}", which is not defined`,
     );
   }
   if (!/^https?:\/\/[^/]/.test(cluster.server)) {
     throw new ConfigError(
-      `Reading ${where}: server "${cluster.server}" of cluster "${cluster.name}" is not an http or https URL`,
+      `Cannot use ${where}: server "${cluster.server}" of cluster "${cluster.name}" is not an http or https URL`,
     );
   }
   if (cluster.tlsServerName) {
     throw new ConfigError(
-      `Reading ${where}: tls-server-name of cluster "${cluster.name}" is not supported; use a server URL that matches the certificate`,
+      `Cannot use ${where}: tls-server-name of cluster "${cluster.name}" is not supported; use a server URL that matches the certificate`,
     );
   }
   const readTls = () => kubeconfigTls(where, cluster, user);
@@ -174,15 +177,15 @@ async function fromKubeconfig(
 
 async function kubeconfigTls(where: string, cluster: Cluster, user: User | null): Promise<TlsMaterial> {
   const pem = async (field: string, data: string | undefined, file: string | undefined) => {
-    if (file) return await readText(`Reading ${field} of ${where}`, file);
-    return data ? decodeBase64(data, `Reading ${field} of ${where}`) : undefined;
+    if (file) return await readText(`Cannot read ${field} of ${where}`, file);
+    return data ? decodeBase64(data, `Cannot read ${field} of ${where}`) : undefined;
   };
   const ca = await pem("certificate-authority", cluster.caData, cluster.caFile);
   const cert = await pem("client-certificate", user?.certData, user?.certFile);
   const key = await pem("client-key", user?.keyData, user?.keyFile);
   if ((cert === undefined) !== (key === undefined)) {
     throw new ConfigError(
-      `Reading ${where}: user "${user?.name}" needs client-certificate and client-key together`,
+      `Cannot use ${where}: user "${user?.name}" needs client-certificate and client-key together`,
     );
   }
   return {
@@ -218,7 +221,9 @@ function userCredentials(config: KubeConfig, cluster: Cluster, user: User | null
 /** Checks for a PEM certificate. Deno silently accepts an invalid CA and then fails every handshake. */
 function certificates(pem: string, from: string): string {
   if (!pem.includes("-----BEGIN CERTIFICATE-----")) {
-    throw new ConfigError(`Reading a certificate: "${from}" does not contain a PEM certificate`);
+    throw new ConfigError(
+      `Cannot load a certificate for the Kubernetes API: "${from}" does not contain a PEM certificate`,
+    );
   }
   return pem;
 }

@@ -18,7 +18,10 @@ import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchErro
 import { type ReflectorList, ReflectorScope } from "./scope.ts";
 import { StaleListCheck } from "./restore.ts";
 
-/** A watch that ends within this time without progress counts as failed, which prevents a tight reconnect loop. */
+/**
+ * A watch that ends within this time without delivering a new resourceVersion counts as failed. The loop then
+ * backs off instead of reconnecting continuously.
+ */
 const SHORT_WATCH_MS = 1_000;
 /** Shared abort reason, which avoids creating an error for every closed watch. */
 const CLOSED = new Error("The watch was closed");
@@ -44,7 +47,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #interrupt: (() => void) | undefined;
   /**
    * True from a call to {@linkcode relist} until the next list starts. A list that is already in progress
-   * does not count, because its earlier pages may be outdated.
+   * does not satisfy the call, because some of its pages were read before the call.
    */
   #listRequested = false;
   #listing = false;
@@ -82,8 +85,9 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       this.lastAttempt = this.#o.clock.monotonic();
-      // List again periodically to detect an etcd restore. A watch misses the restore if the cluster's
-      // resourceVersion has already grown past the one that the watch resumes from.
+      // List again periodically to detect that etcd was restored from a backup. A watch can miss this: once
+      // new writes raise the restored cluster's resourceVersion past the last one seen, the watch resumes
+      // normally.
       if (this.#listRequested || this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
       const from = this.#resourceVersion;
       try {
@@ -106,7 +110,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     do {
       const page = await cluster.list({
         namespace,
-        // If continue tokens have expired twice, request the whole list in one page.
+        // If two paginated lists failed because their continue token expired, request everything at once.
         ...(this.#expiredLists < 2 ? { limit: pageSize } : {}),
         continueToken,
         signal,
@@ -175,19 +179,22 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       if (interrupted) return;
       if (error instanceof SilentWatchError || isPersistent(error)) {
         this.#emptyWatches = received ? 0 : this.#emptyWatches + 1;
-        // List again after two watches without events, because their resourceVersion may be unusable. It may
-        // be ahead of a restored cluster, or point to an event that the server cannot convert.
+        // After two watches fail without any event, list again to get a new resourceVersion. The current one
+        // may no longer exist after an etcd restore, or may be followed by an event that the server cannot
+        // decode.
         if (this.#emptyWatches >= 2) this.#relist();
       }
       throw error;
     } finally {
       this.#interrupt = undefined;
-      own.abort(CLOSED); // abort, because `events.return()` would wait for the next event
+      // Close the watch by aborting it, because `events.return()` would wait for the next event.
+      own.abort(CLOSED);
       signal.removeEventListener("abort", onAbort);
     }
     metrics.watchRestart("ended");
     this.#contact();
-    // The API server closes a watch that falls behind during a burst of events. Resume such a watch at once.
+    // If the watch delivered something new, reconnect at once, however short it was. The API server closes
+    // watches that fall behind during a burst of events.
     if (this.#resourceVersion !== from) return;
     if (clock.monotonic() - openedAt < Math.min(SHORT_WATCH_MS, times.watchTimeoutSeconds * 500)) {
       throw new KubeError("unavailable", "The API server closed the watch immediately");
@@ -318,7 +325,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     if (this.#reportedMissingCrd) return;
     this.#reportedMissingCrd = true;
     const { log, description } = this.#o;
-    log.log("warn", `Waiting for the CRD for ${description}, which is not installed. ${INSTALL_CRDS}`, {
+    log.log("warn", `Cannot watch ${description} until their CRD is installed. ${INSTALL_CRDS}`, {
       code: "CrdMissing",
     });
   }

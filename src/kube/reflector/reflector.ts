@@ -21,8 +21,8 @@ import { ReflectorStore } from "./store.ts";
 /** Receives changes from a reflector. Errors that it throws are logged and ignored. */
 export interface ReflectorHandler<T = ExternalDatabase> {
   /**
-   * Called when an object is added or updated. After a cluster restore, `lost` is the resourceVersion that
-   * was rolled back.
+   * Called when an object is added or updated. If an etcd restore rolled the object back, `lost` is the
+   * resourceVersion that the object had before the restore.
    */
   onUpsert(object: T, lost?: string): void;
   /** Called with the last known state of a deleted object. */
@@ -48,13 +48,13 @@ export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends 
   readonly namespaces?: readonly string[] | undefined;
   readonly handler: ReflectorHandler<T>;
   /**
-   * Returns the handler's latest copy of an object, which can be newer than the cache after a write. @default
-   * none
+   * Returns the handler's own copy of an object, if it has one. That copy can be newer than the reflector's,
+   * because the handler receives the responses to its writes before the watch delivers them.
    */
   readonly latest?: (uid: string) => T | undefined;
   /**
-   * Returns whether this copy of an object still has a finalizer that the handler has already removed.
-   * @default never
+   * Returns whether this copy of an object still has a finalizer that the handler has already removed. Such a
+   * copy is either stale or the result of an etcd restore, so the reflector rereads the object.
    */
   readonly predatesFinalization?: (object: T) => boolean;
   /** Objects per list page. @default 500 */

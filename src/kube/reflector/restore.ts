@@ -1,9 +1,10 @@
 /**
- * Detects that etcd was restored from a backup, with or without `--bump-revision`.
+ * Detects that etcd was restored from a backup, with or without etcd's `--bump-revision` option.
  *
- * An older copy of an object usually comes from a lagging API server and must be ignored. It proves a restore
- * only if its source is up to date: a quorum read, or a list at least as new as the cached copy. Different
- * content under the same resourceVersion also proves a restore.
+ * When the API server returns an older copy of an object than the cached one, the server is usually just
+ * lagging, and the copy must be ignored. The copy proves a restore only if the response cannot be lagging: it
+ * comes from a quorum read (a GET of the latest state in etcd), or from a list whose resourceVersion is at
+ * least that of the cached copy. Different content under the same resourceVersion also proves a restore.
  *
  * @module
  */
@@ -23,8 +24,8 @@ export type Freshness =
   | "unverified";
 
 /**
- * Compares a received copy of an object with the cached one. `asOf` is the resourceVersion of the list or
- * read.
+ * Compares a received copy of an object with the cached one. `asOf` is a resourceVersion up to which the
+ * response is known to be current, such as that of the list that contained the copy.
  */
 export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undefined): Freshness {
   if (cached === undefined) return "current";
@@ -36,8 +37,9 @@ export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undef
 }
 
 /**
- * Returns whether an API response shows that the object was rolled back by an etcd restore. The response must
- * come from a quorum read or a write that was sent after `cached` was received.
+ * Returns whether an API response shows that the object was rolled back by an etcd restore. Pass only the
+ * response to a quorum read or a write, and only if the request was sent after `cached` was received. Any
+ * other response could be older than `cached` without a restore.
  */
 export function provesRestore(response: Watched, cached: Watched): boolean {
   return response.metadata.uid === cached.metadata.uid &&
@@ -73,7 +75,8 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
       readonly log: Logger;
       readonly now: () => number;
       /**
-       * How long to reject outdated lists if rereading objects does not reveal the cause, in milliseconds.
+       * How long to keep rejecting outdated lists while it is unclear whether the API server is lagging or
+       * etcd was restored, in milliseconds.
        */
       readonly refuseMs: number;
       /** Returns the cached objects in the list's scope. */
@@ -81,15 +84,16 @@ export class StaleListCheck<T extends Watched = ExternalDatabase> {
     },
   ) {}
 
-  /** Resets the time for which outdated lists have been rejected. Call it after a list is accepted. */
+  /** Resets the `refuseMs` timer. Call it after a list is accepted. */
   reset(): void {
     this.#staleSince = undefined;
   }
 
   /**
-   * Returns true if a list is older than the newest resourceVersion seen because the cluster was restored.
+   * Checks a list's resourceVersion, `listed`, against the newest one seen so far, `seen`. Returns true if
+   * the list is older and rereading a cached object proves that etcd was restored.
    * @throws {KubeError} If the list is older because the API server is lagging. If the cause is unclear,
-   * throws until `refuseMs` has passed.
+   * throws until `refuseMs` has passed, and then returns false.
    */
   async check(listed: string, seen: string, signal: AbortSignal): Promise<boolean> {
     if (!isOlderVersion(listed, seen)) return false;

@@ -28,7 +28,10 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
     }
   }
 
-  /** Caches an object and notifies the handler. Returns false if a newer object has the same UID or name. */
+  /**
+   * Caches an object and notifies the handler. Does nothing and returns false if the cache has a newer object
+   * with the same UID or name.
+   */
   upsert(object: T): boolean {
     const change = this.#o.store.put(object);
     if (change.kind !== "upsert") return change.kind === "same";
@@ -59,7 +62,7 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
         const freshness = freshnessOf(object, listed, cached);
         if (cached === undefined || freshness === "current") {
           if (!this.upsert(object)) waiting.push(object);
-          // The handler dropped this object, but it still exists. Deliver it again.
+          // The object exists, but the handler no longer has a copy of it. Deliver it again.
           else if (cached !== undefined && isForgotten(uid)) this.#o.onUpsert(object);
           // The listed object has a finalizer that the operator already removed. Either the list is stale or
           // an etcd restore undid the removal.
@@ -76,7 +79,8 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
           else this.gone(cached);
         }
         for (const cached of unverified) await this.#verify(cached, signal);
-        for (const object of waiting) this.upsert(object); // retry, because the object that had this name may be gone now
+        // Retry the objects whose name belonged to another cached object, which may have been removed above.
+        for (const object of waiting) this.upsert(object);
         return seen.size;
       },
     };

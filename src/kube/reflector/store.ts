@@ -39,8 +39,9 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
   }
 
   /**
-   * Stores an object. Returns `same` if this version is cached, or `stale` if a newer object has its UID or
-   * name; `force` skips both checks. `replaced` is the object that previously had the name.
+   * Stores an object. Unless `force` is set, stores nothing and returns `same` if this version is already
+   * cached, or `stale` if a newer object with the same UID or name is. In the result, `replaced` is an
+   * evicted object that had the same name but a different UID.
    */
   put(object: T, force = false): Change<T> {
     const { uid, resourceVersion } = object.metadata;

@@ -50,8 +50,8 @@ interface Entry {
 }
 
 /**
- * Provides the current client. A replaced client is closed only when idle, because closing it silently
- * truncates its streams.
+ * Provides the HTTP client for each request. After the client is replaced, the old one stays open until its
+ * requests finish, because closing it would cut off their responses without an error.
  */
 export class Connection {
   #entry: Entry | undefined;
@@ -106,7 +106,9 @@ export class Connection {
     try {
       this.#tls = await this.config.readTls();
     } catch (error) {
-      if (!this.#tls) throw error; // a file may be rotating, so keep the previous contents
+      // The TLS files may be in the middle of being replaced, so keep their previous contents if there are
+      // any.
+      if (!this.#tls) throw error;
     }
     this.#tlsReadAt = this.clock.monotonic();
   }

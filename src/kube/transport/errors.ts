@@ -82,13 +82,16 @@ export function isTlsFault(error: unknown): boolean {
   return /certificate|UnknownIssuer|BadSignature|tls/i.test(networkMessage(error));
 }
 
-/** Returns whether a 404 is the API server's report that the target does not exist. Proxies also return 404. */
+/**
+ * Returns whether a 404 response proves that the requested object or type does not exist. A 404 from a proxy
+ * in front of the API server proves nothing.
+ */
 function provesAbsence({ objectUrl, body }: FailedResponse, status: Status | undefined): boolean {
   const notFound = status?.kind === "Status" && status.reason === "NotFound";
   // The API server responds in plain text if the CRD is not installed.
   if (objectUrl === undefined) return notFound || body.trim() === "404 page not found";
-  // A real "not found" names the requested object or its namespace. `details.kind` is the plural, as in the
-  // URL.
+  // The API server's 404 names the missing object or namespace in `details`, so require that it matches the
+  // URL. Despite its name, `details.kind` holds the plural from the URL, such as `secrets`.
   const path = `${decodeURIComponent(new URL(objectUrl).pathname)}/`;
   return notFound && path.includes(`/${status.details?.kind}/${status.details?.name}/`);
 }

@@ -1,6 +1,7 @@
 /**
- * Sends client-node's requests with Deno's `fetch`. The built-in transport of client-node misses connections
- * that break after the headers, and uses nine times as much CPU.
+ * Sends the requests of client-node (`@kubernetes/client-node`) with Deno's `fetch`. The library's own
+ * transport does not detect a connection that breaks after the response headers, and uses nine times as much
+ * CPU.
  *
  * Every request has a deadline. A 401 response or a failed TLS handshake is retried once if the credentials
  * or CA have changed. Requests reject with a {@linkcode KubeError} or the signal's reason.

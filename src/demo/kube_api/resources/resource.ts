@@ -31,7 +31,10 @@ export interface Resource {
   readonly hasStatus?: boolean;
   readonly schema: Schema;
   readonly columns: readonly Column[];
-  /** The storage name of another type whose objects this type shares, as the two Event APIs do. */
+  /**
+   * Set if this type is another view of an existing type's objects, and names the collection that stores
+   * them. For example, Events in `events.k8s.io` are stored with the core Events.
+   */
   readonly collection?: string;
   /** Converts a validated object to its stored form. */
   toStored?(object: KubeObject): KubeObject;
