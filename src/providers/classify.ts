@@ -22,7 +22,10 @@ export function mutates(verb: CallVerb): boolean {
   return verb === "create" || verb === "modify" || verb === "delete";
 }
 
-/** Returns the error class for a lost or 5xx response. A mutation may still have taken effect. */
+/**
+ * Returns the error class for a call that got no response or a 5xx status. A read is `retryable`. A mutation
+ * is `unknown`, because it may still have taken effect.
+ */
 export function lostResponseClass(verb: CallVerb): ProviderErrorClass {
   return mutates(verb) ? "unknown" : "retryable";
 }
@@ -37,10 +40,12 @@ export interface FailedCall {
 /**
  * Maps an HTTP error response to an error class.
  *
- * A 404 or 410 means `absent` only if the call named a database ID and the body has an API error code. A
- * proxy's error page must never be mistaken for a deleted database.
+ * A response means `absent` only if the call named a database ID and the body has an API error code:
+ * `NotFound` for a 404, or any code for a 410. A proxy's error page must never be mistaken for a deleted
+ * database.
  *
- * A 403 with a specific code, such as a quota error, does not mean that the credentials are invalid.
+ * A 403 with a specific code, such as a quota error, is `rejected` instead of `unauthorized`, because the
+ * credentials are valid.
  *
  * An unrecognized 409 on a create is `unknown`. Reporting `exists` would make the operator search forever for
  * a database that may not exist.
@@ -96,7 +101,7 @@ export function retryAfterMs(header: string | null | undefined, now: number): nu
   return Math.min(MAX_RETRY_AFTER_MS, Math.max(MIN_RETRY_AFTER_MS, ms));
 }
 
-/** The prefix of error messages for each call. */
+/** Describes what each provider method does. Error messages start with this text. */
 export const ACTIONS: Readonly<Record<CallVerb, string>> = {
   info: "Reading the provider's account",
   get: "Reading the database",

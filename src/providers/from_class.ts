@@ -42,7 +42,8 @@ export interface ClassProviderOptions {
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
   /**
-   * If true, reads have no side effects: `local` does not lock its folder, and SQL providers run no DDL.
+   * If true, the provider changes nothing while it serves reads. For example, the `local` provider does not
+   * lock its data folder, and the SQL providers run no DDL statements.
    * @default false
    */
   readonly readOnly?: boolean | undefined;

@@ -1,5 +1,5 @@
 /**
- * Defaults for provider accounts that report none, or only some, of their capabilities.
+ * Default capabilities, such as support for snapshots, for a provider that does not report all of its own.
  *
  * @module
  */
@@ -32,8 +32,8 @@ export function reportsNothing({ unreported = [] }: ProviderInfo): boolean {
 }
 
 /**
- * Fills the fields that the provider did not report this time with their previously reported values, unless
- * the provider account has changed.
+ * Returns `current`, with each field that the provider did not report taken from the earlier result,
+ * `previous`. Nothing is taken from `previous` if the two have different account IDs.
  */
 export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): ProviderInfo {
   const { unreported = [] } = current;
@@ -47,8 +47,8 @@ export function mergeInfo(current: ProviderInfo, previous: ProviderInfo): Provid
 }
 
 /**
- * Returns whether the provider can set passwords. The result is `unknown` while the provider's capabilities
- * are only a guess, based on a 404 that a proxy may have sent.
+ * Returns the provider's password support. Returns `unknown` if the request for the provider's capabilities
+ * got a 404 that may have come from a proxy, because the real capabilities are then not known.
  */
 export function passwordSupport(
   { unverified, passwords }: ProviderInfo,

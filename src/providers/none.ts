@@ -1,11 +1,12 @@
 /**
- * The placeholder provider for `--provider none` and for missing classes.
+ * A provider that fails every call. It is used for `--provider none`, and for an ExternalDatabaseClass that
+ * does not exist.
  *
  * @module
  */
 import { type DatabaseProvider, ProviderError } from "./provider.ts";
 
-/** The name of the placeholder provider. */
+/** The name of the provider that fails every call. */
 export const NO_PROVIDER = "none";
 
 /** Creates a provider that fails every call with `message`. */

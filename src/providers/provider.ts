@@ -19,8 +19,9 @@ export const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", 
 export type SslMode = typeof SSL_MODES[number];
 
 /**
- * The users (logins) that a database on a SQL server can have: two read-write and two read-only. A password
- * rotation with an overlap switches between the two users of a pair.
+ * The users (logins) that a database on a PostgreSQL or MySQL server can have: two read-write and two
+ * read-only. With `spec.rotation.overlap`, each password rotation switches to the other user of a pair, so
+ * that the old credentials keep working for a while.
  */
 export const LOGINS = ["primary", "alternate", "readOnly", "readOnlyAlternate"] as const;
 
@@ -52,7 +53,10 @@ export interface Database {
    * restored snapshot. Absent if the provider cannot distinguish the two.
    */
   readonly original?: boolean | undefined;
-  /** Set if the database may have finished provisioning. It may then hold data, even without an endpoint. */
+  /**
+   * Set if the database may hold data because it may have finished provisioning at some point. A missing
+   * `endpoint` then does not mean that the database is empty.
+   */
   readonly mayHoldData?: true | undefined;
   readonly name: string;
   /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
@@ -63,7 +67,9 @@ export interface Database {
   readonly version: string;
   /** Size in GiB. */
   readonly sizeGb: number;
-  /** Space used, in GiB rounded up. Reported only by providers for which `sizeGb` is an unenforced quota. */
+  /**
+   * The space in use, in GiB rounded up. Reported only by providers that do not enforce `sizeGb` as a limit.
+   */
   readonly usedGb?: number | undefined;
   readonly state: DatabaseState;
   /**
@@ -90,13 +96,13 @@ export interface Database {
       readonly sslmode?: SslMode | undefined;
       /** The PEM certificates that verify the server. */
       readonly caCert?: string | undefined;
-      /** Absent if the provider supports only one user per database. */
+      /** All users of the database. Absent if the provider supports only one user per database. */
       readonly logins?: Logins | undefined;
     }
     | undefined;
   /**
-   * Whether the provider manages this database's password itself, as RDS can with Secrets Manager. If set, it
-   * takes precedence over the account-wide {@linkcode ProviderInfo.passwords}.
+   * True if the provider manages this database's password itself, as RDS can with Secrets Manager. False if
+   * the operator must set it. If absent, {@linkcode ProviderInfo.passwords} applies.
    */
   readonly managedPassword?: boolean | undefined;
   /**
@@ -104,9 +110,11 @@ export interface Database {
    */
   readonly deletionProtection?: boolean | undefined;
   readonly instanceClass?: string | undefined;
-  /** The entries of `tags` that were last set as {@linkcode ModifyRequest.userTags}. */
+  /**
+   * The entries of `tags` that came from the resource or its class, not from the operator or another tool.
+   */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
-  /** The class parameters from which the database differs, by name. */
+  /** The class parameters that the database does not match, keyed by parameter name. */
   readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
   /** Changes that the provider has accepted but not yet applied. */
   readonly pending?:
@@ -125,8 +133,9 @@ export interface ParameterDrift {
   readonly desired: string;
   readonly actual: string;
   /**
-   * What the operator does about the difference: `repair` if the class allows an update, `wait` if the
-   * provider has already scheduled the change, and otherwise `report`.
+   * What the operator does about the difference. It updates the database (`repair`) if the class allows that,
+   * or does nothing (`wait`) if the provider has already scheduled the change. Otherwise it only reports the
+   * difference (`report`).
    */
   readonly action: "report" | "repair" | "wait";
 }
@@ -151,8 +160,9 @@ export interface ProviderInfo {
   /** Maximum time between sending a request and the request taking effect, in seconds. */
   readonly effectBoundSeconds: number;
   /**
-   * Password support. With `always`, every database needs a password and gets a connection Secret by default.
-   * With `asked`, only resources that request a Secret get a password. Absent if passwords cannot be set.
+   * When the operator sets a password. With `always`, every database gets a password and, by default, a
+   * connection Secret. With `asked`, a database gets a password only if its resource requests a Secret.
+   * Absent if the provider cannot set passwords.
    */
   readonly passwords?: "always" | "asked" | undefined;
   /** Whether a delete can take a final snapshot first. @default false */
@@ -161,11 +171,14 @@ export interface ProviderInfo {
   readonly defaultDeletionPolicy?: "Snapshot" | undefined;
   /** Whether deletion protection can be set. @default false */
   readonly deletionProtection?: boolean | undefined;
-  /** The provider-specific spec fields that this provider supports. @default none */
+  /**
+   * The spec fields, among those that only some providers support, that this provider accepts.
+   * @default none
+   */
   readonly fields?: readonly ProviderField[] | undefined;
   /**
-   * The identities of the servers that hold the databases, in the format of `account`. Several provider
-   * accounts can share a server.
+   * An ID for each SQL server that holds the databases. Two provider accounts can share a server, so a
+   * sharded operator needs a Lease for each of these IDs, as it does for `account`.
    */
   readonly servers?: readonly string[] | undefined;
   /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
@@ -173,8 +186,8 @@ export interface ProviderInfo {
   /** The fields of this object that the provider did not report, and that hold default values instead. */
   readonly unreported?: readonly InfoField[] | undefined;
   /**
-   * Set if the request for this information returned a 404 that may have come from a proxy. The other fields
-   * then hold default values.
+   * Set if the request for this information (`GET /v1`) returned a 404 that may have come from a proxy
+   * instead of the cloud. The other fields then hold defaults, which may be wrong.
    */
   readonly unverified?: true | undefined;
 }
@@ -193,8 +206,8 @@ export interface CreateRequest {
   readonly sizeGb: number;
   readonly tags: Readonly<Record<string, string>>;
   /**
-   * The idempotency key. It is derived from the resource's UID and a counter (the incarnation) that increases
-   * when the database is replaced.
+   * The idempotency key, which lets a create be retried without making a second database. It consists of the
+   * resource's UID and a counter (the incarnation) that increases when the database is replaced.
    */
   readonly clientToken: string;
   /** The name on the SQL server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
@@ -231,15 +244,19 @@ export interface ModifyRequest {
    */
   readonly login?: Login | undefined;
   /**
-   * The database users that must no longer be able to log in. Objects that they own keep working. Open
-   * sessions stay connected, except that read-only sessions end when the last read-only user is disabled.
+   * The database users that must no longer be able to log in. The tables and other objects that they own
+   * remain usable. Open sessions stay connected, except that read-only sessions end when the last read-only
+   * user is disabled.
    */
   readonly disableLogins?: readonly Login[] | undefined;
   readonly deletionProtection?: boolean | undefined;
   readonly instanceClass?: string | undefined;
   /** Replaces {@linkcode Database.userTags}. Other tags are kept. */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
-  /** Resets an entry of {@linkcode Database.parameterDrift} to its desired value. */
+  /**
+   * A key such as `parameters.multiAz` asks the provider to make the database match that class parameter
+   * again. See {@linkcode Database.parameterDrift}.
+   */
   readonly [parameter: `parameters.${string}`]: string;
 }
 
@@ -254,11 +271,15 @@ export interface CallOptions {
    */
   readonly beforeSend?: (() => void) | undefined;
   /**
-   * For a create: true if the caller has verified that no database was created with the same idempotency
-   * token. The provider may then skip an unreachable server and use another.
+   * For a create: true if the caller has verified that no database was created with the same client token. A
+   * provider with several SQL servers may then skip an unreachable server. Otherwise it must not, because
+   * that server could already hold the database.
    */
   readonly tokenUnused?: boolean | undefined;
-  /** The expected {@linkcode Database.identifier}. A modify or delete fails as `busy` after a rename. */
+  /**
+   * The name ({@linkcode Database.identifier}) that the caller expects the database to have. If the database
+   * has been renamed, a modify or delete fails with a `busy` error.
+   */
   readonly identifier?: string | undefined;
 }
 
@@ -278,8 +299,9 @@ export interface UnreadableDatabase {
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
   /**
-   * Set if this entry represents an unreachable server instead of one database. The value is `always` if the
-   * server has not responded since it was configured, and otherwise `now`.
+   * Set if this entry stands for a whole SQL server that could not be reached, instead of one database. The
+   * value is `always` if the server has never responded since it was configured, or `now` if it used to
+   * respond.
    */
   readonly unreachable?: "now" | "always";
 }
@@ -314,9 +336,9 @@ export interface DatabaseProvider {
   /** Returns the snapshot with this name, if it exists. Required of providers that support `restoreFrom`. */
   snapshot?(name: string, options: CallOptions): Promise<Snapshot | undefined>;
   /**
-   * Connects to a database as a tenant. Returns the server's message if it refuses the credentials, and
-   * `undefined` if it accepts them or refuses for another reason, such as a connection limit. Required of
-   * providers that report {@linkcode Logins}.
+   * Tests an application's credentials by connecting to the database with them. Returns the server's error
+   * message if the credentials are wrong. Returns `undefined` if they work, or if the server refuses for
+   * another reason, such as a connection limit. Required of providers that report {@linkcode Logins}.
    */
   tryLogin?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /** Creates a database, or returns the database already created with the same client token. */

@@ -23,8 +23,8 @@ const STATUS_PATTERNS: readonly (readonly [RegExp, DatabaseState])[] = [
 
 /**
  * Maps a provider's status to a database state, ignoring case. An unrecognized status becomes `Modifying`
- * with `unknownState` set, so the operator waits. `Failed` would be unsafe, because the operator may replace
- * a failed database.
+ * with `unknownState` set, so the operator waits. Mapping it to `Failed` would be unsafe, because the
+ * operator may replace a failed database.
  */
 export function toState(status: string): Pick<Database, "state" | "unknownState"> {
   const normalized = status.trim().toLowerCase().replace(/[\s_]+/g, "-");

@@ -14,8 +14,9 @@ export interface AwsKeys {
 }
 
 /**
- * Aborts an SDK request when `beforeSend`, the caller's leadership check, throws. The original error is
- * stored and rethrown later, because the SDK modifies errors that pass through it.
+ * Thrown inside the AWS SDK to abort a request when the leadership check (`beforeSend`) fails. The SDK
+ * modifies errors that pass through it, so {@linkcode Call} stores the original error to be rethrown
+ * unchanged.
  */
 class FenceSignal extends Error {
   override readonly name = "FenceSignal";
@@ -45,8 +46,9 @@ export class Call {
   }
 
   /**
-   * Records that a request is about to be sent. For a mutation, first runs `beforeSend`, the caller's
-   * leadership check. Do not await before sending the request, or leadership could be lost meanwhile.
+   * Records that a request is about to be sent. For a mutation, first runs the leadership check
+   * (`beforeSend`). Send the request right after this returns. An `await` in between could let this replica
+   * send it after losing leadership.
    */
   send(mutates: boolean): void {
     this.signal.throwIfAborted();

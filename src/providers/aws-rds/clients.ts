@@ -58,8 +58,8 @@ export class AwsClients {
   }
 
   /**
-   * Returns the custom STS URL, if any. An RDS URL outside AWS is assumed to be an emulator that serves STS
-   * too.
+   * Returns the URL to use for STS, or `undefined` for the AWS default. If only the RDS URL is configured and
+   * it points outside AWS, it is assumed to be an emulator that serves STS too.
    */
   #stsEndpoint(): string | undefined {
     const { endpointUrl, stsEndpointUrl } = this.options.parameters;

@@ -1,9 +1,9 @@
 /**
  * Creates RDS instances, empty or from a snapshot.
  *
- * Neither request accepts an idempotency key, so the instance identifier is derived from the operator's
- * key (the client token). A repeated create then fails with `DBInstanceAlreadyExists`, and the existing
- * instance is returned if its tags match.
+ * RDS does not accept an idempotency key for either operation. To prevent duplicates, the instance's name
+ * (identifier) is derived from the operator's idempotency key, the client token. A repeated create then fails
+ * with `DBInstanceAlreadyExists`, and the existing instance is returned if it matches the request.
  *
  * @module
  */
@@ -70,7 +70,10 @@ function existsError(identifier: string, why: string, code: string): ProviderErr
   return new ProviderError("exists", `${ACTIONS.create}: the instance "${identifier}" ${why}`, { code });
 }
 
-/** Returns the existing instance if its owner and parameters match the request. Otherwise throws `exists`. */
+/**
+ * Returns the existing instance if its owner and parameters match the create request. Otherwise throws an
+ * `exists` error.
+ */
 function sameRequest(database: Database, request: CreateRequest): Database {
   const { identifier = "", tags, engine, version, sizeGb } = database;
   for (const key of [TAG.uid, TAG.cluster, TAG.incarnation]) {

@@ -2,8 +2,8 @@
  * Selects and caches AWS credentials.
  *
  * Only the first configured source is used: the class's Secret, the credentials file, environment variables,
- * web identity (IRSA) or EKS Pod Identity. The SDK's default chain would try the next source after an error,
- * so a class with broken keys would get the IAM role of the pod or node.
+ * web identity (IRSA) or EKS Pod Identity. The SDK's default credential chain is avoided because it tries the
+ * next source after an error. A class with invalid keys could then act with the IAM role of the pod or node.
  *
  * @module
  */
@@ -133,7 +133,10 @@ export class CredentialCache {
     })().catch((error: unknown) => this.#stsFailed(call, RoleArn, error));
   }
 
-  /** Throws the error for a failure to assume a role. A request that STS rejected becomes `unauthorized`. */
+  /**
+   * Throws a {@linkcode ProviderError} for a failure to assume an IAM role. If STS rejected the request, the
+   * error is classified as `unauthorized`, because the operator has no usable credentials.
+   */
   #stsFailed(call: Call, role: string, error: unknown): never {
     const cause = asProviderError(call, error, this.options.clock.now());
     if (!(cause instanceof ProviderError)) throw cause;

@@ -61,9 +61,9 @@ export async function byIdOrName(clients: AwsClients, call: Call, key: string): 
 }
 
 /**
- * Reads an instance just before changing it. RDS addresses changes by identifier, so a rename could redirect
- * the change to another instance. Throws a `busy` error during a rename, or if the identifier is no longer
- * `expected`.
+ * Reads an instance just before changing it. Modify and delete requests select an instance by its name
+ * (identifier), so after a rename they could reach a different instance. Throws a `busy` error during a
+ * rename, or if the identifier is no longer `expected`.
  */
 export async function forMutation(
   clients: AwsClients,

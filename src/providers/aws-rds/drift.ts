@@ -13,26 +13,32 @@ export type Modification = Omit<ModifyDBInstanceCommandInput, "DBInstanceIdentif
 
 type Value = string | number | boolean | readonly string[] | undefined;
 
-/** How a class parameter appears on an instance. */
+/** Describes how to read one class parameter from an RDS instance, and how to change it. */
 interface Setting {
   /**
-   * The name of the RDS field that holds the parameter's value in an instance, in its `PendingModifiedValues`
-   * and in a modify request.
+   * The name of the RDS field for this parameter, such as `MultiAZ`. By default, the same name is used in the
+   * instance, in its `PendingModifiedValues` and in a modify request.
    */
   readonly field: keyof DBInstance | keyof Modification;
-  /** Reads the value from an instance, if it is not in `field`. */
+  /** Reads the instance's current value. Defaults to reading `instance[field]`. */
   readonly actual?: (instance: DBInstance) => Value;
-  /** Returns the value that the class asks for, if it is not the parameter itself. Undefined accepts any value. */
+  /**
+   * Computes the value that the instance should have, or `undefined` if any value is acceptable. Defaults to
+   * the value of the class parameter.
+   */
   readonly desired?: (parameters: RdsParameters, instance: DBInstance) => Value;
-  /** The field in a modify request, if it is not `field`. */
+  /** The name of the field in a modify request. Defaults to `field`. */
   readonly input?: keyof Modification;
-  /** When RDS applies a change. The operator never changes a `manual` setting, because that can cut off clients. */
+  /**
+   * Whether RDS applies a change at once or can defer it to the maintenance window. `manual` marks a setting
+   * that the operator never changes, such as the port, because a change can disconnect applications.
+   */
   readonly applied: "atOnce" | "inWindow" | "manual";
 }
 
 /**
- * Returns the expected name of a parameter group or option group. The name can depend on the engine version,
- * so this returns `undefined` while an upgrade is pending.
+ * Returns the name of the parameter group or option group that the instance should use. The name can depend
+ * on the engine version, so this returns `undefined` while a version upgrade is pending.
  */
 function groupFor(template: string | undefined, instance: DBInstance): string | undefined {
   const { Engine: engine = "", EngineVersion: version = "", PendingModifiedValues: pending } = instance;
@@ -125,8 +131,8 @@ function valueIn(source: object | undefined, field: string): Value {
 }
 
 /**
- * Returns the class parameters from which the instance differs, now or once its pending changes apply. Values
- * that RDS does not report are not compared.
+ * Returns the class parameters that the instance does not match, or will not match once RDS applies its
+ * pending changes. Values that RDS does not report are not compared.
  */
 export function parameterDriftOf(
   instance: DBInstance,
@@ -151,8 +157,9 @@ export function parameterDriftOf(
 }
 
 /**
- * Returns the `ModifyDBInstance` fields for the class parameters that `isSelected` accepts. `applied` limits
- * them to those that RDS applies at once, or to those that can wait for the maintenance window.
+ * Returns the `ModifyDBInstance` fields that set class parameters to their desired values. It includes a
+ * parameter only if `isSelected` returns true for it and its timing (at once, or in the maintenance window)
+ * equals `applied`.
  */
 export function parameterInput(
   instance: DBInstance,

@@ -34,7 +34,8 @@ const CODES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
     "unauthorized",
   ],
   [/^(InvalidIdentityToken|IDPRejectedClaim|RegionDisabled)$/, "unauthorized"],
-  // The SDK corrects clock skew on the next request, and capacity shortages are temporary.
+  // A retry can succeed after these errors. The SDK adjusts its clock after a request is refused for its
+  // timestamp, and identity provider outages and capacity shortages are temporary.
   [/^(RequestExpired|RequestTimeTooSkewed|RequestInTheFuture|IDPCommunicationError)$/, "retryable"],
   [/^InsufficientDBInstanceCapacity$/, "retryable"],
 ];

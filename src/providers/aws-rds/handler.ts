@@ -36,8 +36,8 @@ function isRead(action: string): boolean {
 }
 
 /**
- * Creates the HTTP handler for an SDK client. The SDK sends some requests on its own, such as AssumeRole.
- * `boundCall` is the provider call that such requests belong to.
+ * Creates the HTTP handler for an SDK client. Normally each request carries its {@linkcode Call} in its
+ * options. Requests that the SDK builds itself, such as AssumeRole, do not, so they use `boundCall`.
  */
 export function createHandler(transport: Transport, onRequest?: OnRequest, boundCall?: Call) {
   return {

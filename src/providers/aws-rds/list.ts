@@ -19,8 +19,8 @@ import { tagsOf } from "./tags.ts";
 const PAGE = { min: 20, max: 100 } as const;
 
 /**
- * Where a listing resumes. `marker` selects the RDS page. If part of that page was already returned, `after`
- * is the identifier of the last returned instance.
+ * The position at which a list continues. `marker` is the RDS page token. If part of that page was already
+ * returned, `after` is the identifier of the last instance returned.
  */
 interface Cursor {
   readonly marker?: string | undefined;
@@ -99,9 +99,13 @@ function readItem(
 }
 
 function listChangedError(): ProviderError {
-  return new ProviderError("retryable", "Listing databases: the list changed between pages", {
-    code: "InvalidPageToken",
-  });
+  return new ProviderError(
+    "retryable",
+    "Cannot list databases: the RDS instances changed between two pages of the list. The operator will retry",
+    {
+      code: "InvalidPageToken",
+    },
+  );
 }
 
 function writeToken(cursor: Cursor): string {

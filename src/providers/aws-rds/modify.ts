@@ -18,7 +18,10 @@ import { groupName, type RdsParameters } from "./parameters.ts";
 import { databaseOf } from "./record.ts";
 import { patchTags, requireValidTags, restoredPatch, tagListOf, tagsOf, userTagPatches } from "./tags.ts";
 
-/** Applies a change. The parameter `applyImmediately` determines when a disruptive change starts. */
+/**
+ * Updates an instance. The class parameter `applyImmediately` determines whether a disruptive change, such as
+ * an upgrade, starts now or in the maintenance window.
+ */
 export async function modify(
   clients: AwsClients,
   call: Call,
@@ -57,7 +60,7 @@ function hasValues(input: Modification): boolean {
   return Object.values(input).some((value) => value !== undefined);
 }
 
-/** Builds the `ModifyDBInstance` input. It has no values if only tags change. */
+/** Builds the fields of the `ModifyDBInstance` request. All are undefined if only tags change. */
 function inputOf(
   instance: DBInstance,
   request: ModifyRequest,
@@ -74,8 +77,8 @@ function inputOf(
     ...(version === undefined ? {} : versionInput(instance, version, parameters)),
     ...(sizeGb === undefined ? {} : {
       AllocatedStorage: sizeGb,
-      // RDS requires the storage autoscaling limit to be 10% above the size. If the new size breaks that
-      // rule, disable autoscaling by setting the limit to the size.
+      // RDS requires the storage autoscaling limit to be at least 10% above the size. If the new size is too
+      // large for the limit, set the limit equal to the size, which disables autoscaling.
       ...((atOnce.MaxAllocatedStorage ?? instance.MaxAllocatedStorage ?? Infinity) < Math.ceil(sizeGb * 1.1)
         ? { MaxAllocatedStorage: sizeGb }
         : {}),

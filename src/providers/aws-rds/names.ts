@@ -24,8 +24,9 @@ export function instanceIdentifier(clientToken: string, tags: Readonly<Record<st
 }
 
 /**
- * Returns whether the operator would have chosen `identifier` for an instance with these tags. The longer
- * format of earlier operator versions also counts.
+ * Returns whether `identifier` is the name that the operator gives to an instance that it creates with these
+ * tags. If not, the instance may be a copy that inherited the tags. The longer names that earlier operator
+ * versions generated are also accepted.
  */
 export function isDerivedIdentifier(identifier: string, tags: Readonly<Record<string, string>>): boolean {
   const token = clientTokenOf(tags);
@@ -34,8 +35,9 @@ export function isDerivedIdentifier(identifier: string, tags: Readonly<Record<st
 }
 
 /**
- * Hashes the client token with the cluster ID. The token alone is not unique: it comes from the resource's
- * UID, which is the same in a cluster restored from an etcd backup.
+ * Hashes the client token together with the cluster ID, so that two clusters never choose the same instance
+ * name. The token alone is not enough: it comes from the resource's UID, and a cluster restored from another
+ * cluster's etcd backup has the same UIDs.
  */
 function digest(clientToken: string, tags: Readonly<Record<string, string>>): string {
   return createHash("sha256").update(JSON.stringify([clientToken, tags[TAG.cluster] ?? ""])).digest("hex");

@@ -52,7 +52,9 @@ export const rdsParametersSchema = z.strictObject({
   subnetGroup: z.string().min(1).max(255).optional(),
   securityGroups: list.optional().describe("VPC security group IDs."),
   parameterGroup: z.string().min(1).max(255).optional()
-    .describe("Parameter group name. {engine} and {major} are replaced with the database's values."),
+    .describe(
+      "The name of the DB parameter group. {engine} and {major} are replaced with the database's engine and major version.",
+    ),
   optionGroup: z.string().min(1).max(255).optional().describe(
     "Option group name. Supports the same placeholders as parameterGroup.",
   ),
@@ -84,22 +86,24 @@ export const rdsParametersSchema = z.strictObject({
   maintenanceWindow: window.optional(),
   autoMinorVersionUpgrade: flag.default(true),
   copyTagsToSnapshots: flag.default(true),
-  deleteAutomatedBackups: flag.default(false).describe("Whether a delete removes the automated backups too."),
+  deleteAutomatedBackups: flag.default(false).describe(
+    "Whether deleting an instance also deletes its automated backups.",
+  ),
   performanceInsights: flag.optional(),
   caCertificate: name.optional(),
   repairDrift: flag.default(false).describe(
-    "Whether existing instances are updated to match the parameters.",
+    "Whether the operator updates existing instances that differ from these parameters. If false, it only reports the differences.",
   ),
   applyImmediately: flag.default(true).describe(
-    "If false, disruptive changes wait for the maintenance window.",
+    "Whether disruptive changes, such as version upgrades, start immediately. If false, they wait for the instance's maintenance window.",
   ),
   readLagSeconds: integer(0, 600).default(30)
     .describe(
-      "How long a new instance may be missing from lists. Lower it only for RDS emulators.",
+      "How many seconds a new instance can take to appear when the operator lists RDS instances. Lower it only for RDS emulators.",
     ),
   effectBoundSeconds: integer(1, 900).default(300)
     .describe(
-      "How long a signed request stays valid, which is 5 minutes on AWS. Lower it only for RDS emulators.",
+      "How many seconds after it is sent a delayed request can still take effect. AWS accepts a signed request for 5 minutes. Lower it only for RDS emulators.",
     ),
 });
 

@@ -21,7 +21,7 @@ const BROKEN =
 
 /**
  * Maps an RDS status to a database state. Temporary statuses such as `starting`, `rebooting` and `renaming`
- * are marked as `unknownState`, which makes the operator wait.
+ * have no matching state. They get the `unknownState` flag, so the operator waits for the status to change.
  */
 function stateOf(status: string, instance: DBInstance): Pick<Database, "state" | "unknownState"> {
   if (BROKEN.test(status)) return { state: "Failed" };
@@ -32,8 +32,8 @@ function stateOf(status: string, instance: DBInstance): Pick<Database, "state" |
 }
 
 /**
- * Statuses that can follow a failed create. They do not prove that the create failed, because an instance
- * that once worked can reach them too.
+ * The statuses that an instance can have after its creation failed. An instance that used to work can have
+ * them too, so the status alone does not prove that the instance is empty.
  */
 const AFTER_FAILED_CREATE =
   /^(failed|incompatible-(create|network|parameters)|insufficient-capacity|delet.+)$/;
@@ -111,8 +111,9 @@ function pendingOf(
 ): Pick<Database, "pending"> {
   const { EngineVersion, AllocatedStorage, DBInstanceClass } = instance.PendingModifiedValues ?? {};
   const { DBInstanceStatus: status = "", PreferredMaintenanceWindow: window } = instance;
-  // An instance that is out of storage cannot wait for the maintenance window. Do not report its resize as
-  // pending, so that the operator requests the resize again, this time with ApplyImmediately.
+  // An instance that is out of storage cannot wait for the maintenance window. The operator does not repeat a
+  // change that is pending, so omit the resize from `pending`. The operator then requests it again, this time
+  // with ApplyImmediately.
   const urgent = status === "storage-full" && !applyImmediately;
   const pending = {
     ...(EngineVersion && { version: EngineVersion }),

@@ -1,9 +1,9 @@
 /**
  * Reads and writes the tags of RDS instances.
  *
- * The tags that a resource and its class ask for (user tags) look like those of any other tool. The operator
- * therefore lists their keys in an extra tag, so that it can later remove user tags without touching the tags
- * of other tools.
+ * "User tags" are the tags specified in an ExternalDatabase or its class. RDS does not record who set a tag,
+ * so the operator lists the keys of the user tags in one extra tag. It can then remove a user tag that is no
+ * longer specified without touching tags that other tools set.
  *
  * @module
  */
@@ -23,8 +23,8 @@ type Tags = Readonly<Record<string, string>>;
 export type TagPatch = Readonly<Record<string, string | null>>;
 
 /**
- * Returns the tags of an instance. A missing `TagList` is an error, because an untagged instance has an empty
- * list.
+ * Returns the tags of an instance. Throws if `TagList` is missing. RDS returns an empty list for an untagged
+ * instance, so a missing list means that the response is incomplete.
  */
 export function tagsOf({ TagList }: { readonly TagList?: readonly Tag[] | undefined }): Tags {
   if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
@@ -53,9 +53,11 @@ export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
 const OPERATOR_KEYS: readonly string[] = Object.values(TAG);
 
 /**
- * Returns the extra tags for a request that restores a snapshot. The new instance can inherit the operator's
- * tags from the snapshot, which may mark it as retained or as a copy. A restore request cannot remove tags,
- * so it sets them to empty values instead.
+ * Returns the extra tags for a request that restores a snapshot, including one that marks the restore as
+ * unfinished.
+ *
+ * The new instance can inherit operator tags from the snapshot, such as `retained`, that describe the old
+ * database. A restore request cannot remove tags, so these are overwritten with empty values.
  */
 export function restoreTags(inherited: Tags): Tags {
   const blanks = OPERATOR_KEYS.filter((key) => key in inherited).map((key) => [key, ""]);
@@ -69,7 +71,7 @@ export function withoutBlanks(tags: Tags): Tags {
   );
 }
 
-/** Returns the patch that removes what {@linkcode restoreTags} added. */
+/** Returns the patch that finishes a restore by removing the tags that {@linkcode restoreTags} added. */
 export function restoredPatch(current: Tags): TagPatch {
   const keys = OPERATOR_KEYS.filter((key) => key === TAG.restoring || current[key] === "");
   return Object.fromEntries(keys.map((key) => [key, null]));
@@ -96,9 +98,9 @@ export function withKeyList(userTags: Tags = {}): Tags {
 }
 
 /**
- * Returns the patches that replace an instance's user tags. The first removes obsolete tags, and the second
- * sets the desired tags and the tag that lists their keys. In the opposite order, a crash in between would
- * make the obsolete tags look like another tool's.
+ * Returns two patches that, applied in order, replace an instance's user tags. The first removes obsolete
+ * tags. The second sets the desired tags and updates the tag that lists their keys. If the list were updated
+ * first, a crash in between would leave obsolete tags that the operator no longer recognizes as its own.
  */
 export function userTagPatches(current: Tags, desired: Tags): readonly TagPatch[] {
   const obsolete = Object.keys(userTagsOf(current)).filter((key) => !Object.hasOwn(desired, key));

@@ -93,7 +93,7 @@ export type CloudResponse =
   | { readonly status: number; readonly body: unknown; readonly error?: undefined }
   | { readonly status: number; readonly error: ErrorResponse };
 
-/** Thrown by a backend to return an error response. */
+/** An error that the cloud API server sends to the client as an HTTP error response. */
 export class CloudApiError extends Error {
   override readonly name = "CloudApiError";
   constructor(readonly details: ErrorResponse) {
@@ -101,7 +101,7 @@ export class CloudApiError extends Error {
   }
 }
 
-/** Thrown by a backend to drop the connection without a response. */
+/** Makes the cloud API server drop the connection without a response, to simulate a network failure. */
 export class ConnectionLostError extends Error {
   override readonly name = "ConnectionLostError";
 }

@@ -1,8 +1,8 @@
 /**
  * The provider for any cloud that implements docs/cloud-api.md.
  *
- * Responses are untrusted. A failed mutation is reported as `unknown` unless it was never sent or the cloud
- * explicitly rejected it.
+ * Every response is validated. A failed create, modify or delete may still have taken effect, so its error
+ * class is `unknown` unless the request was never sent or the cloud explicitly rejected it.
  *
  * @module
  */
@@ -40,8 +40,8 @@ export interface HttpProviderOptions extends TokenOptions {
 }
 
 /**
- * After this many consecutive 404s without an API error body, assume that the cloud does not implement `GET
- * /v1`.
+ * A 404 without an API error body (a "bare" 404) could come from a proxy instead of the cloud. After this
+ * many in a row from `GET /v1`, assume that the cloud does not implement that optional endpoint.
  */
 const BARE_404S = 3;
 /**
@@ -127,8 +127,9 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     }
     const { status, retryAfter, date } = received;
     const { secret } = apiRequest;
-    // Redact the password now, because truncating the text later could leave a fragment that redaction would
-    // miss. Skip short passwords, which could match ordinary text in the response.
+    // Redact the password before the text is truncated for an error message. Truncation could cut the
+    // password in two, and the remaining part would not be recognized. Skip short passwords, because
+    // replacing them could corrupt ordinary text in the response.
     const text = secret !== undefined && secret.length >= 12 ? redact(received.text, secret) : received.text;
     if (status >= 200 && status < 300) {
       if (verb === "info") bare404s = 0;
@@ -139,8 +140,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     if (verb === "info") {
       bare404s = status === 404 && rawCode === undefined ? bare404s + 1 : 0;
       if (bare404s === 1) firstBare404At = clock.monotonic();
-      // A 404 means that the cloud does not implement `GET /v1`. Without an API error code it may come from a
-      // proxy, so accept it only after several in a row.
+      // A cloud that does not implement `GET /v1` returns 404, which is not an error. A 404 without an API
+      // error code may come from a proxy instead, so it is an error until several arrive in a row.
       if (status === 404 && (rawCode !== undefined || bare404s >= BARE_404S)) return { status, text };
     }
     const code = rawCode === undefined ? undefined : redact(rawCode, secret);
@@ -148,7 +149,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       ? message
       : message.replaceAll(token, "[token]");
     const redacted = withoutToken === undefined ? undefined : redact(withoutToken, secret);
-    // A Retry-After date is relative to the server's clock.
+    // Retry-After can be a date. Compare it with the server's Date header, because the local clock may
+    // differ.
     const now = Date.parse(date ?? "");
     throw httpError({
       verb,
@@ -161,7 +163,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
   }
 
   /**
-   * Sends a request and parses the response. An invalid 2xx body is classified as if no response had arrived.
+   * Sends a request and parses the response. A 2xx response with an invalid body fails like a lost response:
+   * as `retryable` for a read, and as `unknown` for a mutation.
    */
   async function sendAndParse<T>(
     apiRequest: ApiRequest,
@@ -278,7 +281,7 @@ function baseUrl(text: string): string {
   }
   if (url.username !== "" || url.password !== "") {
     throw new Error(
-      "The cloud URL must not contain credentials. Use a token file",
+      "The cloud URL must not contain credentials. Use --cloud-token-file to supply a bearer token",
     );
   }
   if (url.search !== "" || url.hash !== "") {

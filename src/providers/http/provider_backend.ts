@@ -78,7 +78,10 @@ async function execute(provider: DatabaseProvider, call: CloudCall): Promise<Clo
 /** A signal that never aborts. As in a real cloud, a call continues even if the client disconnects. */
 const NEVER = new AbortController().signal;
 
-/** Converts a database to its API representation. An unrecognized state is passed through. */
+/**
+ * Converts a database to its API representation. If the operator does not recognize the provider's status,
+ * `state` holds that status unchanged.
+ */
 function toView(
   { providerState, unknownState, original, deletionProtection: _unsupported, ...database }: Database,
 ): unknown {

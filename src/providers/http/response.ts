@@ -155,8 +155,8 @@ const tagsOf = z.object({ tags: z.record(z.string(), z.string()).nullish() });
 /**
  * Parses a page of databases and filters it by `tags`, in case the cloud ignored the filter.
  *
- * An invalid item is returned in `unreadable` unless its tags show that it does not match the filter.
- * Dropping it would make its database look deleted.
+ * An item that cannot be parsed is returned in `unreadable`, because omitting it would make its database look
+ * deleted. It is omitted only if its tags are readable and do not match the filter.
  */
 export function parsePage(
   value: unknown,
@@ -212,8 +212,8 @@ const infoBody = z.object({
 });
 
 /**
- * Parses the `GET /v1` response. Missing or invalid fields default to {@linkcode UNKNOWN_ACCOUNT} and are
- * listed as unreported.
+ * Parses the `GET /v1` response. A missing or invalid field gets its default from
+ * {@linkcode UNKNOWN_ACCOUNT}, and its name is listed in `unreported`.
  */
 export function parseInfo(value: unknown): ProviderInfo {
   const result = infoBody.safeParse(value);

@@ -14,8 +14,8 @@ import {
 import { readBody } from "./request.ts";
 
 /**
- * Executes a call. Returns API errors as responses, and throws {@linkcode ConnectionLostError} to drop the
- * response.
+ * Executes the API calls that the server receives. It returns API errors as responses. To make the server
+ * drop the connection instead of responding, it throws {@linkcode ConnectionLostError}.
  */
 export type CloudBackend = (
   call: CloudCall,
@@ -40,9 +40,11 @@ export interface ApiHandlerOptions {
 export type CloudHandler = (request: Request, signal?: AbortSignal) => Promise<Response>;
 
 /**
- * Creates the request handler. The handler rejects if the backend drops the response or `signal` aborts.
+ * Creates the request handler. The handler rejects if the backend simulates a lost connection or if its
+ * `signal` argument aborts.
  *
- * It ignores `request.signal`, which `Deno.serve` aborts after every response.
+ * The handler does not use `request.signal`, because `Deno.serve` aborts that signal even after a successful
+ * response.
  */
 export function createApiHandler(backend: CloudBackend, options: ApiHandlerOptions = {}): CloudHandler {
   const { tokens, intercept, durable } = options;
@@ -184,8 +186,8 @@ export function serveHandler(handler: CloudHandler, options: ServeHandlerOptions
 const INTERNAL_ERROR = { error: { code: "InternalError", message: "Internal error" } };
 
 /**
- * Simulates a lost connection with a body shorter than its `Content-Length`. `Deno.serve` cannot close a
- * connection directly, and it logs failed streams.
+ * Returns a response whose body is shorter than its `Content-Length`, which the client sees as a lost
+ * connection. `Deno.serve` has no way to close a connection, and a body stream that fails would log an error.
  */
 function truncatedResponse(): Response {
   const body = new ReadableStream({ start: (controller) => controller.close() });

@@ -46,10 +46,11 @@ function thisPlatform(): string {
 }
 
 /**
- * Installs a build into a world-readable folder. The server may run as another user, who cannot read Deno's
- * cache.
+ * Downloads a PostgreSQL build and copies it to the world-readable folder `to`. The copy is needed because
+ * PostgreSQL may run as another user, who cannot read Deno's cache.
  *
- * This also creates the library links, because Deno does not run the package's postinstall script.
+ * This also creates the links to shared libraries. The package's postinstall script would normally create
+ * them, but Deno does not run it.
  */
 export async function installBinaries(build: Build, to: string, signal?: AbortSignal): Promise<void> {
   const from = await download(build, signal);

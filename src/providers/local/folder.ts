@@ -2,11 +2,11 @@
  * The local provider's data folder.
  *
  * - `lock`: held by the process that uses the folder.
- * - `account`: the account id, generated on first use.
- * - `records/<id>.json`: the record of each database.
+ * - `account`: a generated ID for this folder, which the provider reports as its account ID.
+ * - `records/<id>.json`: each database's settings and lifecycle phase (its record).
  * - `servers/<id>/`: the files of each PostgreSQL server.
- * - `gone/<id>`: marks a deleted id, which is never reused.
- * - `postgresql/<version>/`: binaries.
+ * - `gone/<id>`: an empty file for each deleted database, so that its ID is never reused.
+ * - `postgresql/<version>/`: the PostgreSQL executables and libraries.
  *
  * @module
  */
@@ -165,7 +165,10 @@ async function namesIn(path: string): Promise<string[]> {
   return names;
 }
 
-/** Returns the closest folder along `path` that the user who runs PostgreSQL cannot enter, if any. */
+/**
+ * Returns the innermost folder, among `path` and its parents, that the user who runs PostgreSQL cannot enter.
+ * Returns `undefined` if there is none.
+ */
 export async function findInaccessibleFolder(path: string): Promise<string | undefined> {
   if (serverUser() === undefined) return undefined;
   for (let at = path; at !== "" && at !== "/"; at = at.slice(0, at.lastIndexOf("/"))) {
@@ -179,7 +182,7 @@ async function checkReachable(path: string): Promise<void> {
   const closed = await findInaccessibleFolder(path);
   if (closed === undefined) return;
   throw new Error(
-    `PostgreSQL cannot run as root, and uid ${serverUser()?.uid} has no access to "${closed}". ` +
-      "Run chmod o+x on it or use another folder",
+    `PostgreSQL cannot run as root, so it runs as uid ${serverUser()?.uid}, which has no access to "${closed}". ` +
+      "Run chmod o+x on that folder, or choose another data folder",
   );
 }

@@ -19,9 +19,9 @@ import { LocalServer, type RunningServer } from "./server.ts";
 import { changePassword, setUp } from "./sql.ts";
 import { databaseOf } from "./view.ts";
 
-/** Backoff for failed steps and server restarts. */
+/** The backoff before retrying failed work, such as initdb, or restarting a server that exited. */
 const RETRY = { baseMs: 500, capMs: 30_000 };
-/** The failure count is reset if a server ran for this long. */
+/** If a server ran for at least this long before it exited, its earlier failures no longer count. */
 const HEALTHY_MS = 60_000;
 /** After this many consecutive failures the database is reported as `Failed`. Retries continue. */
 const MAX_FAILURES = 5;
@@ -200,7 +200,7 @@ export class Instance {
     const adopted = await this.#server.adopt(signal);
     const running = adopted ?? await limited(() => {
       const { port } = this.#record;
-      // On a retry, choose a new port if another process has taken the recorded one.
+      // After a failure, choose a new port if another process now listens on this database's saved port.
       const wanted = port === undefined || this.#failures > 0 && isTaken(port)
         ? this.#server.freePort(ports())
         : port;

@@ -7,8 +7,8 @@ import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
 
 /**
- * How long to wait for another process to release the lock. Even a killed process can hold it briefly,
- * through a forked child that has not called exec yet.
+ * How long to wait for another process to release the lock. The lock can briefly outlive a killed process,
+ * because a child that it had just forked shares the lock until the child calls exec.
  */
 const GRACE_MS = 3_000;
 const POLL_MS = 50;
@@ -25,7 +25,8 @@ export async function takeLock(path: string, clock: Clock): Promise<Deno.FsFile 
     await sleep(clock, POLL_MS);
     taken = await file.tryLock(true);
   }
-  // A lock on a deleted file would not exclude other processes.
+  // Give up if the file was deleted meanwhile (`nlink` is 0). Another process could create a new file at the
+  // same path and lock that too.
   if (taken && (await file.stat()).nlink !== 0) return file;
   file.close();
   return undefined;

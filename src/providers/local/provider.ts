@@ -52,7 +52,7 @@ export interface LocalProviderOptions {
   readonly onWrite?: (() => void) | undefined;
 }
 
-/** The provider, whose servers run until it is closed. */
+/** The local provider. Its PostgreSQL servers keep running until the provider is closed. */
 export interface LocalProvider extends DatabaseProvider {
   /** Downloads the binaries for a version ahead of time. */
   prepare(version: string): Promise<void>;
@@ -104,17 +104,17 @@ export async function openLocalProvider(options: LocalProviderOptions): Promise<
     const known = new Set(records.map(({ id }) => id));
     for (const id of await folder.servers()) {
       if (known.has(id)) continue;
-      // This server folder has no JSON record. An interrupted delete cannot cause that, because it removes
-      // the record last. The data may still be needed, so keep it.
+      // This server folder has no matching file in records/. It is not left over from an interrupted delete,
+      // because a delete removes that file last. The data may still be needed, so keep it.
       log.log(
         "warn",
-        "Found a local database folder with no matching file in records/. Leaving it in place",
+        "A database folder in servers/ has no settings file in records/. Keeping its data, but not starting its server",
         {
           code: "LocalRecordMissing",
           id,
         },
       );
-      gone.add(id); // Reusing the id would overwrite the data.
+      gone.add(id); // Reserve the ID, so that a new database cannot overwrite this folder.
     }
     for (const record of records) add(record);
   } catch (error) {

@@ -15,7 +15,7 @@ import { readFolder } from "./folder.ts";
 import type { LocalRecord } from "./record.ts";
 import { databaseOf, localInfo, pageOf } from "./view.ts";
 
-/** The placeholder account id of a folder that has not been used yet. */
+/** The account ID to report for a data folder that has not been initialized and so has no ID yet. */
 const NEW = "new";
 
 /** Options for {@linkcode createReadOnlyLocalProvider}. */

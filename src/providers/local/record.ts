@@ -38,7 +38,7 @@ const shape = z.object({
   superuserPassword: z.string(),
   database: z.string(),
   username: z.string(),
-  /** SCRAM verifier of the owner's latest password. The password itself is not stored. */
+  /** The salted hash (SCRAM verifier) of the latest password of `username`. The password is not stored. */
   verifier: z.string().optional(),
   /** Whether the latest password change (`verifier`) has yet to be applied to the server. */
   stale: z.boolean().optional(),
@@ -62,8 +62,8 @@ export function parseRecord(text: string): LocalRecord {
 }
 
 /**
- * Hashes a create request, so that a retry can be compared with the original. The request can contain a
- * password, so the hash uses a secret `key` to prevent guessing.
+ * Hashes a create request, so that a retry can be compared with the original. The hash is an HMAC with a
+ * secret `key`, so that the password in the request cannot be guessed from the hash alone.
  */
 export function requestDigest(request: CreateRequest, key: string): string {
   const { name, engine, version, sizeGb, tags, password, deletionProtection } = request;

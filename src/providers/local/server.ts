@@ -25,7 +25,10 @@ const START_MS = 60_000;
 const FAST_MS = 10_000;
 const IMMEDIATE_MS = 5_000;
 const POLL_MS = 20;
-/** The ports for PostgreSQL servers. They are below the ephemeral range, which outgoing connections use. */
+/**
+ * The range of ports for PostgreSQL servers. It is below the ephemeral ports, so that an outgoing connection
+ * cannot occupy the port of a stopped server.
+ */
 const PORTS = { from: 20_000, count: 12_000 };
 
 /** Settings for a small, loopback-only server, so that many fit on one machine. */
@@ -161,7 +164,7 @@ export class LocalServer {
         if (!(error instanceof Deno.errors.AddrInUse)) throw error;
       }
     }
-    throw new Error("Finding a free port failed after 1000 tries");
+    throw new Error("Cannot find a free port for the PostgreSQL server after 1000 attempts");
   }
 
   #track(running: Omit<RunningServer, "port">): Omit<RunningServer, "port"> {

@@ -41,7 +41,7 @@ async function connected(superuser: Superuser, work: (client: Client) => Promise
   }
 }
 
-/** Creates the owner role and its database if they do not exist. */
+/** Creates a database and the role that owns it, unless they already exist. */
 export async function setUp(
   superuser: Superuser,
   { database, username, verifier }: {
@@ -67,7 +67,7 @@ export async function setUp(
   });
 }
 
-/** Changes the owner's password. Open sessions stay connected. */
+/** Changes the password of the role that owns the database. Open sessions stay connected. */
 export async function changePassword(
   superuser: Superuser,
   username: string,

@@ -1,8 +1,9 @@
 /**
  * The simulated cloud. It adds latency, fault injection and inspection methods to {@linkcode CloudModel}.
  *
- * A call takes effect at most once and within `effectBoundMs`, even if the caller stops waiting. Its response
- * reflects the state at that moment. The injected clock and random source make runs reproducible.
+ * A call takes effect at most once, even if the caller stops waiting. A mutation does so within the
+ * `effectBoundMs` setting of being sent. The response shows the state at the time the call took effect. The
+ * injected clock and random source make runs reproducible.
  *
  * @module
  */
@@ -148,7 +149,7 @@ export class SimulatedCloud {
       ? this.#results.get(entry.seq)
       : { status: fault.response.status, error: fault.response };
     if (response === undefined) {
-      throw new Error(`Internal error: a simulated ${entry.verb} returned before it was applied`);
+      throw new Error(`Internal error: the simulated cloud has no result for a finished ${entry.verb} call`);
     }
     entry.outcome = response.error?.code ?? "ok";
     return response;
@@ -193,7 +194,8 @@ export class SimulatedCloud {
   }
 
   /**
-   * Catches up with the clock by running due jobs, such as finishing a create. Other methods call it first.
+   * Runs the scheduled jobs that are due, such as finishing a create. The cloud has no timers, so the other
+   * methods call this first to bring its state up to date.
    */
   advance(): void {
     this.#advanceTo(this.#clock.monotonic());
@@ -281,7 +283,7 @@ export class SimulatedCloud {
     const record = this.#known(id);
     const { tags, ...fields } = change;
     if (fields.state !== undefined) {
-      record.op++; // A new operation number cancels any create, modify or delete in progress.
+      record.op++; // Cancels any create, modify or delete in progress. See `CloudRecord.op`.
       applyPendingPassword(record);
     }
     Object.assign(record, fields);
@@ -337,7 +339,7 @@ export class SimulatedCloud {
     return this.#model.revision;
   }
 
-  /** Serializes databases, tokens, snapshots and scheduled jobs. */
+  /** Returns the cloud's databases, client tokens, snapshots and scheduled jobs as JSON. */
   dump(): string {
     this.advance();
     return dumpState(this.#model, this.#timeline, this.#clock);

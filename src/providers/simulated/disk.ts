@@ -21,7 +21,7 @@ export async function loadFile(cloud: SimulatedCloud, path: string): Promise<voi
     text = await Deno.readTextFile(path);
   } catch (cause) {
     if (cause instanceof Deno.errors.NotFound) return;
-    throw new Error(`Loading the cloud's state from "${path}" failed`, { cause });
+    throw new Error(`Cannot read the simulated cloud's state file "${path}"`, { cause });
   }
   cloud.load(text);
 }
@@ -31,7 +31,7 @@ export async function saveFile(cloud: SimulatedCloud, path: string): Promise<voi
   try {
     await replaceFile(path, cloud.dump());
   } catch (cause) {
-    throw new Error(`Saving the cloud's state to "${path}" failed`, { cause });
+    throw new Error(`Cannot write the simulated cloud's state file "${path}"`, { cause });
   }
 }
 
@@ -50,7 +50,7 @@ export class StateFile {
   /** Resolves once all changes so far are on disk. */
   async durable(): Promise<void> {
     const wanted = this.cloud.revision;
-    // A save in progress may predate the latest change, so repeat if necessary.
+    // A save that is already running may have started before the latest change, so another may be needed.
     while (this.#saved < wanted) {
       this.#saving ??= this.#save().finally(() => this.#saving = undefined);
       await this.#saving;

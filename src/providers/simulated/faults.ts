@@ -59,7 +59,7 @@ export const API_ERRORS = {
   internalError: { status: 500, code: "InternalError", message: "Internal error" },
   unavailable: { status: 503, code: "Unavailable", message: "Service unavailable" },
   unauthenticated: { status: 401, code: "Unauthenticated", message: "The credentials are not valid" },
-  forbidden: { status: 403, code: "Forbidden", message: "The credentials do not allow this" },
+  forbidden: { status: 403, code: "Forbidden", message: "The credentials do not allow this request" },
   notFound: { status: 404, code: "NotFound", message: "Not found" },
   throttled: { status: 429, code: "Throttled", message: "Too many requests", retryAfterSeconds: 1 },
   snapshotFailed: { status: 409, code: "SnapshotFailed", message: "The final snapshot failed" },
@@ -139,8 +139,8 @@ export class Faults {
   }
 
   /**
-   * Returns the fault to inject into a call, if any. Probabilities of 0 and 1 draw no random number, so they
-   * do not disturb a seeded run.
+   * Returns the fault to inject into a call, if any. A probability of 0 or 1 consumes no random number, so
+   * such a rule does not shift the random numbers that the rest of a seeded simulation receives.
    */
   pick(context: FaultContext): Fault | undefined {
     const now = this.monotonic();

@@ -22,8 +22,13 @@ export interface CallEntry {
   /** The result that the caller saw: `ok`, an error code, `lost`, `aborted` or `pending`. */
   outcome: string;
   /**
-   * What the call changed in the cloud. `none` means a read or a call that was never applied. `replayed`
-   * means a repeated call that had already been applied.
+   * What the call did in the cloud.
+   *
+   * - `none`: it was a read, or it was never applied.
+   * - `pending`: it has not been applied yet.
+   * - `done`: it was applied.
+   * - `replayed`: it repeated an earlier call, so it changed nothing.
+   * - `refused`: the cloud rejected it with an API error.
    */
   effect: "none" | "pending" | "done" | "replayed" | "refused";
   effectAt: number | undefined;
@@ -81,7 +86,7 @@ export class Ledger {
     return record;
   }
 
-  /** Returns the entry of a pending call and stops tracking it as pending. */
+  /** Removes a call from the set of calls that are waiting to be applied, and returns its log entry. */
   take(seq: number): CallEntry | undefined {
     const entry = this.#open.get(seq);
     this.#open.delete(seq);

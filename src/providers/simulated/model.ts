@@ -131,7 +131,10 @@ export class CloudModel {
     if (firstId !== undefined) {
       const first = this.store.get(firstId);
       if (first === undefined) {
-        throw conflict("TokenUsed", `The client token was used for ${firstId}, which has been deleted`);
+        throw conflict(
+          "TokenUsed",
+          `The client token was already used to create the database ${firstId}, which has been deleted`,
+        );
       }
       return this.#success(200, first, "replayed");
     }
@@ -143,7 +146,7 @@ export class CloudModel {
     return this.#success(201, record, "done");
   }
 
-  /** Adds a database in `Provisioning`, without logging it or scheduling its completion. */
+  /** Stores a new database in the `Provisioning` state. The caller must log it and make it available. */
   insert(
     body: Omit<CreateBody, "tags"> & { tags: Record<string, string> },
     at: number,
@@ -165,7 +168,7 @@ export class CloudModel {
       ...(body.clientToken === undefined ? {} : { clientToken: body.clientToken }),
       createdAt: wall(at),
       updatedAt: wall(at),
-      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()), // Listed before readLagMs ends.
+      listedFrom: at + settings.readLagMs * (0.5 + 0.45 * random.next()),
       protected: (settings.protectable ? body.deletionProtection : undefined) ?? settings.deletionProtection,
       ...firstLogin(body),
       op: 0,

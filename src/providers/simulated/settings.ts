@@ -16,8 +16,8 @@ export interface CloudSettings {
   /** Whether a repeated create with the same client token (idempotency key) returns the existing database. */
   clientTokens: boolean;
   /**
-   * How long the cloud remembers a create's client token after its last use. 0 means forever. Other values
-   * are raised to at least `effectBoundMs`.
+   * How long the cloud remembers a client token after the last create that used it. 0 means forever. Any
+   * other value below `effectBoundMs` is treated as `effectBoundMs`.
    */
   tokenMemoryMs: number;
   /** The longest time that a new database can be missing from lists. */
@@ -57,7 +57,7 @@ export interface CloudSettings {
   minorVersion: number | null;
   /** The supported engines and their version prefixes. Null accepts any. */
   engines: Record<string, string[]> | null;
-  /** The password support reported by `GET /v1`. Passwords are accepted regardless. */
+  /** The `passwords` capability that `GET /v1` reports. The cloud accepts passwords even with `never`. */
   passwords: "always" | "asked" | "never";
   /** Whether final snapshots are supported. */
   snapshots: boolean;
@@ -67,17 +67,18 @@ export interface CloudSettings {
   protectable: boolean;
   /** Whether new databases have deletion protection. */
   deletionProtection: boolean;
-  /** Fields whose changes are accepted but never applied. */
+  /** The fields that a modify call fails to change, even though the call reports success. */
   stubborn: ("sizeGb" | "version")[];
   /** Whether responses report accepted changes in `pending`. */
   showPending: boolean;
-  /** Whether page tokens are offsets, so that a deletion between pages makes a list skip a database. */
+  /**
+   * Whether page tokens are offsets into the list. If so, deleting a database between two page requests
+   * shifts the list, and the client misses another database.
+   */
   shiftingPages: boolean;
 }
 
-/**
- * The default settings. No faults are injected, creates are idempotent, and new databases are listed soon.
- */
+/** The default settings: no faults, idempotent creates, and new databases appear in lists within a second. */
 export const DEFAULT_SETTINGS: Readonly<CloudSettings> = {
   account: "simulated",
   describesItself: true,
@@ -123,10 +124,11 @@ const PROBABILITIES: ReadonlySet<string> = new Set([
 
 /** Throws if `key` is not a setting or `value` is invalid for it. */
 export function checkSetting(key: string, value: unknown): void {
-  const wrong = (what: string) => new Error(`Configuring the cloud: the setting "${key}" ${what}`);
+  const wrong = (what: string) =>
+    new Error(`Cannot configure the simulated cloud: the setting "${key}" ${what}`);
   if (!Object.hasOwn(DEFAULT_SETTINGS, key)) throw wrong("does not exist");
   const example = (DEFAULT_SETTINGS as unknown as Record<string, unknown>)[key];
-  if (example === null) return; // The type check below needs a non-null default to compare with.
+  if (example === null) return; // A null default does not show which type the value must have.
   if (Array.isArray(example) ? !Array.isArray(value) : typeof value !== typeof example) {
     throw wrong(
       `must be a ${Array.isArray(example) ? "list" : typeof example}, not ${JSON.stringify(value)}`,

@@ -47,7 +47,10 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
   try {
     state = schema.parse(JSON.parse(text));
   } catch (cause) {
-    throw new Error("Loading the cloud's state: the data is corrupt or from another version", { cause });
+    throw new Error(
+      "Cannot load the simulated cloud's state: the data is corrupt or from another version of the simulator",
+      { cause },
+    );
   }
   const slept = Math.max(0, clock.now() - state.savedAt);
   const shift = clock.monotonic() - state.monotonic - slept;
@@ -62,7 +65,7 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
   for (const job of state.jobs as unknown as Job[]) {
     const { order: _order, ...rest } = job;
     const moved = { ...rest, at: job.at + shift } as NewJob;
-    // The call log does not survive a restart, so a restored call has no log entry to point to (-1).
+    // The call log is not saved, so a call that was still queued has no log entry. -1 matches no entry.
     timeline.push(moved.kind === "call" ? { ...moved, entry: -1 } : moved);
   }
 }

@@ -101,8 +101,9 @@ export function listPage(
   let more = false;
   for (const record of store.find(options.tags)) {
     if (record.account !== options.account || record.listedFrom > options.now) continue;
-    // Skip the databases of earlier pages. `start` is their count if `shiftingPages` is set, and otherwise
-    // the sequence number of the last one.
+    // Skip the databases that earlier pages returned. `start` comes from the page token. With
+    // `shiftingPages`, it is the number of databases to skip. Otherwise it is the `seq` of the last one
+    // returned.
     if (settings.shiftingPages ? passed++ < start : record.seq <= start) continue;
     if (items.length === limit) {
       more = true;

@@ -45,12 +45,15 @@ export class TokenStore {
     if (known === undefined || !this.#remembered(known, at)) return undefined;
     known.lastUsed = at;
     if (known.fingerprint !== fingerprint(body)) {
-      throw conflict("IdempotencyMismatch", "The client token was used with other parameters");
+      throw conflict(
+        "IdempotencyMismatch",
+        "The client token was already used to create a database with different parameters",
+      );
     }
     return known.id;
   }
 
-  /** Records that a create request's idempotency token created database `id`. */
+  /** Records that the create request with this client token created the database `id`. */
   remember(body: CreateBody, account: string, id: string, at: number): void {
     const { clientToken: token } = body;
     if (token === undefined || !this.settings.clientTokens) return;

@@ -44,7 +44,10 @@ export interface CloudRecord {
   login?: Login | undefined;
   /** Hash of the password that applies once the current change completes. */
   nextPassword?: string | undefined;
-  /** Numbers the database's operations. A job that would complete an older operation is ignored. */
+  /**
+   * The number of the latest create, modify or delete. A job that is scheduled to complete an operation is
+   * ignored if this number has changed since.
+   */
   op: number;
 }
 
