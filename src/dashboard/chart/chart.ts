@@ -16,7 +16,10 @@ export interface ChartState {
   readonly kind: "compound" | "choice" | "mutating" | "reading" | "waiting" | "final";
   readonly description: string;
   readonly operation: string | undefined;
-  /** The path of the diagram that shows the state's children or child machine. */
+  /**
+   * The path of the diagram that opens when the state is clicked. That diagram shows the state's children, or
+   * the child machine that the state runs.
+   */
   readonly opens: string | undefined;
   readonly initial: string | undefined;
   readonly handlers: readonly Handler[];

@@ -28,7 +28,7 @@ export interface Rect {
   readonly height: number;
 }
 
-/** A state, a reference to a state that is drawn elsewhere, or a frame around states. */
+/** A box in a diagram: a state, a link to a state that is drawn elsewhere, or a frame around states. */
 export interface Box extends Rect {
   readonly kind: ChartState["kind"] | "reference" | "exit" | "group";
   readonly path: string;

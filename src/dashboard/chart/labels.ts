@@ -7,14 +7,14 @@ import type { Branch, ChartState, Handler } from "./chart.ts";
 
 /** The rules that apply in every state, and are therefore not drawn. */
 export const LEGEND = [
-  "Resync: after every change, poll, timer or operation result, the current top-level state chooses again, based on one event that describes the resource or its database.",
-  "Backoff: a failed operation is reported in the status and retried after a growing delay, if the resync still leads to the same state.",
-  "Mutations finish first: no event, not even a deletion, interrupts a running mutation. The resync that follows raises the event.",
+  "Resync: after every change, poll, timer or operation result, the operator describes the resource or its database with one event, which selects the next state.",
+  "Backoff: a failed operation is reported in the status and retried after a growing delay, unless a resync selects a different state first.",
+  "Mutations finish first: nothing interrupts an operation that makes a change. Anything that happens meanwhile, even a deletion, is handled by the next resync.",
 ] as const;
 
 /** The caption that explains the shapes in the diagram of a single state. */
 export const NOTATION =
-  "A diamond marks a choice, which takes the first numbered guard that passes. A bold border marks a mutation, and its done arrow shows what follows success.";
+  "A diamond marks a choice: the first numbered [guard] that is true wins. A bold border marks a state that makes a change; its done arrow is taken on success.";
 
 /** Returns the arrow label for an event. A wildcard such as `resource.*` becomes "resource events". */
 export function eventLabel(event: string): string {
@@ -59,8 +59,8 @@ export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<
 }
 
 /**
- * Returns the initial child of `state`, where the diagram's arrows start. A child without transitions of its
- * own is drawn with those of `state`.
+ * Returns the initial child of `state`, where the diagram's arrows start. If that child has no transitions,
+ * the result has the transitions of `state` instead.
  */
 export function entryOf(state: ChartState): ChartState {
   const initial = state.states.find(({ path }) => path === state.initial)!;

@@ -39,8 +39,9 @@ class TreeLayout {
   /** The transitions out of the initial state, as diagram rows. Events with equal transitions share a row. */
   readonly #rows: { events: string[]; branches: readonly Branch[] }[];
   /**
-   * Transitions on `resource.*` events whose target a `database.*` event also reaches. The target is drawn in
-   * full next to the database event, so these transitions point to a small "see below" or "see above" box.
+   * Transitions that point to a small "see below" or "see above" box, so that their target is not drawn
+   * twice. If both a `resource.*` event and a `database.*` event lead to a state, the state is drawn in full
+   * only next to the database event.
    */
   readonly #deferred: Branch[];
   readonly #targetX: number;
@@ -138,8 +139,8 @@ class TreeLayout {
   }
 
   /**
-   * Draws the state that follows `state`'s operation directly below `state`. Skips it if a choice also leads
-   * there, because it is then drawn next to that choice.
+   * Draws the state that the machine enters when the operation of `state` ends, directly below `state`. If a
+   * choice also leads to that next state, it is drawn beside the choice instead.
    */
   #addSuccessor(state: ChartState): void {
     const { states } = this.parent;

@@ -48,7 +48,7 @@ export function layOutOverview(root: ChartState): Diagram {
   return {
     path: "",
     description:
-      "Each line on an arrow is one trigger: event [guard]. An arrow from the dashed frame applies to every state inside it.",
+      "Each line of an arrow's label is an event and the [guard] that must be true. An arrow from the dashed frame applies to every state inside it.",
     height: Math.max(...boxes.map(({ y, height }) => y + height)) + 12,
     boxes: [{ ...FRAME, kind: "group", path: "", title: "", note: "", lines: [] }, ...boxes],
     arrows,

@@ -24,8 +24,8 @@ export const DENY_TTL_MS = 10_000;
 /** Maximum lifetime of an event stream. The client then reconnects and is authorized again. */
 export const STREAM_LIFETIME_MS = 300_000;
 /**
- * How many requests may wait for an access review. Each recently authorized caller gets this many, and all
- * other callers share one such allowance.
+ * How many HTTP requests from one recently authorized caller may wait for an access review at a time. For all
+ * other callers, the limit applies to their combined requests.
  */
 const MAX_WAITING = 64;
 /**
@@ -232,7 +232,7 @@ const REJECTIONS: Readonly<
     403,
     "Forbidden. The user needs RBAC permission to get the non-resource URL /externaldatabases/* (or /metrics for metrics).",
   ],
-  limited: [429, "Too many access reviews. Try again."],
+  limited: [429, "Too many requests need authorization. Try again."],
   failed: [503, "Cannot verify access with the Kubernetes API. Try again."],
 };
 
@@ -274,7 +274,7 @@ function withLifetime(
     },
     async pull(controller) {
       const { done, value } = await reader.read().catch((error: unknown) => {
-        end(); // Cancel the timer, which would throw when it tried to close the failed stream.
+        end(); // Cancel the lifetime timer. It would otherwise try to close the failed stream, and throw.
         throw error;
       });
       if (ended) return;

@@ -32,7 +32,7 @@ interface Connection {
   open: number;
   /** Whether the current response is an event stream. */
   stream: boolean;
-  /** Whether further requests on this connection are ignored. */
+  /** True once the connection has received the last request that will be handled. Later ones are ignored. */
   last: boolean;
 }
 

@@ -36,7 +36,7 @@ export interface FleetRow {
   readonly providerId?: string | undefined;
   /** The last database that went missing and was replaced by an empty one. */
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
-  /** When the resource was created. */
+  /** When the operator next acts on this resource, for example to retry. Unset if nothing is scheduled. */
   readonly createdAt?: string | undefined;
   /** Time of the actor's next scheduled action, if any. */
   readonly nextTryAt?: string | undefined;

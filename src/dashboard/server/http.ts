@@ -122,7 +122,8 @@ export async function serveOperator(options: ServeOperatorOptions): Promise<Oper
 
 function createRouter(options: ServeOperatorOptions, stream: FleetStream) {
   const { clock, metrics, dashboardDir } = options;
-  // Route on the exact path that was authorized. By default Hono would decode "/%6detrics" to "/metrics".
+  // Route on the undecoded path, because that is the path that was authorized. By default, Hono would decode
+  // "/%6detrics" and serve "/metrics", which requires a different permission.
   const app = new Hono<{ Bindings: { local: boolean } }>({ getPath: ({ url }) => new URL(url).pathname });
   app.notFound(() => text(404, "Not found"));
   app.onError((error) => {

@@ -2,8 +2,8 @@
  * An HTTP or HTTPS listener with connection limits and certificate reloading.
  *
  * It uses Node's server because `Deno.serve` has no connection limits or timeouts, cannot reload
- * certificates, and crashes when file descriptors run out. When they run out, Node's server only stops
- * listening, which fails the liveness probe.
+ * certificates, and crashes the process when file descriptors run out. In that case, Node's server only stops
+ * listening. The liveness probe then fails, and the kubelet restarts the operator.
  *
  * @module
  */
@@ -104,8 +104,8 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
 
 /** Validates a key pair now. The server would otherwise fail only at the first handshake. */
 function secureContext({ cert, key }: KeyPair): { cert: string; key: string; minVersion: "TLSv1.2" } {
-  // Creating an HTTP client throws if the key pair is invalid. A trial server would too, but it would need
-  // permission to listen on another port.
+  // The HTTP client is created only because doing so throws if the key pair is invalid. Starting a temporary
+  // server would also detect that, but would need permission to listen on another port.
   Deno.createHttpClient({ cert, key }).close();
   return { cert, key, minVersion: "TLSv1.2" };
 }

@@ -21,7 +21,8 @@ export function toRequest(
 ): Request | undefined {
   const { url: target = "", method = "", headers, headersDistinct } = message;
   const host = headers.host ?? "";
-  // With two Host headers or an absolute target, a proxy could see a different host than this server does.
+  // Reject a request with two Host headers, or with a full URL in place of the path. A proxy and this server
+  // could disagree about which host such a request is for.
   if (!target.startsWith("/") || !HOST.test(host) || headersDistinct.host?.length !== 1) return undefined;
   try {
     const requestHeaders = new Headers();
@@ -35,7 +36,8 @@ export function toRequest(
 }
 
 /**
- * Whether a request has a body. Its connection is closed after the response, to prevent request smuggling.
+ * Whether a request has a body. The server never reads bodies, so it closes such a connection after the
+ * response. Otherwise the body could be mistaken for another request (request smuggling).
  */
 export function hasBody({ headers }: IncomingMessage): boolean {
   return (headers["content-length"] ?? "0") !== "0" || headers["transfer-encoding"] !== undefined;

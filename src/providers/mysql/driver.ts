@@ -1,8 +1,9 @@
 /**
- * Loads mysql2 and makes its pools honor the TLS option `checkServerIdentity`.
+ * Loads mysql2 and patches its pools to call the TLS option `checkServerIdentity`.
  *
- * mysql2 has no hook between the TLS handshake and the login. Its own check compares the certificate of an IP
- * address with "localhost", and lacks the protection against forged certificates in `sql/tls.ts`.
+ * The server's certificate must be checked before the password is sent, but mysql2 has no hook at that point.
+ * Its built-in check is not sufficient: if the host is an IP address, it expects a certificate for
+ * "localhost", and it accepts the forged certificates that `sql/tls.ts` rejects.
  *
  * @module
  */
@@ -22,8 +23,8 @@ const { prototype } = (mysql as unknown as { PoolConnection: { prototype: Intern
 const { startTLS } = prototype;
 
 prototype.startTLS = function (onSecure) {
-  // A resumed TLS session has no certificate to check. mysql2 uses the `ssl` object as the key of its session
-  // cache, so copying the object forces a full handshake.
+  // Force a full handshake, because a resumed TLS session has no certificate to check. mysql2 looks up
+  // sessions to resume by the `ssl` object, so it finds none for a copy of that object.
   const ssl = this.config.ssl = { ...this.config.ssl };
   startTLS.call(this, (error) => {
     try {

@@ -16,8 +16,8 @@ export const ERRORS = {
   /** A database or table does not exist. */
   missing: [1008, 1049, 1146],
   /**
-   * The user already exists for CREATE USER, or does not exist for ALTER USER and DROP USER. MySQL returns 4006
-   * for CREATE USER and DROP USER if the user is the DEFINER of a view or other stored code.
+   * CREATE USER failed because the user exists, or ALTER USER or DROP USER failed because it does not (1396).
+   * MySQL also refuses to create or drop a user that a view or other stored code names as DEFINER (4006).
    */
   user: [1396, 4006],
   /** REVOKE failed, because the user does not exist. */
@@ -32,7 +32,7 @@ export const ERRORS = {
   lockTimeout: [1205],
   /** Out of disk space or connections, deadlock, or read-only. */
   transient: [1021, 1040, 1114, 1203, 1213, 1226, 1290, 1836],
-  /** Shutdown, killed or timed out. The statement may have taken effect. */
+  /** The server shut down, or the statement was killed or timed out. It may still have taken effect. */
   interrupted: [1053, 1317, 1927, 1969, 3024, 3169, 4031],
 } satisfies Record<string, number[]>;
 
@@ -52,8 +52,9 @@ export function isStatementError(error: unknown): boolean {
 }
 
 /**
- * Returns the server's message if it refused a user's credentials, as it would for any client. Returns
- * `undefined` for other server errors, and rethrows errors that did not come from the server.
+ * Returns the server's message if the error shows that no client could log in with these credentials, for
+ * example because the password is wrong. Returns `undefined` for other server errors, and rethrows errors
+ * that did not come from the server.
  */
 export function loginRefusal(error: unknown): string | undefined {
   if (errorNumber(error) === undefined) throw error;

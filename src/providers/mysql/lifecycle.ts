@@ -3,9 +3,11 @@
  *
  * Each database has a record: the operator's JSON metadata, in a row of `externaldatabase.records`. DDL is
  * not transactional, so the record is written first and removed last, and a repeated call resumes from it.
- * Until creation finishes, any content in the database may belong to someone else. The operator then neither
- * drops a nonempty database nor grants access to it. If a user chose the name, the same applies to an empty
- * database that lacks the collation with which the operator marks its own (`MARKER_COLLATION`).
+ *
+ * A record does not prove that the operator created the database: after a crash, someone else may have
+ * created one with the same name. So until creation finishes, the operator neither drops a nonempty database
+ * nor grants access to it. A name from `spec.databaseName` is more likely to collide, so with such a name
+ * even an empty database is left alone unless it has `MARKER_COLLATION`, which the operator sets.
  *
  * @module
  */
@@ -68,8 +70,8 @@ export class Lifecycle {
     const locked = await this.#lock();
     const found = await server.read(session, this.id);
     if (found !== undefined) {
-      // The name seems to be taken, but that is certain only while this session holds the lock. Otherwise
-      // another session may be creating the database right now, so report it as busy.
+      // This name belongs to a database that this request did not create. If another session holds the lock,
+      // it may be creating or deleting that database right now, so report "busy" rather than "name taken".
       if (found.record === undefined || found.record.derived !== this.id.derived) {
         throw locked ? this.#taken() : this.#busy();
       }
@@ -206,8 +208,8 @@ export class Lifecycle {
   }
 
   /**
-   * Creates the MySQL user for `login` if it is missing, and grants it access to the database. An existing
-   * user's password changes last, so that the old password still works if the grant fails.
+   * Creates one of the database's MySQL users if it is missing, sets its password and grants it access. An
+   * existing user's password changes last, so that the old password still works if the GRANT fails.
    */
   async #setLogin(record: DatabaseRecord, login: Login, hash: string): Promise<void> {
     const { session, id: { name } } = this;
@@ -246,8 +248,9 @@ export class Lifecycle {
   }
 
   /**
-   * Throws if stored code in the database runs as another user (its DEFINER). The tenant could gain that user's
-   * privileges by replacing a table or function that the code uses.
+   * Throws if a view, routine, trigger or event in the database runs as a user (its DEFINER) that the
+   * operator did not create. Anyone with the connection Secret could gain that user's privileges by replacing
+   * a table or function that the code uses.
    */
   async #refuseOtherDefiners(record: DatabaseRecord, login: Login): Promise<void> {
     const { user } = record;
@@ -261,10 +264,11 @@ export class Lifecycle {
       `SELECT 1 FROM information_schema.${source} = ${this.#name} AND definer NOT IN (${own})`
     );
     if ((await this.session.query(`${queries.join(" UNION ALL ")} LIMIT 1`)).length === 0) return;
-    // Create the user now, without privileges. MySQL refuses to create it once it is named as a DEFINER.
+    // The error below asks the administrator to make this user the DEFINER. Create the user now, without
+    // privileges, because MySQL refuses to create a user that is already named as a DEFINER.
     await this.session.mutate(`CREATE USER ${this.#definition(user, this.#hash(undefined))}`, "user");
     const text =
-      "has views, routines, triggers or events that run as another user, whose privileges a login could gain. " +
+      "has views, routines, triggers or events that run as another user, whose privileges applications could gain. " +
       `Recreate them with DEFINER = ${user}, or remove spec.${requestingField(login)}`;
     throw this.#error("rejected", "UnsafeLogin", text);
   }
@@ -282,12 +286,14 @@ export class Lifecycle {
     const users = record.logins === undefined ? [record.user] : LOGINS.map((login) => userOf(record, login));
     // Lock the users out and end their sessions, because an open transaction would block the drop.
     for (const user of users) await session.mutate(`ALTER USER ${account(user)} ACCOUNT LOCK`, "user");
-    // `exists` is also false if the operator lost its privileges on the database, so try the DROP anyway.
+    // A database also looks missing if the operator has lost its privileges on it. So if the metadata shows
+    // that the operator owns the database, try the DROP even if `exists` is false.
     const drops = exists || (record.ownsData && record.marked !== true);
     await this.#endSessions(users, drops);
     if (drops) {
-      // Mark the database before dropping it. If a later step fails, the retry can then distinguish it from a
-      // database that someone has since created or restored under this name.
+      // If the name comes from `spec.databaseName`, set the marker collation before the drop. If the delete
+      // is interrupted, its retry then leaves alone a database that someone has since created or restored
+      // under this name, because that database lacks the marker.
       const deleting = { ...record, deleting: true, marked: record.derived !== undefined };
       if (exists && deleting.marked) {
         await session.mutate(`ALTER DATABASE ${identifier(this.id.name)} COLLATE ${MARKER_COLLATION}`);
@@ -321,7 +327,10 @@ export class Lifecycle {
     return entry;
   }
 
-  /** Reads the database after a change. A failed read is never `rejected`, because the change was applied. */
+  /**
+   * Reads the database after a change. If the read fails, the error class is `unknown` or `retryable`.
+   * `rejected` would wrongly imply that the change was not applied.
+   */
   async #result(): Promise<Database> {
     try {
       return (await this.#read()).database;

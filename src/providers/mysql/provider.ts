@@ -1,9 +1,10 @@
 /**
  * The provider for existing MySQL and MariaDB servers. Each resource gets a database and a user.
  *
- * `effectBoundSeconds`, the longest time until a call takes effect, is the call timeout plus the idle
- * timeout. Statements are sent in the first half of the call timeout and wait for locks for at most the other
- * half. A stalled process can send a statement later, but only until the server closes its idle session.
+ * The provider reports `effectBoundSeconds`: how long after its start a call can still change the server.
+ * Statements are sent only in the first half of the call timeout, and wait for locks for at most the other
+ * half. A stalled process can send a statement later, but only until the server closes its idle session. The
+ * bound is therefore the call timeout plus the idle timeout.
  *
  * @module
  */
@@ -51,7 +52,7 @@ export function createMysqlProvider(
         call,
         "absent",
         "NotFound",
-        `id "${text}" does not name a user database as server/database`,
+        `id "${text}" does not have the form server/database, or names a system database`,
       );
     }
     return { id, server: await servers.byIdentity(call, id.server) };

@@ -18,22 +18,23 @@ import { literal } from "./session.ts";
 export const SCHEMA = "externaldatabase";
 
 /**
- * A rarely used collation that marks a database named by `spec.databaseName`, just after it is created and
- * just before it is dropped. After a crash at those points, it distinguishes the operator's database from one
- * that someone else created meanwhile. MySQL has no other attribute that `CREATE DATABASE` sets atomically.
+ * A rarely used collation that shows that a database named by `spec.databaseName` belongs to the operator.
+ * The database has it only briefly: just after it is created and just before it is dropped. After a crash at
+ * those points, it distinguishes the operator's database from one that someone else created meanwhile. A
+ * collation is used because MySQL has no other suitable attribute that `CREATE DATABASE` sets atomically.
  */
 export const MARKER_COLLATION = "utf8mb4_esperanto_ci";
 
 const shape = z.looseObject({
-  /** The name in the create request. */
+  /** The `name` field of the create request. It is not the database's name on the server. */
   name: z.string(),
-  /** The requested size in GiB. Usage is compared with it, but not limited. */
+  /** The requested size in GiB. The operator compares disk usage with it, but does not enforce it. */
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
   createdAt: z.iso.datetime(),
   /**
-   * The MySQL user that applications connect as. The name is random, so an existing user with this name was
-   * created by the operator.
+   * The MySQL user that applications connect as. The name is random, so if a retry finds that this user
+   * already exists, it can assume that the operator created it.
    */
   user: z.string().regex(/^edb_[0-9a-f]{28}$/),
   /**
@@ -48,7 +49,8 @@ const shape = z.looseObject({
    */
   derived: z.string().optional(),
   /**
-   * If true, a database with this name belongs to the operator only if it has {@linkcode MARKER_COLLATION}.
+   * True while the operator is creating or dropping a database named by `spec.databaseName`. During that
+   * time, a database with this name belongs to the operator only if it has {@linkcode MARKER_COLLATION}.
    */
   marked: z.boolean().optional(),
   /** Identity of the server that the database was created on. */
@@ -58,7 +60,8 @@ const shape = z.looseObject({
    */
   address: z.string().optional(),
   /**
-   * Whether the operator may drop the database's content. False until creation finishes, and after the drop.
+   * Whether any data in a database with this name belongs to the resource, so that the operator may drop it.
+   * False until creation finishes, and again once the database has been dropped.
    */
   ownsData: z.boolean(),
   /** The database users that can log in. If absent, only the primary user (`user`) was ever created. */

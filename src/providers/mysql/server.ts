@@ -39,23 +39,26 @@ export const MYSQL_URL: UrlFormat = {
 
 const PAGE = 250;
 const MEASURE_SECONDS = 2;
-/** How long to stop measuring sizes after a failure. */
+/** How long to stop measuring database sizes after a size query fails. */
 const UNMEASURED_MS = 600_000;
 
-/** The provider state of a partly created database. The next read by id completes the creation. */
+/** The `providerState` of a partly created database. The next `get` call completes the creation. */
 export const CREATE_INTERRUPTED = "CreateInterrupted";
 
 /** What a server reported about itself. */
 export interface ServerInfo extends SqlServerInfo {
   readonly engine: Engine;
   readonly version: string;
-  /** With MySQL's `partial_revokes`, database names in grants have no wildcards and no escapes. */
+  /**
+   * True if MySQL's `partial_revokes` is on. GRANT then takes database names literally, so `_` and `%` must
+   * not be escaped.
+   */
   readonly literalGrants: boolean;
   /** Whether the operator's schema exists. The provider creates it on first use, unless `readOnly` is set. */
   readonly initialized: boolean;
 }
 
-/** The state of one database name. The database or its metadata row (`record`) may be missing. */
+/** What the server has under one name: a database, the operator's metadata row (`record`), or both. */
 export interface Entry {
   readonly record: DatabaseRecord | undefined;
   readonly exists: boolean;
@@ -99,7 +102,10 @@ export class Server extends SqlServer<ServerInfo> {
     return this.pool.run(call, (session) => this.#describe(session));
   }
 
-  /** Returns true if the server has this engine and version. Only its patch version may be higher. */
+  /**
+   * Returns true if the server runs this engine and the requested major and minor version. Its patch version
+   * may be higher than requested: 8.4.3 satisfies "8.4.1", but not "8.0".
+   */
   override satisfies(version: string, engine: string | undefined = this.info?.engine): boolean {
     if (this.info === undefined || engine !== this.info.engine) return false;
     const actual = this.info.version.split(".").map(Number);
@@ -163,13 +169,14 @@ export class Server extends SqlServer<ServerInfo> {
       "SELECT VERSION() AS version, @@read_only AS readOnly /*!80016 , @@partial_revokes AS literalGrants */",
     );
     if (row === undefined) throw new Error("the server returned no rows");
-    // Refuse replicas. Their data can be stale, and read_only does not stop a user with CONNECTION_ADMIN.
+    // Refuse a read-only server, which is probably a replica. Its data can be stale. It could also accept the
+    // operator's writes, because read_only does not apply to a user with CONNECTION_ADMIN.
     if (row.readOnly !== 0 && row.readOnly !== "OFF") {
       throw failure(
         session.call,
         "retryable",
         "Standby",
-        `${this.label} is read-only. List the primary instead`,
+        `${this.label} is read-only. Put the primary in the server list instead`,
       );
     }
     let identity = await storedIdentity(session);
@@ -179,7 +186,8 @@ export class Server extends SqlServer<ServerInfo> {
       throw failure(session.call, "retryable", "ServerChanged", text);
     }
     if (identity === undefined && this.options.readOnly !== true) {
-      // Create the schema without a leadership check. If several operators race, the first INSERT wins.
+      // Create the operator's schema on first use. This needs no leadership check: if several operators do it
+      // at once, the first INSERT sets the server's ID and the others ignore their duplicate errors.
       for (const statement of schemaStatements()) {
         await session.query(statement).catch((error) => isError(error, "duplicate") || Promise.reject(error));
       }
@@ -250,8 +258,9 @@ export class Server extends SqlServer<ServerInfo> {
       sizeGb: record?.sizeGb ?? usedGb ?? 0,
       ...(record === undefined || usedGb === undefined ? {} : { usedGb }),
       ...state,
-      // Report the endpoint once creation has finished, which clears passwordHash. The operator assumes that
-      // a failed database without an endpoint never held data, and may replace it.
+      // Report the endpoint as soon as creation has finished (`passwordHash` is then unset), even if the
+      // database fails later. The operator assumes that a failed database without an endpoint never held
+      // data, and may replace it.
       ...(record?.passwordHash === undefined ? { endpoint: this.endpoint } : {}),
       // Withhold the user name until creation finishes, so that the tenant cannot write data before then.
       ...(record?.ownsData === true
@@ -266,7 +275,7 @@ export class Server extends SqlServer<ServerInfo> {
         }
         : {}),
       tags,
-      // MySQL stores no creation time, so a database that the operator did not create counts as the oldest.
+      // MySQL stores no creation time, so report the Unix epoch if the operator did not create the database.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     };
     return { record, exists, taken, database };

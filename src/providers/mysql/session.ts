@@ -1,8 +1,8 @@
 /**
  * Connection pooling for one server. The `mysql2` driver is loaded on first use.
  *
- * The server closes idle sessions. A process that stalls and loses leadership therefore cannot apply a change
- * late.
+ * The server closes idle sessions. If the operator stalls long enough to lose leadership, its session is
+ * closed by the time it resumes, so it cannot make changes that conflict with the new leader's.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export const IDLE_SECONDS = 10;
 const POOL_IDLE_MS = 4_000;
 const MAX_CONNECTIONS = 8;
 
-/** Quotes a string. Doubling the quote prevents injection in every SQL mode. */
+/** Quotes a string. Quotes are escaped by doubling, which is safe even with `NO_BACKSLASH_ESCAPES`. */
 export function literal(text: string): string {
   return `'${text.replace(/['\\]/g, "$&$&")}'`;
 }
@@ -111,8 +111,8 @@ export class ServerPool {
 
   /** Opens and closes a connection to a database as another user. Rejects if that fails. */
   async connectAs(call: Call, database: string, credentials: LoginCredentials): Promise<void> {
-    // Use TLS exactly if this pool does. That prevents a downgrade to plaintext, and avoids an aborted
-    // handshake with a server that offers no TLS.
+    // Use TLS if the operator's own connections do, and plaintext if they do not. That prevents a downgrade
+    // to plaintext, and avoids an aborted handshake with a server that offers no TLS.
     const sslmode = this.encrypted === false ? "disable" : this.address.sslmode;
     const pool = new ServerPool({ ...this.address, ...credentials, sslmode }, this.options);
     pool.encrypted = this.encrypted;

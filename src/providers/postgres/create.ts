@@ -1,10 +1,12 @@
 /**
  * Creates a database in steps: create the owner role, create the database, allow connections, install
- * extensions. The role's SQL comment holds the operator's JSON metadata (the record), which tracks the progress.
+ * extensions. The role's SQL comment holds the operator's JSON metadata (the record), which tracks the
+ * progress.
  *
  * The role name is derived from the request's idempotency token, so a repeated create finds the earlier
- * attempt and resumes it. A database counts as the result of that attempt only if the role owns it. Its name
- * proves nothing, because a user may have chosen it.
+ * attempt and resumes it. A database counts as the result of that attempt only if the role owns it. A
+ * matching name is not enough, because someone else may have created a database with the name in
+ * `spec.databaseName`.
  *
  * @module
  */
@@ -77,7 +79,7 @@ export async function create(
     }
     const progress = { name, owner, record };
     try {
-      // The interrupted create may have used a different password.
+      // When resuming an interrupted create, set the password again. The first attempt may have used another.
       if (found !== undefined && verifier !== undefined) await session.mutate(setPassword(owner, verifier));
       await completeSteps(call, session, progress, found?.row.database === true);
     } catch (error) {
@@ -124,10 +126,10 @@ async function completeSteps(
 }
 
 /**
- * Completes an interrupted create, while the session holds the database's lock. Reads call this, because the
- * operator does not repeat a create once it has found the database.
+ * Completes an interrupted create. The session must hold the database's advisory lock. The provider's `get`
+ * calls this, because the operator does not repeat a create once it has found the database.
  *
- * It needs no leadership check: the steps are idempotent and run under the advisory lock. If the server
+ * No leadership check is needed, because the steps are idempotent and run under the lock. If the server
  * rejects a step, the database is reported as `Failed` so that it can be deleted.
  */
 export async function finish(
@@ -174,7 +176,7 @@ async function rollBack(
   }
 }
 
-/** Throws `exists` unless the database was created with the same parameters. */
+/** Throws an `exists` error unless the existing database was created with this request's parameters. */
 function sameRequest(found: CatalogEntry, request: CreateRequest): void {
   const { record } = found;
   if (record?.request === requestDigest(request) && record.databaseName === request.databaseName) return;
@@ -212,7 +214,8 @@ async function firstRecord(
   if (databaseName !== undefined && (await session.query(NAME_IN_USE, [databaseName])).length > 0) {
     throw nameTaken(databaseName);
   }
-  // A template can supply extensions that the operator cannot install.
+  // Skip this check if the class has a template, which may already contain extensions that the operator is
+  // not allowed to install.
   if (template === undefined) await requireTrusted(call, session, extensions);
   return {
     databaseName,

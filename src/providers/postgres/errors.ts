@@ -52,7 +52,7 @@ const CLASSES: readonly (readonly [RegExp, ProviderErrorClass])[] = [
   [/^(53...|57P0.|08...|40...|25006)$/, "retryable"], // out of resources, restarting, conflict, read-only
 ];
 
-/** What to do about a URL that points at a connection pooler. */
+/** Advice for error messages when a server's URL points at a connection pooler. */
 export const POOLER_ADVICE =
   "connect directly to the primary, and name the pooler in the URL parameter clientEndpoint";
 

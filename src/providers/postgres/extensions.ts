@@ -14,10 +14,13 @@ import type { DatabaseRecord } from "./record.ts";
 import type { Session } from "./session.ts";
 import { createExtensions } from "./statements.ts";
 
-/** The OID recorded for an extension that belongs to a built-in role, which `pg_shdepend` does not track. */
+/**
+ * Stored in place of the OID of an extension that a built-in role owns. `pg_shdepend` does not list such
+ * extensions, so the operator assumes that they are still installed.
+ */
 const UNTRACKED = 0;
 
-/** SQL for the OIDs of the tracked extensions in the database `d`. */
+/** SQL for the OIDs of the extensions that `pg_shdepend` lists for the `pg_database` row aliased `d`. */
 export const EXTENSION_OIDS =
   "array(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_extension'::regclass)";
 

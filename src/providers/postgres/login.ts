@@ -1,9 +1,10 @@
 /**
- * Manages the login roles of a database.
+ * Manages the roles that applications use to log in to a database.
  *
  * If the operator created the database, applications log in as its owner role. An adopted database gets a
- * separate login role, so that the owner keeps its password and existing clients are not locked out. Every
- * other read-write role acts as the owner, so all objects belong to the owner.
+ * separate login role, so that the owner keeps its password and existing clients are not locked out. Any
+ * read-write role other than the owner switches to the owner role when it connects, so that the objects it
+ * creates belong to the owner.
  *
  * @module
  */
@@ -60,7 +61,9 @@ export function usernameOf({ database }: CatalogEntry, login: Login): string {
   return database.access!.logins!.usernames[login];
 }
 
-/** Returns the roles that the operator has created for these logins. The owner role is not among them. */
+/**
+ * Returns the existing roles that the operator created for the given database users, except the owner role.
+ */
 export function loginRoles(
   session: Session,
   found: CatalogEntry,
@@ -92,15 +95,18 @@ export async function prepareLogin(
     throw unsafe(
       `the owner role "${
         printable(owner)
-      }" has privileges outside this database, which a login would share. ` +
+      }" has privileges outside this database, which applications would also get. ` +
         `Give the database a dedicated owner, or remove spec.${requestingField(login)}`,
     );
   }
   const [role] = await loginRoles(session, found, [login]);
-  // The login role may be left over from an earlier database with the same name.
+  // Refuse a role with unexpected memberships, which would give it access to other data. Such a role may be
+  // left over from an earlier database with the same name.
   const foreign = role?.memberships.find((other) => reads || other !== owner);
   if (foreign !== undefined) {
-    throw unsafe(`the role "${user}" belongs to the role "${printable(foreign)}". Revoke that membership`);
+    throw unsafe(
+      `the role "${user}" is a member of the role "${printable(foreign)}". Revoke that membership`,
+    );
   }
   const create = role === undefined
     ? [createRole(user, COMMENT, versionOf(row.version).major, undefined), disableLogin(user)]

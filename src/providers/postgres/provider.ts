@@ -2,12 +2,13 @@
  * The provider for existing PostgreSQL servers, version 14 and later. Each resource gets a database and an
  * owner role. Reads are never stale, because only primaries are used.
  *
- * `effectBoundSeconds`, the longest time until a call takes effect, is the call timeout plus the idle
- * timeout. Statements are sent in the first half of the call timeout and may run for at most the other half.
- * A stalled process can send a statement later, but only until the server closes its idle session.
+ * The provider reports `effectBoundSeconds`: how long after its start a call can still change the server.
+ * Statements are sent only in the first half of the call timeout, and may run for at most the other half. A
+ * stalled process can send a statement later, but only until the server closes its idle session. The bound is
+ * therefore the call timeout plus the idle timeout.
  *
- * Operators that share a server must name the same database in their URLs, because advisory locks are per
- * database.
+ * Operators that share a server must name the same database in their connection URLs. Advisory locks are per
+ * database, so the operators would otherwise not see each other's locks.
  *
  * @module
  */

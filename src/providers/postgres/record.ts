@@ -22,9 +22,9 @@ export const CHOSEN_NAME_MARKER = `${MARKER}{"databaseName":"`;
 const shape = z.object({
   /** The name that the user chose. If absent, the database has the name of its owner role. */
   databaseName: z.string().optional(),
-  /** The name in the create request. */
+  /** The `name` field of the create request. It is not the database's name on the server. */
   name: z.string(),
-  /** The requested size in GiB. Usage is compared with it, but not limited. */
+  /** The requested size in GiB. The operator compares disk usage with it, but does not enforce it. */
   sizeGb: z.int32().min(0),
   tags: z.record(z.string(), z.string()),
   /** The creation time in RFC 3339 format, from the server's clock. */

@@ -61,8 +61,8 @@ export async function remove(server: Server, id: DatabaseId, call: Call): Promis
     }
     const logins = (await loginRoles(session, found)).map((role) => role.name);
     if (logins.length > 0) await session.mutate([...logins.map(disableLogin), endSessions(name)].join("; "));
-    // Remove the login roles first where possible. Dropping an adopted database also drops the operator's
-    // metadata, so a retry after that point would leave them behind.
+    // Drop the login roles before the database where possible. An adopted database holds the operator's
+    // metadata in its comment, so once it is dropped, a retried delete could no longer find the roles.
     const remaining: string[] = [];
     for (const login of logins) if (!await tryDropRole(session, login)) remaining.push(login);
     if (row.database === true) await drop(session, name, owner);

@@ -25,8 +25,8 @@ export interface ServerInfoRow {
 }
 
 /**
- * The catalog data for one name: a database, the owner role that the operator created for it, or both. The
- * columns are null if neither exists.
+ * The result of looking up one name in the system catalogs: a database, the owner role that the operator
+ * created for it, or both. If neither exists, only the server details are set.
  */
 export interface CatalogRow extends ServerInfoRow {
   /** The name of the role if `role` is true, and otherwise of the database. */
@@ -75,7 +75,10 @@ const DETAILS = `d.oid IS NOT NULL AS database, d.datistemplate AS template, d.d
 const CHOSEN = (comment: string) =>
   `CASE WHEN starts_with(${comment}, '${CHOSEN_NAME_MARKER}') THEN split_part(${comment}, '"', 4) END`;
 
-/** Selects a row if the name $1 belongs to a database, or to a managed role whose database is missing. */
+/**
+ * Selects a row if the database name $1 is in use: either the database exists, or the metadata of an owner
+ * role reserves the name for a database that is still being created or has gone missing.
+ */
 export const NAME_IN_USE = `SELECT 1 FROM pg_database WHERE datname = $1::text UNION ALL
 SELECT 1 FROM pg_shdescription WHERE classoid = 'pg_authid'::regclass AND ${
   CHOSEN("description")
@@ -99,9 +102,11 @@ const SIZE = `CASE WHEN clock_timestamp() < statement_timestamp() + interval '${
 const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
 /**
- * Returns the query for the managed role named $1 and its database, or else for the database named $1. It
- * always yields one row. A database named by `spec.databaseName` is found only through its owner role, so it
- * never looks unmanaged.
+ * Returns the query that looks up the name $1. If $1 is an owner role that the operator created, the query
+ * finds that role and its database. Otherwise it finds the database named $1. It always yields one row.
+ *
+ * A database named by `spec.databaseName` is found only by the name of its owner role. A lookup by its own
+ * name would miss the metadata on the role, and the database would look unmanaged.
  */
 export const oneSql = (measured: boolean, identity: string | undefined) =>
   `WITH f AS (${serverInfoSql(identity)})
@@ -175,8 +180,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   if (row.name === null || (row.role !== true && row.database !== true)) return undefined;
   if (row.role !== true && row.template === true) return undefined; // Templates cannot be managed.
   const stored = parseRecord(row.role === true ? row.role_comment : row.database_comment);
-  // An adopted database always counts as fully created. Its owner can edit the metadata in its comment, and
-  // could otherwise make the operator run the create steps or act on another database.
+  // The metadata of an adopted database is in a comment that its owner can edit. Ignore the fields with which
+  // the owner could make the operator run the create steps again or act on another database.
   const adopted = { ready: true, databaseName: undefined, pendingExtensions: undefined };
   const record = stored && (row.role === true ? stored : { ...stored, ...adopted });
   const name = record?.databaseName ?? row.name;
@@ -203,8 +208,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       // Report usage only for managed databases. The others have no requested size to compare it with.
       ...(record === undefined || row.size === null ? {} : { usedGb: row.size }),
       ...stateOf(row, record),
-      // Report the endpoint even if the database fails later. The operator assumes that a failed database
-      // without an endpoint never held data, and may replace it.
+      // Report the endpoint as soon as creation has finished, even if the database fails later. The operator
+      // assumes that a failed database without an endpoint never held data, and may replace it.
       ...(provisioned ? { endpoint: origin.endpoint } : {}),
       ...(record === undefined ? {} : {
         access: {
@@ -216,8 +221,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
         },
       }),
       tags: record?.tags ?? {},
-      // PostgreSQL stores no creation time, so a database that the operator did not create counts as the
-      // oldest.
+      // PostgreSQL stores no creation time, so report the Unix epoch if the operator did not create the
+      // database.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     },
   };
@@ -240,18 +245,19 @@ function isOriginal(
   return server === undefined ? undefined : server === origin.identity;
 }
 
-/** The provider state of a partly created database. The next read by id completes the creation. */
+/** The `providerState` of a partly created database. The next `get` call completes the creation. */
 export const CREATE_INTERRUPTED = "CreateInterrupted";
 
 /**
- * The provider state of a database that accepts connections although the operator has not yet allowed them.
- * Someone else made or opened it, so it may hold their data.
+ * The `providerState` of a partly created database that already accepts connections. The operator has not yet
+ * allowed connections, so someone else created the database or allowed them, and it may hold their data.
  */
 export const NOT_EMPTY = "DatabaseNotEmpty";
 
 /**
- * Derives a database's state. The advisory lock distinguishes a running operation from an interrupted one. An
- * interrupted delete is `Failed`, so that the operator sends the delete again.
+ * Derives a database's state. An unfinished create or delete is still running if another session holds the
+ * database's advisory lock, and was interrupted otherwise. An interrupted delete is reported as `Failed`, so
+ * that the operator sends the delete again.
  */
 function stateOf(
   row: CatalogRow,
@@ -271,7 +277,8 @@ function stateOf(
       providerState: row.locked === true ? "Provisioning" : CREATE_INTERRUPTED,
     };
   }
-  // Creation finished, so these failures were caused outside the operator.
+  // The operator finished creating the database and has not begun to delete it, so someone else caused the
+  // following failures.
   if (row.database !== true) return { state: "Failed", providerState: "DatabaseDropped" };
   if (row.limit === -2) return { state: "Failed", providerState: "DropInterrupted" };
   if (row.connectable !== true) return { state: "Failed", providerState: "ConnectionsRefused" };

@@ -13,7 +13,8 @@ const ITERATIONS = 4_096;
 const SALT_BYTES = 16;
 
 /**
- * Returns true for printable ASCII passwords. Clients normalize other characters inconsistently (SASLprep).
+ * Returns true if the password has only printable ASCII characters. Clients differ in how they normalize
+ * other characters (SASLprep), so such a password might not work in every client.
  */
 export function isUsablePassword(password: string): boolean {
   return /^[\x20-\x7e]{1,255}$/.test(password);

@@ -89,15 +89,19 @@ export class Server extends SqlServer<ServerInfo> {
     const found = toEntry(row, {
       identity,
       endpoint: this.endpoint,
-      // Under `prefer`, the operator's connection is encrypted even if the server does not demand it. Do not require
-      // TLS from applications then, because node-postgres would reject a self-signed server certificate.
+      // With `sslmode=prefer`, the operator uses TLS whenever the server offers it, which does not show that
+      // the server requires it. In that case, do not put `sslmode=require` in connection Secrets:
+      // applications that use node-postgres would then reject a self-signed server certificate.
       tls: this.clientTls(this.pool.encrypted && this.address.sslmode !== "prefer"),
     });
     this.refuseCopy(found?.record?.address);
     return found;
   }
 
-  /** Reads a database by id. Fails as `absent` if it does not exist, even if another database has its name. */
+  /**
+   * Reads a database by id. Throws an `absent` error if it does not exist, even if a newer database now has
+   * the same name.
+   */
   async get(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
     const found = await this.read(call, session, id.derived ?? id.name, id.server);
     if (found?.database.id !== formatId(id)) throw absent(id, ACTIONS[call.verb]);
@@ -105,8 +109,8 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   /**
-   * Reads a database by the name of its managed owner role, or by its own name if it has none. Fails if the
-   * server at this address no longer has the given identity.
+   * Reads a database. `name` is its owner role if the operator created the database, and otherwise the
+   * database's own name. Fails if the server at this address no longer has the given identity.
    */
   async read(
     call: Call,
@@ -127,7 +131,8 @@ export class Server extends SqlServer<ServerInfo> {
     const found = this.#found(call, row, identity);
     const unsized = found !== undefined && found.record === undefined && found.row.size === null;
     if (!unsized || !this.#sizes.paused) return found;
-    // An unmanaged database reports its size on disk as `sizeGb`, so the measurement cannot be skipped.
+    // Size measurements are paused after a timeout, but an unmanaged database has no requested size and
+    // reports its size on disk as `sizeGb`. Measure it anyway.
     return this.#found(call, (await ask(true))[0], identity);
   }
 
@@ -173,7 +178,7 @@ export class Server extends SqlServer<ServerInfo> {
       // A standby can lag, so an existing database could look deleted.
       throw new ProviderError(
         "retryable",
-        `${ACTIONS[call.verb]}: ${this.label} is a standby. List the primary instead`,
+        `${ACTIONS[call.verb]}: ${this.label} is a standby. Put the primary in the server list instead`,
         {
           code: "Standby",
         },

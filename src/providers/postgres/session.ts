@@ -1,8 +1,8 @@
 /**
  * Connection pooling for one server. The `pg` driver is loaded on first use.
  *
- * The server enforces statement and idle timeouts. A process that stalls and loses leadership therefore finds
- * its session closed, and cannot apply a change late.
+ * The server enforces statement and idle timeouts. If the operator stalls long enough to lose leadership, its
+ * session is closed by the time it resumes, so it cannot make changes that conflict with the new leader's.
  *
  * @module
  */
@@ -26,8 +26,8 @@ const POOL_IDLE_MS = 4_000;
 /** Maximum number of connections to each server. */
 export const MAX_CONNECTIONS = 8;
 /**
- * How many of those connections are reserved for connecting to tenants' databases rather than the maintenance
- * database.
+ * How many of `MAX_CONNECTIONS` are reserved for connecting to the managed databases, for example to install
+ * extensions. The rest connect to the database in the server's URL.
  */
 const TENANT_CONNECTIONS = 2;
 
@@ -38,8 +38,9 @@ const TENANT_CONNECTIONS = 2;
 export const LOCK_CLASS = 0x45444201;
 
 /**
- * A SQL condition that is false behind a connection pooler, which does not forward startup parameters. With a
- * pooler, the operator's timeouts would not apply and its advisory locks would leak.
+ * A SQL condition that is true only on a direct connection to the server. It checks for a setting that the
+ * operator sends when it connects, and that connection poolers do not forward. Through a pooler, the
+ * operator's timeouts would not apply, and its advisory locks would stay held after it disconnects.
  */
 export const IS_DIRECT =
   "EXISTS (SELECT 1 FROM pg_settings WHERE name = 'idle_session_timeout' AND source = 'client')";
@@ -75,9 +76,10 @@ export class Session {
     private readonly call: Call,
     private readonly onStatement: ((text: string) => void) | undefined,
     /**
-     * Runs `work` on a second, short-lived connection into a tenant's database, as the operator's role. Do not
-     * nest calls. Never run code that the tenant can define, such as a query on its tables: `SET ROLE` does not
-     * confine that code. The server closes this session if `work` takes longer than {@linkcode IDLE_SECONDS}.
+     * Runs `work` on a second, short-lived connection to the given database, as the operator's role. Do not
+     * nest calls. Never run code that a tenant can define, such as a query on its tables: even after `SET
+     * ROLE`, that code could switch back to the operator's role. The first connection is idle meanwhile, so
+     * the server closes it if `work` takes longer than {@linkcode IDLE_SECONDS}.
      */
     readonly inDatabase: <T>(database: string, work: Work<T>) => Promise<T>,
   ) {}
@@ -91,7 +93,7 @@ export class Session {
 
   /** Runs mutating SQL as one transaction, after the deadline and leadership checks of `Call.send`. */
   async mutate(text: string): Promise<void> {
-    this.call.send(); // Do not await before the query: leadership could be lost meanwhile.
+    this.call.send(); // No await between this check and the query: leadership could be lost meanwhile.
     this.onStatement?.(text);
     await this.client.query(text);
   }
@@ -113,8 +115,8 @@ export class Session {
   }
 
   /**
-   * Tries to take the advisory lock for a database name. If the client dies, the server holds the lock until
-   * the running statement ends.
+   * Tries to take the advisory lock for a database name. If the operator crashes, the server keeps the lock
+   * until the running statement ends, so a retry cannot overlap with that statement.
    */
   async lock(name: string): Promise<boolean> {
     const [row] = await this.query<{ locked: boolean }>(
@@ -139,7 +141,10 @@ export class ServerPool {
   /** A TLS pool, a plaintext pool or both, in the order in which `sslmode` tries them. */
   #pools: Promise<Pool[]> | undefined;
   readonly #slots = new Semaphore(MAX_CONNECTIONS - TENANT_CONNECTIONS);
-  /** Separate from `#slots`, so that sessions that wait for a second connection cannot deadlock. */
+  /**
+   * Limits the second connections that `inDatabase` and `connectAs` open. If they shared `#slots`, sessions
+   * could use up every slot and then deadlock, each waiting for its second connection.
+   */
   readonly #tenantSlots = new Semaphore(TENANT_CONNECTIONS);
   #encrypted = false;
   #closed = false;

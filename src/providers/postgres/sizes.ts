@@ -40,7 +40,8 @@ export class Sizes {
     const startedAt = this.#clock.monotonic();
     try {
       const rows = await query(true);
-      // After the time limit, a null size means that the query skipped the database.
+      // The query stops measuring after MEASURE_SECONDS. If it ran that long, a null size may only mean that
+      // the database was skipped, so the previous size is used.
       const late = this.#clock.monotonic() - startedAt >= MEASURE_SECONDS * 1_000;
       for (const row of rows) this.#update(row, late);
       return late ? this.#filled(rows) : rows;

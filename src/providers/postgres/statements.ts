@@ -21,7 +21,10 @@ export function literal(text: string): string {
   return text.includes("\\") ? `E${quoted}` : quoted;
 }
 
-/** Runs SQL as a role whose privileges the operator does not inherit. */
+/**
+ * Wraps SQL so that it runs as `role`. The operator does not inherit the privileges of the roles that it
+ * creates, so it must switch to them.
+ */
 function asRole(role: string, sql: string): string {
   return `SET LOCAL ROLE ${identifier(role)}; ${sql}; RESET ROLE`;
 }
@@ -44,7 +47,10 @@ export function createRole(
     `COMMENT ON ROLE ${role} IS ${literal(comment)}`;
 }
 
-/** Makes a login role act as a database's owner, so that new objects belong to the owner. */
+/**
+ * Makes a login role switch to the owner role whenever it connects to the database, so that the objects it
+ * creates belong to the owner.
+ */
 export function actAsOwner(login: string, owner: string, database: string): string {
   const role = identifier(login);
   return `GRANT ${identifier(owner)} TO ${role}; ` +
@@ -58,8 +64,9 @@ export function grantConnect(owner: string, database: string, login?: string): s
 }
 
 /**
- * Lets a role read everything that the owner has or later creates in the current database. It runs no code that a
- * tenant can define. OIDs below 16384 belong to the system catalogs.
+ * Lets a role read everything that the owner has or later creates in the current database. The SQL queries
+ * only the system catalogs, so it cannot trigger code written by a tenant. It grants nothing on the catalogs
+ * themselves, which have OIDs below 16384.
  */
 export function grantRead(login: string, owner: string): string {
   const defaults = ["USAGE ON SCHEMAS", "SELECT ON TABLES", "SELECT ON SEQUENCES"]
@@ -76,7 +83,10 @@ export function grantRead(login: string, owner: string): string {
   return asRole(owner, `SET LOCAL lock_timeout = '2s'; ${defaults.join("; ")}; DO ${literal(existing)}`);
 }
 
-/** Makes a role's transactions read-only by default, so that it does not write by accident through a function. */
+/**
+ * Makes a role's transactions read-only by default. Without this, a role that has only read privileges could
+ * write by accident, by calling a function that runs with its owner's privileges.
+ */
 export function defaultToReadOnly(login: string): string {
   return `ALTER ROLE ${identifier(login)} SET default_transaction_read_only = on`;
 }
@@ -149,8 +159,9 @@ export function dropDatabase(name: string): string {
 }
 
 /**
- * Terminates the sessions of a database or user where permitted. For each session, it tries as the operator, as the
- * session's user and as `pg_signal_backend`.
+ * Terminates the sessions of a database or user, skipping those that the operator may not terminate. The
+ * required privilege varies, so the SQL tries three roles for each session: the operator's, the session's own
+ * and `pg_signal_backend`.
  */
 export function endSessions(name: string, column: "datname" | "usename" = "datname"): string {
   const body = `DECLARE s record; BEGIN

@@ -6,7 +6,7 @@
 import { ACTIONS, type CallVerb } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 
-/** Returns the time limit of one statement for a given call timeout. */
+/** Returns the time limit of one SQL statement, which is half of the timeout of the whole provider call. */
 export function statementMs(timeoutMs: number): number {
   return Math.ceil(timeoutMs / 2);
 }
@@ -31,11 +31,11 @@ export class Call {
   }
 
   /**
-   * Call this immediately before each mutating statement, with no `await` in between. Throws if the statement
-   * could outlast the call's timeout.
+   * Call this immediately before each mutating statement, with no `await` in between. Throws if too little of
+   * the call's timeout remains for the statement to finish.
    *
-   * Only the first statement runs `beforeSend`, the caller's leadership check. The others use the same
-   * session, which the server closes if this process stalls.
+   * `beforeSend`, the caller's leadership check, runs only before the first statement. Later statements do
+   * not need it: if this process stalls long enough to lose leadership, the server closes their session.
    */
   send(): void {
     this.signal.throwIfAborted();

@@ -16,8 +16,9 @@ export interface ServerPage extends Omit<DatabasePage, "nextPageToken"> {
 }
 
 /**
- * Returns a page from one server. An unreachable server is reported as unreadable, so that its databases do
- * not look deleted and the other servers are still listed.
+ * Returns a page from one server. If one of several servers is unreachable, the page reports it in
+ * `unreadable` instead of failing. Its databases then do not look deleted, and the other servers are still
+ * listed.
  */
 export async function listPage<S extends SqlServer>(
   set: ServerSet<S>,

@@ -14,7 +14,10 @@ import { type Login, LOGINS, type Logins, type ModifyRequest } from "../provider
  */
 export const enabledSchema = z.array(z.enum(LOGINS)).max(LOGINS.length).optional();
 
-/** The label that distinguishes the name of each additional database user. The primary user has none. */
+/**
+ * The text that goes into the name of each additional database user, such as `alt`, to make the name
+ * distinct. The primary user has none.
+ */
 export const LOGIN_LABELS: Readonly<Record<Login, string | undefined>> = {
   primary: undefined,
   alternate: "alt",

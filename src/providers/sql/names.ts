@@ -5,8 +5,8 @@
  * A database is named `db_<namespace>_<name>_<digest>`. The digest of the token alone makes the name unique,
  * so the readable prefix can be truncated safely.
  *
- * A user can choose another name, which a later database can use again. The id of such a database also
- * contains the derived name, so that an id is never reused.
+ * `spec.databaseName` overrides the derived name. Two databases can have that name one after the other, so
+ * their ids also contain the derived name, which keeps each id unique.
  *
  * @module
  */
@@ -82,7 +82,10 @@ export function nameTaken(name: string, why = "is taken on the server"): Provide
   );
 }
 
-/** Returns the name of a login role, given the name of the managed owner role or of the adopted database. */
+/**
+ * Generates the name of a PostgreSQL login role. `name` is the database's owner role if the operator created
+ * the database, and the database's own name if it was adopted.
+ */
 export function loginName(name: string, login: Login = "primary"): string {
   const label = LOGIN_LABELS[login];
   return databaseName({ namespace: label, name, clientToken: `${label ?? "login"}/${name}` });
@@ -101,7 +104,8 @@ function digest(text: string): string {
 /** A parsed database id. */
 export interface DatabaseId {
   /**
-   * The server's unique ID: PostgreSQL's system identifier, the URL's `identity`, or a random ID on MySQL.
+   * The server's unique ID. On PostgreSQL, this is the `identity` parameter of the server's URL, or else the
+   * system identifier. On MySQL, it is a random ID that the operator stores on the server.
    */
   readonly server: string;
   /** Name of the database. */

@@ -69,8 +69,9 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   }
 
   /**
-   * Returns the TLS settings for connection Secrets. Many drivers do not support optional TLS, so `allow` and
-   * `prefer` become `require` if `encrypted` is set and clients use the same endpoint as the operator.
+   * Returns the TLS settings for connection Secrets. Many drivers do not support the optional modes `allow`
+   * and `prefer`, so those are not copied from the operator's `sslmode`. They become `require` if the
+   * operator's connection is `encrypted` and applications use the same endpoint, and are omitted otherwise.
    */
   clientTls(encrypted: boolean): { readonly sslmode?: SslMode; readonly caCert?: string } {
     const { sslmode: own, clientSslmode, clientEndpoint, caCert } = this.address;
@@ -79,14 +80,18 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
     return { ...(sslmode === undefined ? {} : { sslmode }), ...(caCert === undefined ? {} : { caCert }) };
   }
 
-  /** Queries the server's identity, at most once. If the server is down, a later poll reads the identity. */
+  /**
+   * Queries the server's identity if it is still unknown. Only the first call tries, so that a server that is
+   * down does not delay every call. A later poll then reads the identity.
+   */
   async identify(call: Call): Promise<void> {
     if (this.#info === undefined) await (this.#firstProbe ??= this.probe(call).catch(() => {}));
   }
 
   /**
-   * Throws if this server may be a clone of a listed server that has never responded. The sign of a clone is
-   * database metadata that was written at another address (`writtenAt`).
+   * Throws if this server may be a clone of another configured server. Clones normally show up as two servers
+   * with the same identity, but that check cannot work while a server has never responded. In that case, this
+   * server is suspect if a database's metadata was written at a different `host:port` (`writtenAt`).
    */
   protected refuseCopy(writtenAt: string | undefined): void {
     const unidentified = this.peers().find(({ info }) => info === undefined);
@@ -163,8 +168,9 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Returns the account ID, the known server identities and the servers without verified TLS. The provider
-   * account's ID is the first server's identity, so appending servers does not change it.
+   * Returns the ID of the provider account, the known server identities and the servers without verified TLS.
+   * All configured servers form one account. Its ID is the first server's identity, so appending servers to
+   * the list does not change it.
    */
   async account(
     call: Call,
@@ -173,8 +179,9 @@ export class ServerSet<S extends SqlServer> {
     const servers = await this.current(call);
     const [first, ...others] = servers;
     const { identity } = await this.#probe(call, first!).catch(async (error: unknown) => {
-      // The first server is down. Use its known identity, so that the other servers stay usable. This is safe
-      // because every read checks the identity of the server that it queries.
+      // The first server is down. If another server responds, use the first server's last known identity as
+      // the account ID, so that the others stay usable. This is safe because every read checks the identity
+      // of the server that it queries.
       const identity = first!.info?.identity ?? first!.address.identity;
       if (identity === undefined || isUnauthorized(this.options.classify(call, error))) throw error;
       await Promise.any(others.map((server) => this.#probe(call, server))).catch(() => Promise.reject(error));
@@ -232,8 +239,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Returns the server with this identity. An unlisted or unreachable server is a retryable error, because
-   * its databases may still exist.
+   * Returns the server with this identity. If it is unreachable or not in the server list, the error is never
+   * `absent`, because the server's databases may still exist.
    */
   async byIdentity(call: Call, identity: string): Promise<S> {
     const servers = await this.current(call);
@@ -253,10 +260,14 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Chooses a server of the requested version by hashing the idempotency token, so that a repeated create
-   * goes to the same server. If `spec.databaseName` is set, that name is hashed instead, so that all creates
-   * with the same name go to one server. An unreachable server could already hold the database, so it is
-   * skipped only if the caller has ruled out an earlier create.
+   * Chooses the server for a new database, among those that run the requested version.
+   *
+   * The choice is a hash of the idempotency token, so that a repeated create goes to the same server. If
+   * `spec.databaseName` is set, that name is hashed instead, so that all creates with the same name go to one
+   * server.
+   *
+   * An unreachable server could already hold the database from an earlier attempt. It is therefore skipped
+   * only if the caller has verified that no earlier attempt created one (`tokenUnused`).
    */
   async choose(call: Call, request: CreateRequest, engine?: string): Promise<S> {
     const { version } = request;
@@ -314,8 +325,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
-   * Queries each server and returns one failure, if any. It prefers an authentication failure, because that
-   * error makes `perform` reload the passwords.
+   * Queries each server and returns one of the errors, if any. An authentication error takes precedence,
+   * because it makes `perform` reread the server list, which may contain a new password.
    */
   async #probeAll(call: Call, servers: readonly S[]): Promise<{ readonly error: unknown } | undefined> {
     const results = await Promise.allSettled(servers.map((server) => this.#probe(call, server)));

@@ -39,8 +39,9 @@ export interface ServerAddress {
   /** The TLS mode to publish in connection Secrets instead of `sslmode`. */
   readonly clientSslmode: SslMode | undefined;
   /**
-   * The server ID that forms the first part of each database's ID. PostgreSQL uses it instead of the system
-   * identifier, which `pg_upgrade` changes. On MySQL, it must match the ID stored on the server.
+   * The URL's `identity` parameter: the server ID that forms the first part of each database's ID. On
+   * PostgreSQL, it replaces the system identifier, so that database IDs survive `pg_upgrade`, which changes
+   * that identifier. On MySQL, it must match the ID stored on the server.
    */
   readonly identity: string | undefined;
 }
@@ -116,7 +117,8 @@ function parseLine(text: string, line: number, format: UrlFormat): ServerAddress
   const wrong = (what: string) => new Error(`line ${line}: ${what}`);
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !format.schemes.includes(url.protocol.slice(0, -1))) {
-    // An example URL would be redacted in logs, so the format is described in parts.
+    // The message describes the format piece by piece, because the logger would take a complete example URL
+    // for real credentials and redact it.
     throw wrong(`expected "${format.schemes[0]}://", user:password, "@", then host:port/database`);
   }
   if (url.hostname === "") throw wrong("the host is missing");

@@ -15,8 +15,8 @@ export interface Client {
   /** Total bytes queued for this client. */
   sentBytes: number;
   /**
-   * The bytes that the client had read by the last heartbeat, used to detect a stalled client. Undefined if
-   * the client had nothing left to read.
+   * The total bytes that the client had read at the last heartbeat. If the total is the same at the next
+   * heartbeat, the client has stalled. Undefined if the client had nothing left to read.
    */
   readBefore: number | undefined;
 }

@@ -79,8 +79,8 @@ export class RowCache {
   }
 
   /**
-   * Yields the current JSON of every row. Unpublished changes stay pending, so the next `flush` still sends
-   * them to connected clients.
+   * Yields the current JSON of every row, including rows with unpublished changes. This does not count as
+   * publishing them, so the next `flush` still sends those changes to connected clients.
    */
   *rows(): Iterable<string> {
     for (const [uid, { json }] of this.#rows) {

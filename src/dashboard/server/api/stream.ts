@@ -46,8 +46,8 @@ export interface FleetStreamOptions {
  */
 interface Session {
   /**
-   * A random prefix for event IDs, so that a client cannot resume from an event that was sent before these
-   * caches were created.
+   * A random prefix for event IDs. It identifies IDs from an earlier session or another replica, from which a
+   * client cannot resume.
    */
   readonly name: string;
   readonly cache: RowCache;

@@ -42,7 +42,7 @@ export interface FleetSummary {
   readonly attention: Readonly<Record<string, number>>;
   readonly orphans: number;
   readonly accounts: readonly AccountSummary[];
-  /** Actor counts by full state path, such as `Available.inSync`. */
+  /** Resource counts by full state path, such as `Available.inSync`. */
   readonly configurations: Readonly<Record<string, number>>;
   /** How often resources moved between top-level states, in total and in the last minute. */
   readonly flow: readonly TransitionFlow[];
@@ -56,13 +56,16 @@ export interface TransitionFlow {
   readonly lastMinute: number;
 }
 
-/** The rate limits and current usage of one provider account. */
+/** The class that uses this account, or `""` for the account that the `--provider` flag configures. */
 export interface AccountSummary {
   /** The class name, or `""` for the provider account that `--provider` configures. */
   readonly class: string;
   readonly provider: string;
   readonly identity?: string | undefined;
-  /** Queued calls by priority: `urgent`, `create`, `followUp` and `poll`. */
+  /**
+   * The number of provider calls that wait for the rate limiter, by priority: `urgent`, `create`, `followUp`
+   * (such as checking on a database that is changing) and `poll`.
+   */
   readonly queue: Readonly<Record<string, number>>;
   readonly running: number;
   readonly concurrency: number;
@@ -111,7 +114,7 @@ export interface DatabaseDetail {
   readonly observedGeneration?: number | undefined;
   readonly deletionRequestedAt?: string | undefined;
   readonly policies: Readonly<Record<string, string>>;
-  /** IDs of other databases that carry this resource's tags. */
+  /** IDs of other databases whose tags also name this resource as their owner, such as restored copies. */
   readonly copies?: readonly string[] | undefined;
   readonly nextTryAt?: string | undefined;
   /** Failed operations that will be retried. */
@@ -124,7 +127,7 @@ export interface DatabaseDetail {
   }[];
   readonly cache: {
     readonly kind: "present" | "absent" | "none";
-    /** When the cached state was requested from the provider. */
+    /** When the operator sent the provider read whose result is cached. */
     readonly readAt?: string | undefined;
     readonly ageMs?: number | undefined;
   };

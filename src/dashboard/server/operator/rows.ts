@@ -15,7 +15,7 @@ import { failureReason, TRANSIENT_ERRORS } from "../../../statechart/conditions/
 import type { Reason } from "../../../statechart/vocabulary.ts";
 import type { ConditionValue } from "../../../statechart/conditions/condition.ts";
 
-/** The parts of an actor runner that the dashboard reads. */
+/** The parts of an `ActorRunner`, which runs the statechart of one resource, that the dashboard reads. */
 export type RunnerView = Pick<
   ActorRunner,
   "object" | "snapshot" | "hibernating" | "queued" | "report" | "stores" | "wakeAt"
@@ -115,7 +115,10 @@ export function storedCondition(
     : undefined;
 }
 
-/** Reasons that cover both transient and permanent failures. */
+/**
+ * Condition reasons that are reported for both transient and permanent errors. The reason alone therefore
+ * does not show whether the user must act.
+ */
 const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
 
 function needsAttention(
@@ -138,13 +141,16 @@ export function nextTryAt({ wakeAt }: RunnerView, clock: Clock): string | undefi
   return wakeAt < Infinity ? wallTime(wakeAt, clock) : undefined;
 }
 
-/** The wall clock counts as adjusted only if it shifts by more than this against the monotonic clock. */
+/**
+ * The measured offset between the wall clock and the monotonic clock varies slightly. Only a change of more
+ * than this many milliseconds counts as an adjustment of the system clock.
+ */
 const ROUNDING_MS = 50;
 const OFFSETS = new WeakMap<Clock, number>();
 
 /**
- * Converts a monotonic time to RFC 3339. The result is stable unless the system clock is adjusted, so that
- * unchanged rows are not sent to clients again.
+ * Converts a monotonic time to RFC 3339. The same input gives the same result unless the system clock is
+ * adjusted. Otherwise rounding would make unchanged rows look changed, and clients would receive them again.
  */
 export function wallTime(monotonic: number, clock: Clock): string {
   const offset = Math.round(clock.now() - clock.monotonic());

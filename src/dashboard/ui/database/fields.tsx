@@ -43,7 +43,7 @@ export function Fields({ fields, generation, observedGeneration }: FieldsProps):
   );
 }
 
-/** A table cell in which only long values may wrap mid-word. */
+/** A table cell. A long value, such as an ID, may break in the middle of a word; a short value may not. */
 function Value({ text }: { readonly text: string }): JSX.Element {
   return <td class={text.length > 14 ? "long" : undefined}>{text || "–"}</td>;
 }

@@ -27,7 +27,8 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
       : list.current?.querySelector<HTMLElement>(`[data-step="${at}"]`);
     const frame = step?.closest<HTMLElement>(".generations");
     if (!step || !frame) return;
-    // Scroll only the list to the selected step. scrollIntoView would also scroll the chart off the screen.
+    // Bring the selected history entry into view by scrolling only the list. scrollIntoView would also scroll
+    // the page, and move the chart off the screen.
     const top = step.offsetTop - frame.offsetTop;
     const bottom = top + step.offsetHeight;
     if (top < frame.scrollTop) frame.scrollTop = top - 40;

@@ -9,7 +9,7 @@ import { indexAt, triggerText } from "./steps.ts";
 /** Props of {@linkcode HistoryControls}. */
 export interface HistoryControlsProps {
   readonly entries: readonly HistoryEntry[];
-  /** Number of the selected step, or undefined for the current state. */
+  /** The number of the selected history entry, or undefined if the live state is shown. */
   readonly at: number | undefined;
   readonly onMove: (by: number) => void;
   readonly onSelect: (at: number | undefined) => void;

@@ -49,8 +49,8 @@ export function groupByGeneration(entries: readonly HistoryEntry[]): GenerationG
 }
 
 /**
- * Moves the history selection `by` entries from entry number `at`, and returns the new entry number. In both,
- * undefined means the live state, which comes after the newest entry.
+ * Moves the history selection `by` entries from entry number `at`, and returns the new entry number. For both
+ * `at` and the result, undefined means the live state, which comes after the newest entry.
  */
 export function moveSelection(
   entries: readonly HistoryEntry[],

@@ -16,7 +16,7 @@ export interface FleetFilter {
   readonly q?: string | undefined;
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
-  /** Full path of the statechart, such as `Available.inSync`. */
+  /** The full path of a state, such as `Available.inSync`. */
   readonly detail?: string | undefined;
   readonly reason?: string | undefined;
   /** The class name. `""` matches resources without a class. */

@@ -144,7 +144,8 @@ function Row({ row, index, height, isTabStop, onFocus }: {
     if (element.current) element.current.style.transform = `translateY(${index * height}px)`;
   }, [index, height]);
   useLayoutEffect(() => () => {
-    // This element is about to be reused for another resource, which must not inherit the focus.
+    // Scrolling reuses this row's element for another resource. Remove the keyboard focus first, so that it
+    // does not end up on a resource that the user did not select.
     const { activeElement } = document;
     if (activeElement instanceof HTMLElement && element.current?.contains(activeElement)) {
       activeElement.blur();

@@ -176,8 +176,9 @@ export class Feed {
       this.#database = detail;
     });
     on("reset", () => {
-      // `reset` asks for a new snapshot. Back off if one was just loaded: the snapshot and the stream may be
-      // coming from different replicas, and reloading at once would loop.
+      // The server sends `reset` when it cannot resume the stream, and the client must then load a new
+      // snapshot. Back off if a snapshot was just loaded. It may have come from a different replica than the
+      // stream, in which case reloading at once would only cause another `reset`.
       const soon = this.#env.now() - this.#snapshotAt < RESET_MS;
       this.#cursor = "";
       if (soon) this.#retryLater();
