@@ -108,7 +108,8 @@ for (const [lag, least] of [[1_000, 11_000], [20_000, 30_000]] as const) {
       cloud: { latencyMs: 5, provisionMs: 100, effectBoundMs: 10_000, jitter: 0 },
       kube: { ...base.kube, ...{ failBefore: 0, failAfter: 0, timeout: 0, conflict: 0, throttle: 0 } },
       actions: [{
-        at: 60_000, // By now, the operator's initial wait after startup is over.
+        // By now, the operator no longer waits for a previous process's requests to take effect.
+        at: 60_000,
         do: "create",
         name: "a",
         spec: { engine: "postgres", version: "14", sizeGb: 20 },

@@ -105,7 +105,7 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     await world.until("the create was sent", () => world.cloud.databases().length === 1, 5_000, 1);
     first.crash(); // The database ID is not in the status yet.
     world.cluster.delete("default", "orders");
-    // The next process gets a stale list, and its direct reads fail for a while.
+    // The restarted operator lists an old version of the resource, and its GET requests fail for a while.
     world.cluster.fault = ({ verb, phase }) => {
       if (verb === "get" && phase === "before") throw new KubeError("unavailable", "service unavailable");
     };
@@ -147,7 +147,8 @@ Deno.test("A status patch that was based on a stale version is completed on the 
     world.cluster.setStatus("default", "orders", { ...stale.status, conditions });
     const list = world.cluster.list.bind(world.cluster);
     world.cluster.list = async (request) => ({ ...await list(request), items: [stale] });
-    world.cloud.edit(stale.status?.providerId ?? "", { sizeGb: 30 }); // Forces a status write.
+    // Resize the database, so that the restarted operator has to write the status.
+    world.cloud.edit(stale.status?.providerId ?? "", { sizeGb: 30 });
     world.start({ pollIntervalMs: MINUTE });
     await world.run(5 * MINUTE);
     assertEquals(world.get("orders")?.status?.observed?.sizeGb, 30);
@@ -180,7 +181,8 @@ Deno.test("An absence caused by a brief account switch does not recreate the dat
     world.cluster.create("default", "orders", { pollInterval: "10s" });
     await world.available("orders");
     await world.run(2 * MINUTE);
-    // Fail the operator's account checks, so that it cannot notice the switch to another account.
+    // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
+    // notice the switch to another account.
     world.cloud.faults.add({
       verbs: ["info"],
       forMs: 20_000,
@@ -215,7 +217,8 @@ Deno.test("An actor that hibernates while the watch is stalled keeps its own sta
     await world.available("orders");
     await world.run(4 * MINUTE);
     const { status } = world.get("orders") ?? {};
-    world.cloud.configure({ account: "another" }); // An account change restarts actors that were stopped as idle.
+    // Switch accounts, which makes the operator restart the actor that it had stopped for being idle.
+    world.cloud.configure({ account: "another" });
     await world.run(2 * MINUTE);
     assertEquals(world.get("orders")?.status?.account, status?.account, "the account was overwritten");
     assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
@@ -294,7 +297,8 @@ Deno.test("A brief account switch right after an account check does not recreate
     world.start({ pollIntervalMs: 5 * MINUTE });
     await world.run(1_000);
     world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders"); // The operator has just verified its account.
+    // By the time the database is available, the operator has just verified which cloud account it uses.
+    await world.available("orders");
     const { id } = world.cloud.databases()[0]!;
     world.cloud.faults.add({
       verbs: ["info"],
@@ -437,7 +441,8 @@ Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled pr
     world.cloud.faults.refuse("list", throttledFor(600), 1);
     await world.until("throttled", () => process.operator.flagAccount.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
-    await world.run(10_000); // The queued deletes now hold timers for rechecking the CRD.
+    // The deletes now wait for the throttling to end. Each has a timer that rechecks whether the CRD exists.
+    await world.run(10_000);
     assertEquals(await process.stop(), 0);
     assertEquals(world.cloud.databases().length, names.length);
   }));
@@ -448,7 +453,8 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     const { cloud, cluster } = world;
     cluster.create("default", "orders", { connectionSecretRef: {} });
     await world.available("orders");
-    await world.run(MINUTE); // Let the operator's initial wait after startup pass.
+    // After startup, the operator waits for requests of a previous process to take effect. Let that wait end.
+    await world.run(MINUTE);
     const id = world.get("orders")?.status?.providerId ?? "";
     cloud.faults.lateEffect("modify", 1, 20_000);
     cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });

@@ -220,7 +220,10 @@ const FALSE_POSITIVES: Readonly<Record<number, string>> = {
   83_844: "a stalled watch delivers an edit before the switch to ObserveOnly",
 };
 
-/** These seeds run without client tokens and with 20 s of read lag. */
+/**
+ * More seeds that once caused a false positive. They need a cloud that has no client tokens (idempotency
+ * keys) and lists a new database only after 20 s.
+ */
 const WITHOUT_TOKENS: Readonly<Record<number, string>> = {
   3_644: "a delayed modify rereads its resource",
   11_232: "Ready is reported for a spec that did not yet request a Secret",

@@ -107,7 +107,10 @@ const FREEZE_PAST_LEASE_MS = 30_000;
 /** How long to wait for the operator to send a mutating call, in order to kill it during that call. */
 const AIM_MS = 8_000;
 
-/** Kills and restarts an operator. 80% of leader kills are timed to interrupt a mutating call. */
+/**
+ * Kills and restarts an operator. If it is the leader, 80% of the kills first wait for a mutating call to be
+ * in flight, in order to interrupt that call.
+ */
 async function killOperator(targets: Targets, chaos: Chaos): Promise<void> {
   const { monitor, leader } = targets;
   const { hits } = chaos.stats;

@@ -32,10 +32,14 @@ export class CloudMonitor {
   readonly #foreign = new Map<string, string>();
   readonly #reported = new Set<string>();
   /**
-   * Every process that has been the leader, with the UIDs whose databases it changed after losing leadership.
+   * Every process that has been the leader, oldest first. Each maps to the UIDs of the resources for which it
+   * sent a mutating call after another process had taken over.
    */
   readonly #leaders = new Map<string, Set<string | undefined>>();
-  /** Operator processes that were the leader when a process was frozen, so their calls may arrive late. */
+  /**
+   * Operator processes whose calls may reach the cloud late, because the test froze a process (SIGSTOP) while
+   * they were the leader.
+   */
   readonly #delayed = new Set<string | undefined>();
   #effectMark = 0;
   #callMark = 0;
@@ -135,8 +139,9 @@ export class CloudMonitor {
   }
 
   /**
-   * Checks that a former leader sends no mutations. A leader that was frozen just after checking its Lease
-   * may still send the calls that it had started: one per database, up to its concurrency limit.
+   * Checks that a former leader sends no mutating calls. The exception is a leader that was frozen just after
+   * checking its Lease. It may still send the calls that it had prepared, but at most one per database and at
+   * most `concurrency` in total.
    */
   #onCall({ verb, caller, id, uid }: CallEntry): void {
     this.options.stats.calls.add(verb);

@@ -92,7 +92,10 @@ export function lostLease(log: string): boolean {
   return hasCode(log, "LeaseLost");
 }
 
-/** Returns the error lines of a log, except those about a lost Lease or an orphan that `isExempt` allows. */
+/**
+ * Returns the error lines of an operator log. Ignores errors about a lost Lease, and reports of an orphaned
+ * database if `isExempt` returns true for its resource's UID.
+ */
 export function unexpectedErrors(log: string, isExempt: (uid: string) => boolean): string[] {
   const isExemptOrphan = (line: string) =>
     (hasCode(line, "OrphanFound") || hasCode(line, "PossibleOrphan")) && isExempt(uidOf(line));

@@ -8,7 +8,9 @@ import { denoArgs } from "../unit/cli/support.ts";
 export function isRunning(pid: number): boolean {
   try {
     if (!/^\d+ \(.*\) [ZX] /s.test(Deno.readTextFileSync(`/proc/${pid}/stat`))) return true;
-    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1; // A zombie's threads can still hold ports.
+    // The main thread has exited. Count the process as running while other threads remain, because they can
+    // keep its ports open.
+    return [...Deno.readDirSync(`/proc/${pid}/task`)].length > 1;
   } catch {
     return false;
   }

@@ -47,11 +47,14 @@ export interface SoakReport {
   readonly leases: { readonly leaders: number; readonly lost: number } | undefined;
 }
 
-/** Time allowed for convergence: five maximum backoffs. */
+/** Time allowed for convergence: five times the longest delay before a failed create or update is retried. */
 const CONVERGENCE_LIMIT_MS = 300_000;
 /** Interval between progress lines while waiting for convergence. */
 const PROGRESS_MS = 20_000;
-/** Interval between polls of the cloud. It is shorter than the lifetime of any database. */
+/**
+ * Interval between polls of the cloud. It is short enough that no database can be created and deleted between
+ * two polls.
+ */
 const MONITOR_MS = 400;
 const FOREIGN = 20;
 const SHOWN = 20;

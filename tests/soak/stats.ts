@@ -24,7 +24,10 @@ export class Tally {
 
 export interface Stats {
   readonly faults: Tally;
-  /** Kills of the operator, and those that hit a mutating call in flight. */
+  /**
+   * How often an operator was killed (`kills`), how many of those kills interrupted mutating calls
+   * (`withCalls`), and the total number of interrupted calls (`callsInFlight`).
+   */
   readonly hits: { kills: number; withCalls: number; callsInFlight: number };
   /** User actions by kind. */
   readonly actions: Tally;

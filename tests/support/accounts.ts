@@ -1,5 +1,5 @@
 /**
- * Extends a test world with classes, each of which can use its own simulated account.
+ * Extends a test world with ExternalDatabaseClasses, each of which can use its own simulated cloud account.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import { type Process, World } from "./world.ts";
 /** The default namespace for class credentials. */
 export const OWN_NAMESPACE = "operator-system";
 
-/** Several accounts. A class selects one with its `cloud` parameter. */
+/** A test world with several simulated cloud accounts. A class selects one by name in `parameters.cloud`. */
 export class Accounts {
   readonly world = new World();
   readonly classes = new FakeClasses(this.world.clock);

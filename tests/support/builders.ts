@@ -115,7 +115,10 @@ export function buildDatabase(change: Partial<ExternalState> = {}): ExternalStat
   };
 }
 
-/** Returns the context of an actor that has just started. Its operations never finish. */
+/**
+ * Returns the statechart context of an actor that has just started. Any operation that the actor starts, such
+ * as a create, stays pending forever.
+ */
 export function buildContext(object = buildResource(), change: Partial<View> = {}): Context {
   const env = { clock: new ManualClock(), view: () => view(change) };
   const stores: ActorStores = new ActorStores(object, env, {
@@ -126,7 +129,8 @@ export function buildContext(object = buildResource(), change: Partial<View> = {
 }
 
 /**
- * Returns the time and account state that an actor sees. By default, the account is healthy and just polled.
+ * Returns the current time and the state of the cloud account, as an actor sees them. By default, the
+ * provider is reachable and the operator has just listed its databases.
  */
 function view(change: Partial<View> = {}): View {
   return {

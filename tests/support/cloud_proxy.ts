@@ -12,7 +12,10 @@ import type { Clock } from "../../src/util/clock.ts";
 /** A JSON object. */
 export type Json = Record<string, unknown>;
 
-/** How a cloud differs from the default. All but `settings` can be changed during a test. */
+/**
+ * The ways in which the proxy makes the simulated cloud behave differently. A test can change every field
+ * except `settings` while the proxy runs.
+ */
 export interface Quirks {
   settings?: Partial<CloudSettings>;
   /** Overrides fields of the response to `GET /v1`. */

@@ -9,7 +9,7 @@ import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
 import { LONG } from "./long.ts";
 import { inWorld, type World } from "./world.ts";
 
-/** The tags that the operator's bulk list filters on. */
+/** The tags by which the operator finds all of its databases when it polls the cloud. */
 export const OPERATOR_TAGS = { [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
 
 /** A named cloud configuration. */

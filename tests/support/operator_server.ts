@@ -40,8 +40,8 @@ export async function withOperatorServer(
 }
 
 /**
- * Sends a GET without the normalization that fetch applies. The returned body is the raw response, including
- * headers.
+ * Sends a GET with exactly the given path and headers, which `fetch` would normalize. The body of the
+ * returned Response is the raw HTTP response, including the status line and headers.
  */
 export async function rawGet(
   url: string,

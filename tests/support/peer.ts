@@ -18,5 +18,8 @@ export function getFrom(
   });
 }
 
-/** The address that Istio forwards remote traffic from. Linux can bind it without a network interface. */
+/**
+ * A source address that the operator's HTTP server must treat as remote, although it is on loopback: an Istio
+ * sidecar forwards outside traffic from this address. On Linux, tests can bind to it without any setup.
+ */
 export const REMOTE_PEER = "127.0.0.6";

@@ -28,7 +28,10 @@ export function createRequest(change: Partial<CreateRequest> = {}): CreateReques
   };
 }
 
-/** Returns the error of a call that must fail, after checking that its message is safe for a status. */
+/**
+ * Returns the error of a call that must fail. Asserts that its message is short and printable, so that it can
+ * be shown in a resource's status.
+ */
 export async function failure(call: Promise<unknown>): Promise<ProviderError> {
   const error = await assertRejects(() => call, ProviderError);
   assert(error.message !== "");

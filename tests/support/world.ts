@@ -24,7 +24,7 @@ export interface Process {
   readonly operator: Operator;
   /** Kills the process. It sends no further requests. */
   crash(): void;
-  /** Shuts down gracefully. Resolves to the number of timers still pending when the drain finished. */
+  /** Shuts down gracefully. Resolves to the number of timers that were still pending after the shutdown. */
   stop(): Promise<number>;
 }
 

@@ -3,7 +3,10 @@ import { type Batch, runSeeds } from "../harness/batch.ts";
 import { groups, runGroup } from "../harness/exhaustive.ts";
 import type { Pins } from "../harness/plans/pins.ts";
 
-/** A range of seeds to run or, with `--exhaustive`, one short script to rerun at its crash points. */
+/**
+ * The work for one worker thread. A "seeds" job runs a range of seeds. A "schedules" job (`--exhaustive`)
+ * reruns one short script of user actions, crashing the operator at a different call each time.
+ */
 export type Job =
   | {
     readonly kind: "seeds";

@@ -2,7 +2,10 @@
 import type { Batch } from "../harness/batch.ts";
 import { type Job, nameOf, runJob } from "./job.ts";
 
-/** Time limit for one job. A worker that exits raises no event, so only this timeout detects the exit. */
+/**
+ * Time limit for one job. The main thread receives no event when a worker exits, so a worker that has exited
+ * is detected only by this timeout.
+ */
 const DEADLINE_MS = 300_000;
 
 export interface PoolOptions {

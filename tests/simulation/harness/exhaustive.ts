@@ -1,6 +1,13 @@
 /**
- * Exhaustive mode. Runs short scripts with every combination of a crash point, one other fault, client token
- * support and read lag. Each combination is called a schedule.
+ * Implements `deno task simulate --exhaustive`. Instead of choosing faults at random, it runs short scripts
+ * of user actions with every combination of:
+ *
+ * - the call at which the operator crashes
+ * - one additional fault
+ * - whether the cloud supports client tokens (idempotency keys)
+ * - whether a new database appears in the cloud's lists only after a delay (read lag)
+ *
+ * Each combination is called a schedule.
  *
  * @module
  */
@@ -64,8 +71,8 @@ export interface Schedule {
 let known: readonly Schedule[] | undefined;
 
 /**
- * Returns every combination of script, cloud settings and fault, in a fixed order. Each combination is called
- * a group, because {@linkcode runGroup} reruns it with many different crash points.
+ * Returns every combination of script, cloud settings and fault, in a fixed order. Each entry stands for a
+ * group of runs that differ only in where the operator crashes. {@linkcode runGroup} executes those runs.
  */
 export function groups(): readonly Schedule[] {
   return known ??= Object.entries(SCRIPTS).flatMap(([script, actions]) =>
@@ -81,7 +88,8 @@ export function groups(): readonly Schedule[] {
 }
 
 /**
- * Returns every `step`th crash point of a run with this many calls. Each group starts at a different point.
+ * Lists the points at which a run with `calls` calls can crash, and keeps every `step`th one. `group` shifts
+ * the selection, so that different groups of runs try different points.
  */
 function crashes(group: number, calls: number, step: number): CrashPoint[] {
   return Array.from({ length: calls * CRASH_MOMENTS.length }, (_, n) => n)
@@ -100,8 +108,9 @@ function crashing({ name, plan }: Schedule, crashPoint: CrashPoint): Schedule {
 }
 
 /**
- * Returns the indexes of one in √`sample` groups of runs. {@linkcode runGroup} then tries one in √`sample`
- * crash points of each group, so about one in `sample` of all possible runs is executed.
+ * Returns the indexes of the {@linkcode groups} to run, so that about one in `sample` of all runs is
+ * executed. For example, with a `sample` of 100, this function selects every tenth group, and
+ * {@linkcode runGroup} tries every tenth crash point in it.
  */
 export function sampledGroups(sample: number): number[] {
   const step = Math.ceil(Math.sqrt(sample));

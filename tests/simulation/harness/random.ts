@@ -1,6 +1,7 @@
 /**
- * Derives independent random streams from one seed. Removing one fault from a failing run then leaves the
- * other random choices unchanged, so the run can be minimized.
+ * Derives independent, named sequences of random numbers (streams) from one seed. Because each part of a
+ * simulation has its own stream, removing one fault from a failing run leaves the other random choices
+ * unchanged. That makes it possible to reduce the run to a minimal example.
  *
  * @module
  */

@@ -26,13 +26,19 @@ export interface Violation {
 
 export interface RunResult {
   readonly violation: Violation | undefined;
-  /** The first violation of each invariant. Unless `RunOptions.oracles` is set, a run stops at the first. */
+  /**
+   * The first violation of each invariant. A run ends as soon as any invariant is violated, unless
+   * `RunOptions.oracles` is set.
+   */
   readonly violations: readonly Violation[];
   readonly trace: readonly string[];
   /** A hash of the trace. */
   readonly digest: string;
   readonly steps: number;
-  /** Calls that the first process made before faults ended. */
+  /**
+   * Number of calls, other than Lease requests, that the first operator process made before fault injection
+   * ended.
+   */
   readonly calls: number;
   readonly coverage: Coverage["counts"];
   /** Virtual duration of the run. */
@@ -79,8 +85,9 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
   const retries = new RetryTracker();
   const outcomes = new Outcomes();
   let calls = 0;
-  // Track the resources that the operator reports as rolled back. After a cluster restore, a stale list can
-  // cause that even for a resource that the restore did not change.
+  // After a cluster restore, collect the UIDs for which the operator logs ResourceRestored. The status checks
+  // treat those resources as restored too, because a stale list can make a resource look rolled back even if
+  // the restore did not change it.
   let wasRestored = false;
   const rolledBack = new Set<string>();
   const observer: WorldObserver = {
@@ -133,7 +140,8 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       trace.add(world.time, p.name, `${name}: ${t.from ?? "·"} ⇒ ${t.to ?? "·"} (${t.event}, ${t.reason})`);
     },
     stopped: (p) => {
-      // Count leaked timers. With leader election, allow one for the timeout of a Lease request in flight.
+      // A stopped process must leave no timers or calls behind. With leader election, tolerate one timer: the
+      // timeout of a Lease request that is still in flight.
       const timers = Math.max(0, p.clock.pending - (plan.lease ?? plan.replicas === 2 ? 1 : 0));
       if (timers > 0 || p.openCalls > 0) {
         fail("shutdown", `${p.name} exited with ${timers} timers and ${p.openCalls} calls pending`);

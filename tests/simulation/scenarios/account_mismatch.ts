@@ -59,7 +59,8 @@ Deno.test("A brief account switch loses no database, whatever its timing", async
   for (const ms of [100, 2 * SECOND, 20 * SECOND, 65 * SECOND]) {
     for (const at of sweep(0, 60 * SECOND, 7_300)) {
       await runScenario({ minutes: 10, plan: { seed: at + ms } }, async (sim) => {
-        // "a" polls individually, "b" relies on the bulk poll, and "c" is deleted during the switch.
+        // "a" has its own poll interval, so its database is read by ID. "b" relies on the periodic list of
+        // all databases. "c" is deleted while the credentials point to the other account.
         sim.create("a", { pollInterval: "10s" });
         sim.create(["b", "c"]);
         await sim.available(["a", "b", "c"]);

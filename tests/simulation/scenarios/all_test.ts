@@ -1,6 +1,7 @@
 /**
- * Registers the tests of every file in this folder. Sharing one isolate, and so one JIT warm-up, saves a third of
- * the CPU time. To run a single file, pass its path to `deno test`.
+ * Imports every file in this folder, so that all of their tests run in one V8 isolate. The operator is then
+ * compiled and optimized only once, which saves a third of the CPU time. To run a single file, pass its path
+ * to `deno test`.
  *
  * @module
  */

@@ -92,7 +92,8 @@ each(
       const mark = sim.mark();
       await sim.advance(2 * MINUTE);
       fix(sim, id);
-      // A change in the console is noticed only at the next poll or retry.
+      // The operator sees an edit of the resource at once. It sees a change in the cloud console only at its
+      // next poll or retry.
       const limit = kept ? 10 * SECOND : MINUTE + 15 * SECOND;
       await sim.gone("a", limit);
       const left = sim.cloud.get(id);
@@ -148,7 +149,8 @@ Deno.test("A protected deletion blocks no other deletion and survives a change o
     for (const name of ["a", "b", "c"]) sim.remove(name);
     await sim.gone(["b", "c"], 20 * SECOND);
     await sim.reports("a", "False/DeletionProtected");
-    await sim.advance(100 * SECOND - sim.time); // The other replica is the leader by then.
+    // The leader freezes at 60 s. Wait until 100 s, when the other replica has taken over.
+    await sim.advance(100 * SECOND - sim.time);
     sim.cloud.edit(id, { protected: false });
     await sim.gone("a", 10 * MINUTE);
   }));
@@ -193,7 +195,8 @@ Deno.test("Drift in deletion protection follows the drift policy", () =>
     await sim.reports("b", "False/DriftReported");
     assert(sim.message("b").includes("deletionProtection"), sim.message("b"));
     sim.cloud.edit(sim.id("a"), { protected: false });
-    sim.cloud.edit(sim.id("c"), { protected: true }); // The spec of "c" leaves protection unset.
+    // The spec of "c" does not set deletionProtection, so the operator must leave this change alone.
+    sim.cloud.edit(sim.id("c"), { protected: true });
     await sim.until("repaired", () => sim.database("a").protected, 2 * MINUTE);
     await sim.advance(3 * MINUTE);
     assertEquals([sim.database("b").protected, sim.database("c").protected], [false, true]);
@@ -295,7 +298,8 @@ each(
       await sim.advance(5 * MINUTE);
       assertEquals(sim.effects("delete"), [], "deleted while paused");
       assertEquals(sim.mutations(from), [], "changed while paused");
-      assert(sim.writes("a", rv) <= 2, "too many status writes"); // The database's state may change meanwhile.
+      // Allow two writes, because the status still reports changes in the database's state during the pause.
+      assert(sim.writes("a", rv) <= 2, "too many status writes");
       // Events are best effort, so a crash may lose them.
       if (sim.world.processes[0]?.name === "p1") assert(sim.eventReasons("a").includes("Paused"), "no Event");
       sim.edit("a", { paused: false });

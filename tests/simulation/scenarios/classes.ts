@@ -1,8 +1,9 @@
 /**
- * Classes select different accounts. A failure in one account does not affect another, and no resource moves
- * between them.
+ * Tests ExternalDatabaseClasses that use different cloud accounts. A failure in one account must not affect
+ * another, and no resource may move between accounts.
  *
- * The accounts are partitions of one simulated cloud, so the oracles detect duplicates across accounts.
+ * All accounts share one simulated cloud and are told apart by a tag. The invariant checks can therefore
+ * detect a resource that has a database in each of two accounts.
  *
  * @module
  */
@@ -171,7 +172,9 @@ Deno.test("Changing the default class during creation moves no database", () =>
     (setup, body) => runWithCrashes(setup, body, 12),
     async (sim, accounts) => {
       accounts.classes.apply("gold", gold, { isDefault: true });
-      accounts.classes.remove("silver"); // Recreated below, because the newest default class wins.
+      // Remove "silver" so that it can be recreated below. If two classes are marked as the default, the
+      // newer one is used.
+      accounts.classes.remove("silver");
       await sim.advance(SECOND);
       sim.create(["a", "b"]);
       // Change the default while the creates are in flight.

@@ -73,7 +73,8 @@ Deno.test("A delayed password change never overwrites a newer password", () =>
       () => secretProblem(sim.world, sim.get("a")) === undefined,
       MINUTE,
     );
-    assertEquals(sim.effects("modify").length, 3); // Two rotations, and one repeat after the crash.
+    // The three calls are the two requested rotations, plus one that the operator repeated after the crash.
+    assertEquals(sim.effects("modify").length, 3);
   }));
 
 Deno.test("An unowned Secret is never overwritten, and its name is used once it is deleted", () =>

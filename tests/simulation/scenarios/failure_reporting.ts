@@ -110,7 +110,8 @@ const CASES: Readonly<Record<string, Case>> = {
     reason: "ExternalMissing",
     fix: (s) => s.edit("a", { onMissing: "Recreate" }),
     reportMs: LIST_MS,
-    recoverMs: MINUTE + 15 * SECOND, // The operator verifies its account before recreating.
+    // Before it recreates a database, the operator verifies that its credentials point to the right account.
+    recoverMs: MINUTE + 15 * SECOND,
   },
   "removed tags": {
     fail: (s) => s.do({ do: "retag", nth: 0 }),

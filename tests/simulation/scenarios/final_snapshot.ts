@@ -76,7 +76,8 @@ Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
     sim.create("a");
     await sim.available("a");
     const id = sim.id("a");
-    // The schema of a newer release could have accepted this value.
+    // This release does not know "Archive", but the CRD of a newer release could have allowed it to be
+    // stored.
     sim.edit("a", { deletionPolicy: "Archive" as ExternalDatabaseSpec["deletionPolicy"] & string });
     await sim.reports("a", "False/InvalidSpec");
     assert(sim.message("a").includes("deletionPolicy"), sim.message("a"));

@@ -1,5 +1,6 @@
 /**
- * The leader freezes past its Lease and the standby takes over. The old leader must exit without acting.
+ * The leader freezes for longer than its Lease lasts, and the standby replica takes over. When the old leader
+ * resumes, it must exit without changing anything.
  *
  * @module
  */
@@ -22,8 +23,9 @@ import {
 const FROZEN_MS = 40 * SECOND;
 
 /**
- * A dummy freeze, scheduled too late to run. The invariant checks tolerate delays as long as the longest
- * planned freeze, so this entry makes them tolerate the freezes that these tests trigger directly.
+ * A freeze that is scheduled too late to ever happen. The invariant checks allow the operator to react late
+ * by as much as the longest freeze in the plan. These tests freeze the leader directly, outside the plan, so
+ * they add this entry to get the same allowance.
  */
 const MAX_FREEZE: TimedAction = { at: 24 * HOUR, do: "freeze", nth: 0, ms: FROZEN_MS };
 

@@ -48,7 +48,8 @@ each(
             assertEquals(sim.mutations(mark), []);
             assert(sim.inSync(winner));
           } else {
-            sim.remove(winner); // Adopted databases default to Retain.
+            // The database remains, because the deletionPolicy of an adopted database defaults to Retain.
+            sim.remove(winner);
             await sim.gone(winner, 2 * MINUTE);
             // The other resource adopts the database at its next retry.
             await sim.available(loser, 11 * MINUTE);

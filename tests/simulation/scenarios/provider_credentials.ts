@@ -75,7 +75,9 @@ for (const [label, ms] of Object.entries(LATE)) {
         }
         assertEquals(sim.calls("create"), []);
         keysOf(sim).file = "first\n";
-        const lag = (cloud?.readLagMs ?? 0) + 5 * SECOND; // A restarted operator waits this long to create.
+        // Allow extra time, because a restarted operator first waits for any earlier create to appear in
+        // lists.
+        const lag = (cloud?.readLagMs ?? 0) + 5 * SECOND;
         await sim.available(["a", "b", "c"], ONE_BACKOFF + lag);
         assertEquals(sim.effects("create").length, 3);
       }, 2),

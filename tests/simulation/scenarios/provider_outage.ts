@@ -59,7 +59,8 @@ async function outage(sim: Simulation, fault: Fault, reason: string): Promise<vo
   await sim.always("nothing changes", kept, from + 10 * MINUTE - sim.time);
   for (const name of NAMES) {
     const writes = sim.writes(name, rv);
-    assert(writes <= 6, `${writes} status writes in an outage`); // Both conditions change, and a restart may rewrite them.
+    // Allow several writes, because Ready and Synced both change, and a restarted operator may rewrite them.
+    assert(writes <= 6, `${writes} status writes in an outage`);
   }
   // Allow for a 30 s backoff, a call in flight, and the one-minute pause after a 429 without Retry-After.
   await sim.until("all are in sync", () => NAMES.every((n) => sim.inSync(n)), 95 * SECOND);

@@ -113,7 +113,8 @@ for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
         `calls were sent during the ${pauseMs} ms pause from ${first}`,
       );
       const after = callTimes.filter((t) => t >= first + pauseMs && t < first + pauseMs + 100);
-      // Allow one call per resource, one list and one account check.
+      // Allow one call per existing resource, one for the new resource, one list of all databases, and one
+      // call that verifies the cloud account.
       assert(after.length <= NAMES.length + 1 + 2, `a burst of ${after.length} calls after the pause`);
       for (const name of NAMES.slice(0, 10)) assertEquals(sim.database(name).sizeGb, 40);
       assertEquals(sim.effects("modify").length, 10);
@@ -259,7 +260,8 @@ Deno.test("Edits reach the cloud within 2 s despite a backlog of polls and creat
     const names = seedFleet(sim, FLEET_SIZE);
     await sim.until("the list was read", () => sim.calls("list").length >= FLEET_SIZE / 100);
     await sim.advance(20 * SECOND);
-    // A custom poll interval makes each of these resources poll individually.
+    // With its own poll interval, each of these resources reads its database by ID, which adds background
+    // load.
     for (const name of names.slice(0, FLEET_SIZE * 0.3)) sim.edit(name, { pollInterval: "30s" });
     await sim.advance(35 * SECOND);
     const before = sim.mark();

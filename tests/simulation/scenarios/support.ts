@@ -1,6 +1,6 @@
 /**
- * Runs hand-written scenarios in the simulation. All oracles apply, and a scenario can be repeated with a
- * crash at different calls.
+ * Runs hand-written scenarios in the simulation, with all invariant checks enabled. A scenario can also be
+ * repeated with the operator crashing at a different call each time.
  *
  * @module
  */
@@ -61,7 +61,10 @@ export const CLOUDS: Readonly<Record<string, Plan["cloud"]>> = {
   "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
 };
 
-/** A cloud with lagging reads and no idempotent creates. `test:long` adds a cloud with neither problem. */
+/**
+ * The clouds to test with. The default is only the hardest case: creates are not idempotent, and new
+ * databases appear in lists late. `test:long` adds the easiest case, a cloud with neither problem.
+ */
 export const EXTREMES: typeof CLOUDS = {
   ...(LONG ? { "tokens": {} } : {}),
   "no tokens, 20 s read lag": { clientTokens: false, readLagMs: 20 * SECOND },
@@ -213,7 +216,7 @@ export class Simulation {
 export type Script = (sim: Simulation) => Promise<void>;
 
 interface ScriptResult extends RunResult {
-  /** Number of calls that the process had made when the script finished. */
+  /** Number of calls that the oldest operator process had made when the script finished. */
   readonly scriptCalls: number;
 }
 

@@ -34,7 +34,7 @@ export type KubeVerb = keyof Cluster | keyof Secrets | "lease";
 /** A request to the API. */
 export interface KubeRequest {
   readonly verb: KubeVerb;
-  /** The plural name of the resource type, for requests that reach an object store. */
+  /** The plural name of the resource type, such as `secrets`. Not every request sets it. */
   readonly plural?: string;
   readonly key?: ObjectKey;
   readonly write?: boolean;
@@ -134,7 +134,9 @@ export class FakeKube {
   }
 
   /**
-   * Serves get, list and watch from a store. `selects` filters lists and watches, and `check` can fail them.
+   * Returns a client that gets, lists and watches the objects in `store`. Lists and watches include only
+   * objects for which `selects` returns true. `check` runs before each list or watch, and can throw to fail
+   * it.
    */
   source<T extends Watched>(
     store: ObjectStore<T>,

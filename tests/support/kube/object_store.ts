@@ -13,7 +13,10 @@ export interface ObjectChange<T> {
   /** Monotonic time in milliseconds. */
   readonly at: number;
   readonly type: "ADDED" | "MODIFIED" | "DELETED";
-  /** The object as a watch delivers it. A deleted object still has its last finalizer. */
+  /**
+   * The object as a watch delivers it. If removing the last finalizer deleted the object, this version still
+   * includes that finalizer, as in a real API server.
+   */
   readonly object: T;
   readonly before: T | undefined;
   /** If a patch deleted the object by removing its last finalizer, the object with that patch applied. */
@@ -101,7 +104,10 @@ export class ObjectStore<T extends Watched> {
     this.compactedTo = this.rv;
   }
 
-  /** Restores the state at monotonic time `at`, like `etcdutl --bump-revision`. Returns the undone changes. */
+  /**
+   * Rolls the store back to monotonic time `at`, like an etcd restore, and then advances the resourceVersion
+   * by `bump`, like `etcdutl --bump-revision`. Returns the changes that were undone.
+   */
   protected rollBack(at: number, bump: number): ObjectChange<T>[] {
     const rv = this.versionAt(at);
     const undone = this.since(rv);

@@ -25,7 +25,7 @@ const USER = "user";
 
 /** The ExternalDatabases of one cluster. Methods throw the errors that the API server returns. */
 export class KubeStore extends ObjectStore<ExternalDatabase> {
-  /** UIDs of objects with a racing DELETE in progress. */
+  /** UIDs of objects for which `startRacingDelete` was called and that have not been removed yet. */
   readonly #racingDeletes = new Set<string>();
   #uids: number;
   #crd: CrdState = "established";
@@ -105,8 +105,9 @@ export class KubeStore extends ObjectStore<ExternalDatabase> {
   }
 
   /**
-   * Starts a DELETE that races with the first finalizer patch. A real API server checks for finalizers only
-   * once, so it removes the object even though the patch succeeds.
+   * Starts a DELETE that overlaps with the patch that adds the object's first finalizer. A real API server
+   * checks for finalizers only when the DELETE starts, so it removes the object even though the patch
+   * succeeds.
    */
   startRacingDelete(key: ObjectKey): void {
     const { metadata } = this.get(key);
@@ -180,7 +181,8 @@ export class KubeStore extends ObjectStore<ExternalDatabase> {
     const sameSpec = equal(before.spec, after.spec);
     const next: ExternalDatabase = {
       ...after,
-      spec: sameSpec ? before.spec : after.spec, // Some caches use the spec object as their key.
+      // Reuse an unchanged spec object, because some caches look it up by identity.
+      spec: sameSpec ? before.spec : after.spec,
       metadata: withoutEmpty({
         ...is,
         uid: was.uid,

@@ -15,7 +15,10 @@ import type { Clock } from "../../../src/util/clock.ts";
 import { FakeKube, type FaultHook } from "./api.ts";
 import { KubeStore } from "./store.ts";
 
-/** Creates a cluster. `cluster` is also the operator's client, so a test can replace any of its methods. */
+/**
+ * Creates a fake cluster. The returned `cluster` object serves both as the test's handle and as the
+ * operator's Kubernetes client, so a test can intercept the operator's requests by replacing its methods.
+ */
 export function createTestCluster(clock: Clock) {
   const store = new KubeStore(clock);
   const api = new FakeKube(store, clock);

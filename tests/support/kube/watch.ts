@@ -96,7 +96,8 @@ export class Watch<T extends Watched> implements AsyncIterator<WatchEvent<T>> {
   }
 
   #deliver({ rv, type, object }: ObjectChange<T>): void {
-    // Skip resourceVersions that this watch has already passed. They recur after a cluster restore.
+    // Skip a change whose resourceVersion is not higher than the last one sent. That happens after a cluster
+    // restore, when the cluster reuses resourceVersions.
     if (this.#silent || rv <= this.#sent) return;
     this.#sent = rv;
     const { namespace } = this.#options;
@@ -107,7 +108,8 @@ export class Watch<T extends Watched> implements AsyncIterator<WatchEvent<T>> {
 
   #bookmark(): void {
     this.#after(BOOKMARK_MS, () => {
-      // Send no bookmark while a restore has left the cluster's resourceVersion behind this watch's.
+      // A cluster restore can move the cluster's resourceVersion below the last one that this watch sent.
+      // Send no bookmark until the cluster has caught up.
       if (this.#options.store.rv >= this.#sent) {
         this.#push({ event: { type: "BOOKMARK", resourceVersion: String(this.#sent) } });
       }

@@ -142,7 +142,9 @@ export class ArticleController {
     clock.setTimeout(() => this.#add(key), ms);
   }
 
-  /** Takes a rate limiter token and returns the milliseconds until it is available. */
+  /**
+   * Reserves a token from the rate limiter's bucket. Returns how many milliseconds to wait before using it.
+   */
   #reserve(): number {
     const now = this.#o.clock.monotonic();
     const { tokens, at } = this.#bucket;

@@ -89,7 +89,8 @@ export function articlePlan(plan: Plan): Plan {
 }
 
 /**
- * The simulated actions within the article's scope, which excludes adoption and manual changes in the cloud.
+ * The actions that may appear in runs of the article's reconciler. Adoption and manual changes in the cloud
+ * are left out, because that reconciler was not designed for them.
  */
 const ARTICLE_ACTIONS: ReadonlySet<TimedAction["do"]> = new Set([
   "create",

@@ -11,7 +11,8 @@ export class Budget {
   #minute = -1;
   #count = 0;
   /**
-   * Highest resource count in this minute. The call limit uses it so as not to drop when resources disappear.
+   * The highest number of resources seen in this minute. The call limit is based on this peak, so that calls
+   * for a resource that has since been deleted do not exceed the limit.
    */
   #peakResources = 1;
   #exceeded: string | undefined;

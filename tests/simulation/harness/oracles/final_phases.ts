@@ -30,8 +30,9 @@ export const CONVERGENCE_LIMIT_MS = 45 * MINUTE;
 /**
  * Returns the time by which all resources must have converged.
  *
- * A run that both restores the cluster and switches cloud accounts gets extra time. The operator can take 30
- * minutes to notice a restored resource, and three more polls to report that its database is unreadable.
+ * A run that includes both a cluster restore and a switch to another cloud account gets three extra poll
+ * intervals. The operator can take 30 minutes to notice that a resource was restored. Only then does it start
+ * counting the three intervals after which it reports that it cannot read the database.
  */
 function deadlineOf({ chaosMs, pollMs, actions }: Plan): number {
   const unread = (["restore", "switchAccount"] as const).every((what) => actions.some((a) => a.do === what));
@@ -137,7 +138,8 @@ export class FinalPhases {
   #checkIdle(before: IdleBaseline): void {
     const { store, working } = this.world;
     const sent = this.#mutations() - before.mutations;
-    // A refused adoption is retried, and succeeds once the previous owner is gone. Other oracles check that it was allowed.
+    // An adoption is the one change allowed in the idle phase: the operator retries a refused adoption, which
+    // succeeds once the previous owner is gone. provenance.ts checks that the adoption was authorized.
     const adopted = this.world.cloud.ledger.effects().slice(this.#seenChanges).some((e) =>
       e.by === "api" && e.kind !== "create" && e.detail.includes(`"${TAG.adopted}"`)
     );

@@ -11,13 +11,18 @@ import { MAX_ACCOUNT_CHECK_GAP_MS } from "../../../../src/statechart/view.ts";
 import type { Coverage } from "../coverage.ts";
 import { ACCOUNT, type World } from "../world/world.ts";
 
-/** Why the operator's guarantees no longer cover a resource. */
+/**
+ * An event that can make it impossible for the operator to keep its guarantees for a resource. Some invariant
+ * checks are skipped for a resource that is marked ("tainted") with such an event.
+ */
 export type Taint =
   /** A user removed the finalizer and status, so the resource looks new although it may have a database. */
   | "looksNew"
   /** The resource disappeared before the operator removed its finalizer. */
   | "forced"
-  /** A create may have been sent while the credentials pointed to another account. */
+  /**
+   * The operator's credentials pointed to another cloud account while it created or looked for the database.
+   */
   | "account"
   /** The cluster was restored from a backup. */
   | "restored"
@@ -32,8 +37,9 @@ const NOTICE_MS = 70_000;
 const ACCOUNT_NOTICE_MS = 130_000;
 
 /**
- * The operator checks its account before and after confirming that a database is missing. This is the number
- * of cloud calls between those two checks.
+ * Before the operator treats a database as missing, it verifies which cloud account its credentials point to,
+ * looks for the database, and verifies the account again. This is the number of cloud calls between the two
+ * verifications.
  */
 const CALLS_BETWEEN = 3;
 
@@ -52,7 +58,10 @@ export class Ledger {
   #briefSwitchAt = Number.NEGATIVE_INFINITY;
   /** The latest version of every resource that ever existed, by UID. */
   readonly seen = new Map<string, ExternalDatabase>();
-  /** Resources that disappeared despite the operator's finalizer, with the process that last wrote them. */
+  /**
+   * Resources that were removed although they had the operator's finalizer, by UID. `writer` is the name of
+   * the operator process that last wrote to the resource.
+   */
   readonly vanished = new Map<string, { readonly object: ExternalDatabase; readonly writer: string }>();
   /**
    * IDs of databases that are no longer managed, because a user pointed their resource at another database.
@@ -94,8 +103,9 @@ export class Ledger {
   }
 
   /**
-   * True if the credentials recently switched to another account and back between two of the operator's
-   * account checks. The operator then cannot detect that a "not found" response came from the wrong account.
+   * True if the credentials recently switched to another cloud account and back so quickly that the
+   * operator's periodic account verification could miss the switch. The operator then cannot detect that a
+   * "not found" response came from the wrong account.
    */
   get hadUndetectableSwitch(): boolean {
     return this.world.clock.monotonic() - this.#briefSwitchAt < this.noticeMs;

@@ -22,8 +22,9 @@ import { isObserveOnly, secretName } from "../../../../src/statechart/model/spec
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: World, safety: SafetyOracle): string[] {
   const problems = cacheProblems(world);
-  // Accept a reported account mismatch even if `status.account` was wiped or rolled back. The operator still
-  // has the original account in memory.
+  // Normally, a resource may report that the credentials point to the wrong cloud account only if
+  // `status.account` names a different one. Also accept that report if a user or a cluster restore cleared
+  // `status.account`, because the operator still has the original account in memory.
   const elsewhere = (o: ExternalDatabase) =>
     o.status?.account === undefined &&
     (safety.ledger.isTainted(o.metadata.uid, "account") ||
@@ -74,13 +75,16 @@ export function countActors(world: World): number {
 }
 
 /**
- * Returns whether the operator must delete a database whose resource disappeared during creation. It must if
- * the process that sent the create is still running and never wrote the database ID to the status.
+ * Returns whether the operator must delete a database whose resource was removed, despite its finalizer,
+ * while the database was being created. The operator must do so if the process that sent the create is still
+ * running and never wrote the database ID to the status.
  */
 function mustBeCleanedUp(world: World, safety: SafetyOracle, uid: string, { state }: CloudRecord): boolean {
   const vanished = safety.ledger.vanished.get(uid);
   if (vanished === undefined || vanished.writer !== world.working?.name || state === "Deleting") return false;
-  if (world.working.view.mayHaveRecordedId(uid)) return false; // The ID may have reached the status.
+  // A status patch that returned an error may still have stored the ID, so the operator may keep the
+  // database.
+  if (world.working.view.mayHaveRecordedId(uid)) return false;
   const { spec, status } = vanished.object;
   return !safety.ledger.hasRecordedId(uid) && status?.incarnation === undefined && !spec.paused &&
     policiesOf(vanished.object).deletion === "Delete" && spec.providerId === undefined &&
@@ -93,7 +97,8 @@ function cacheProblems(world: World): string[] {
   const reflector = world.working?.operator.reflector;
   if (reflector === undefined) return ["no process is reconciling"];
   const all = world.store.all();
-  // Require a poll of the cloud after fault injection ended. Earlier throttling can delay it for minutes.
+  // The operator's view of the cloud is current only if it has listed the databases since fault injection
+  // ended. If the cloud throttled the operator earlier, that list can be minutes late.
   const listedAt = world.working?.operator.poller?.listedAt;
   const agoMs = (world.working?.clock.monotonic() ?? 0) - (listedAt ?? 0);
   if (listedAt !== undefined && agoMs > world.time - world.plan.chaosMs) {
@@ -105,8 +110,8 @@ function cacheProblems(world: World): string[] {
   const problems = old.map((o) =>
     `${o.metadata.name}: version ${o.metadata.resourceVersion} was not received`
   );
-  // After a cluster restore, the operator can hold a newer version of a resource than the cluster does. That
-  // lasts until its next periodic relist.
+  // A cluster restore can leave the operator with a cached version of a resource that is newer than the
+  // cluster's. The cache is corrected only when the operator next lists all resources.
   for (const { metadata } of all) {
     const held = world.working?.operator.supervisor.latest?.(metadata.uid);
     if (held !== undefined && isOlderVersion(metadata.resourceVersion, held.metadata.resourceVersion)) {
@@ -146,7 +151,8 @@ function secretCacheProblems(
 }
 
 /**
- * Returns whether the resource reports a Conflict because its create may have gone to another cloud account.
+ * Returns whether a resource without a database ID reports Conflict in a run that switches cloud accounts.
+ * That is acceptable, because its database may have been created in the other account.
  */
 function isCreatedElsewhere(world: World, object: ExternalDatabase): boolean {
   return object.status?.providerId === undefined && switchesAccount(world) &&
@@ -192,10 +198,11 @@ function liveProblem(world: World, safety: SafetyOracle, object: ExternalDatabas
   }
   if (spec.paused) return expectReason(object, "Paused");
   if (status.account !== undefined && status.account !== ACCOUNT) {
-    // If the operator cannot read the database, Ready must turn Unknown.
+    // The status names a different cloud account than the credentials point to. Unless the database is in the
+    // current account after all, the operator cannot read it and must not report it as usable.
     const readable = world.cloud.get(status.providerId ?? "")?.account === ACCOUNT;
-    // Ready=True claims that the database is usable. So does a reason such as SecretConflict, which blames
-    // only the Secret.
+    // A Ready reason such as SecretConflict also counts as "usable", because it implies that the database
+    // works and only the Secret has a problem.
     if (!readable && /^True|\/Secret/.test(condition(object, "Ready"))) {
       return "is reported as usable, but its database cannot be read";
     }
@@ -268,7 +275,8 @@ function databaseProblem(
 ): string | undefined {
   const { spec, status, metadata } = object;
   if (record.tags[TAG.uid] !== metadata.uid) {
-    // A failed database rejects tag changes, so it cannot be adopted.
+    // The resource may report CreateFailed if it tries to adopt a database in the Failed state. Adoption
+    // writes the owner tag, and the cloud rejects tag changes on such a database.
     const adopts = record.state === "Failed" && (spec.providerId === record.id || spec.ifExists === "Adopt");
     // The resource is switching from observing the database to adopting it.
     if (status?.observeOnly && spec.providerId === record.id) {
@@ -338,7 +346,8 @@ function bindingProblem(world: World, safety: SafetyOracle, object: ExternalData
   if (object.status?.binding !== undefined) return "its status still names a Secret";
   // Look for a leftover Secret. Ignore Secrets without the operator's label, because its watch omits them.
   const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isManaged(s));
-  // Tolerate a leftover Secret if the operator is not watching Secrets, or if the status was reset.
+  // Tolerate a leftover Secret if the operator may be unaware of it: either the operator has not listed
+  // Secrets, or a user or a cluster restore reset the status that named the Secret.
   return left === undefined || world.working?.operator.secretInformer?.listed === false ||
       safety.ledger.isTainted(uid, "restored", "looksNew")
     ? undefined
@@ -380,7 +389,8 @@ function isRefused(
       : status.providerId === id && !status.observeOnly || status.repointingTo === id)
   );
   if (owned || !safety.provenance.isEntitled(object, id)) return true;
-  // The refusal is also justified if no administrator granted access and the database could be a copy.
+  // The database last belonged to this namespace. Even so, the operator may refuse to adopt it if it could be
+  // a copy with the original's tags, unless an administrator has allowed the adoption.
   return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
     (tags[TAG.uid] === undefined ||
       (world.cloud.settings.clientTokens && !world.cloud.get(id)?.clientToken) ||
@@ -409,7 +419,10 @@ function adoptionProblem(
   return `does not adopt ${record.id} (${record.state}): ${condition(object, "Synced")}`;
 }
 
-/** Acts as an administrator: annotates each resource in MassAbsence to confirm that its database is gone. */
+/**
+ * Acts as an administrator who confirms that missing databases are really gone. When many databases disappear
+ * at once, their resources report MassAbsence and wait for the annotation that this function sets.
+ */
 export function confirmAbsences(world: World, value: string): void {
   for (const object of world.store.all()) {
     if (!condition(object, "Synced").endsWith("/MassAbsence")) continue;
@@ -424,7 +437,10 @@ function expectReason(object: ExternalDatabase, ...reasons: readonly string[]): 
     : `reports ${synced}, not ${reasons.join(" or ")}`;
 }
 
-/** Returns whether a condition names the other account. Only the message shows this cause of a Conflict. */
+/**
+ * Returns whether a condition reports that the credentials point to the wrong cloud account. This function
+ * searches the message, because the reason Conflict has other causes too.
+ */
 function isAccountMismatch({ status }: ExternalDatabase): boolean {
   return status?.conditions?.some((c) => c.message.includes(`"${OTHER_ACCOUNT}"`)) ?? false;
 }

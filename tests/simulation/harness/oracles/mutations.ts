@@ -29,8 +29,8 @@ export class MutationOracle {
     const { clock, cloud } = this.world;
     const key = `${process.name} ${mutation.target}`;
     const other = this.#inFlight.get(key);
-    // Calls for one database may overlap only if both just write tags, as when two resources race to adopt
-    // it.
+    // Two calls for the same database may be in flight together only if both change nothing but tags. That
+    // happens when two resources race to adopt the database.
     if (other !== undefined && (mutation.changesValues || other.changesValues)) {
       this.fail(
         "concurrent-mutation",
@@ -71,8 +71,8 @@ export class MutationOracle {
   ): void {
     if (!values) return;
     const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
-    // Judge a password change by the actor's cached copy of the resource, which may be older than the newest
-    // copy that the process has received.
+    // For a password change, use the copy of the resource that the actor has cached. For other calls, use the
+    // newest copy that the process has received, which can be more recent.
     const object = password ? process.view.heldByActor(uid ?? "") : process.view.known(uid ?? "");
     if (object === undefined || this.ledger.isTainted(uid ?? "", "restored")) return;
     const { metadata, spec } = object;
@@ -94,7 +94,10 @@ export class MutationOracle {
     }
   }
 
-  /** Checks that a create or modify is for a resource of this cluster, and that a create is still wanted. */
+  /**
+   * Checks that a create or modify belongs to a resource of this cluster. For a create, also checks that the
+   * resource still exists and is neither paused nor being deleted.
+   */
   #checkWanted({ verb, target }: Mutation): void {
     const { cloud, store } = this.world;
     const uid = verb === "create" ? target : cloud.get(target)?.tags[TAG.uid];
@@ -136,8 +139,8 @@ export class MutationOracle {
     const object = store.byUid(uid);
     if (this.ledger.wasChangedRecently(uid) || this.#readBeforeRestore(process, uid)) return;
     if (object === undefined) {
-      // The resource is gone. If it disappeared without being finalized, the operator may clean up a database
-      // whose ID never reached the status.
+      // The resource no longer exists. The delete is allowed only as a cleanup: the resource was removed
+      // despite its finalizer or by a cluster restore, and its status never contained this database's ID.
       const removedExternally = this.ledger.isTainted(uid, "restored") || this.ledger.vanished.has(uid);
       if (removedExternally && !this.ledger.recorded.get(uid)?.has(id)) return;
       return this.fail("S3", `delete of ${id}, whose resource no longer exists`);

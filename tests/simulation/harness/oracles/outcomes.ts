@@ -15,14 +15,19 @@ import type { World } from "../world/world.ts";
 /** The final state of a run for one resource name, which may have been deleted and reused. */
 export interface Outcome {
   /**
-   * The user's actions, such as "edit". A suffix marks refused actions and policy edits made during deletion.
+   * The user's actions on the resource, such as "edit". An action that the API server rejected reads "edit,
+   * refused". A deletion policy or protection edit on a terminating resource reads "edit, too late at
+   * <time>".
    */
   readonly actions: readonly string[];
   /** The timing-independent fields of the resource as JSON, if it exists. */
   readonly resource: string | undefined;
   /** The resource exists and is not being deleted. */
   readonly live: boolean;
-  /** The resource's databases. If it was deleted, the databases left by all resources with its name. */
+  /**
+   * The resource's databases. If the resource was deleted, these are the remaining databases of every
+   * resource that ever had its name.
+   */
   readonly databases: readonly string[];
   /** Number of databases created for each UID, oldest UID first. */
   readonly creates: readonly number[];
@@ -74,7 +79,10 @@ export function withoutFaults(plan: Plan): Plan | undefined {
   };
 }
 
-/** Returns whether a resource switches from observing a database to managing it, and so may adopt it. */
+/**
+ * Returns whether the plan changes an observe-only resource to `managementPolicy: Full`, which makes the
+ * resource try to adopt the database that it observed.
+ */
 function mayTakeOver({ actions }: Plan): boolean {
   const observers = new Set(actions.flatMap((a) => a.do === "observe" ? a.name : []));
   return actions.some((a) => a.do === "manage" && a.policy === "Full" && observers.has(a.name));

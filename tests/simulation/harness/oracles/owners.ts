@@ -21,7 +21,7 @@ export class Owners {
   readonly #ever = new Set<string>();
   /** When an API call last changed each database's owner tag, by database ID. */
   readonly #transferAt = new Map<string, number>();
-  /** When this class was last notified of a new owner, by database ID. */
+  /** Like `#transferAt`, but the time at which `record` processed the change, which can be later. */
   readonly #takenAt = new Map<string, number>();
   /** When each previous owner lost a database, by database ID and UID. */
   readonly #lostAt = new Map<string, number>();

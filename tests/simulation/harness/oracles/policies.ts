@@ -39,7 +39,8 @@ export class PolicyOracle {
   mutation(process: SimulatedProcess, mutation: Mutation): void {
     const { verb, target, changesValues: values } = mutation;
     const uid = verb === "create" ? target : this.world.cloud.get(target)?.tags[TAG.uid];
-    // A tag-only change may come from another resource that is adopting the database.
+    // Skip the checks if the call changes only tags and another resource is trying to adopt the database. The
+    // call may be that adoption, to which the current owner's policies do not apply.
     const tags = this.world.cloud.get(target)?.tags ?? {};
     const successor = this.world.store.find({
       namespace: tags[TAG.namespace] ?? "",
@@ -53,7 +54,8 @@ export class PolicyOracle {
       mutation.password ? process.view.heldByActor(uid) : process.view.known(uid);
     const known = uid === undefined || this.restored(uid) ? undefined : viewOf(uid);
     if (known !== undefined) this.#checkPolicies(mutation, known, "although the process had seen that");
-    // Give a modify extra time to reflect a policy change, because a stalled watch can hide the change.
+    // If the operator's watch has stalled, it can send a modify without having seen a recent policy change.
+    // Allow extra time for it to notice the change.
     const more = verb === "modify" ? STALLED_WATCH_MS : 0;
     const object = uid === undefined || this.#mayBeUnnoticed(uid, more)
       ? undefined
@@ -109,7 +111,8 @@ export class PolicyOracle {
     const [observer] = referencing;
     if (observer === undefined) return;
     if (referencing.some((o) => !isObserveOnly(o) || this.#mayBeUnnoticed(o.metadata.uid, moreMs))) return;
-    if (owner !== undefined && owner !== observer.metadata.uid) return; // The owner's policies apply instead.
+    // If another resource owns the database, that resource's policies decide whether the call is allowed.
+    if (owner !== undefined && owner !== observer.metadata.uid) return;
     this.fail(
       "observe-only",
       `${verb} of ${id}, which is referenced only by the observe-only resource ${observer.metadata.name}`,

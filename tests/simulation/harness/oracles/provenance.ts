@@ -1,11 +1,13 @@
 /**
- * Checks tenant isolation against the world's own record of who created each database and what was granted.
+ * Checks that tenants (namespaces) are isolated from each other:
  *
- * - `ownership`: the operator mutates and records only databases that it created for the tenant or that were granted.
+ * - `ownership`: the operator changes a database, or writes its ID to a status, only if it created the
+ *   database for that tenant or an administrator allowed the tenant to adopt it.
  * - `credentials`: no namespace receives the password or endpoint of another tenant's database.
  *
- * These oracles must not import the operator's logic. The UID in a request identifies the resource that sent it, but
- * the tags on a database never prove ownership.
+ * The checks keep their own history of who created and adopted each database, and must not import the
+ * operator's logic. They use the UID in a request to identify the resource that sent it. They never treat a
+ * database's tags as proof of ownership, because tags can be copied.
  *
  * @module
  */
@@ -24,7 +26,7 @@ export const OUTSIDER = "outsider";
 interface Resource {
   readonly namespace: string;
   readonly name: string;
-  /** UID of the namespace when the resource was created. */
+  /** The UID of the resource's namespace. A namespace that is deleted and recreated is a different tenant. */
   readonly tenant: string;
   /** Every value that the resource's `spec.providerId` has had. */
   readonly named: Set<string>;
@@ -61,7 +63,10 @@ export class Provenance {
     return this.world.copies.has(id) && !this.#databases.get(id)?.owners.length;
   }
 
-  /** Returns whether the database was granted to the resource's namespace or last belonged to it. */
+  /**
+   * Returns whether the resource's namespace may adopt the database: either an administrator allowed it, or
+   * the database's most recent owner was in that namespace.
+   */
   isEntitled({ metadata }: ExternalDatabase, id: string): boolean {
     const resource = this.#resources.get(metadata.uid);
     return resource !== undefined && this.#isEntitled(resource, id);
@@ -72,8 +77,8 @@ export class Provenance {
     const history = this.#history(id);
     const sender = this.#resources.get(uid);
     this.#markSoleCandidates();
-    // Tests insert databases with a client token to imitate a create by an earlier operator process. Treat
-    // the tagged resource as the owner of such a database.
+    // Some tests insert a database directly, to imitate one that an earlier operator process created. Such a
+    // database has a client token (idempotency key). Treat the resource in its UID tag as its owner.
     if (
       by === "console" && kind === "create" && sender !== undefined && this.world.cloud.get(id)?.clientToken
     ) {
@@ -109,8 +114,8 @@ export class Provenance {
     const id = status?.providerId;
     if (id !== undefined && id !== before?.status?.providerId && !status?.observeOnly) {
       const { owners, sourceOwners } = this.#history(id);
-      // If its status has no database ID yet, a resource may select a copy of its own database in
-      // spec.providerId.
+      // Allow one case without an administrator's permission: the status has no database ID yet, and
+      // `spec.providerId` names a copy of a database that this same resource owned.
       const chosen = before?.status?.providerId === undefined && resource.named.has(id) &&
         owners.length === 0 && sourceOwners.at(-1) === resource;
       if (chosen) owners.push(resource);
@@ -162,7 +167,10 @@ export class Provenance {
     else this.fail("ownership", `${resource.namespace}/${resource.name} ${verb} ${id} without authorization`);
   }
 
-  /** Returns whether the resource may use database `id`. `unrecorded` means that its status had no ID. */
+  /**
+   * Returns whether the resource is allowed to use database `id`. Set `unrecorded` if the resource's status
+   * had no database ID before.
+   */
   #mayUse(resource: Resource, id: string, unrecorded = false): boolean {
     const { owners, sourceOwners, wasSoleCandidate } = this.#history(id);
     const requested = resource.named.has(id) || resource.adoptsByName &&
@@ -186,8 +194,9 @@ export class Provenance {
   }
 
   /**
-   * Marks the copied databases that the operator may mistake for the original. That is unavoidable if the
-   * provider has no client tokens and no other database has the same tags.
+   * Marks each copy of a database that the operator cannot tell from the original. That is the case if no
+   * other database has the same tags, and the cloud has no client tokens (idempotency keys) that would show
+   * which database the operator created.
    */
   #markSoleCandidates(): void {
     const { cloud } = this.world;

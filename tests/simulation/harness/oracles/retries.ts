@@ -28,9 +28,13 @@ export class RetryTracker {
   }
 }
 
-/** Returns the messages that can describe a retry. If Synced reports drift, only Ready shows a Secret conflict. */
+/**
+ * Returns the condition messages that can report a failure that the operator retries. SecretConflict is taken
+ * from any condition, because it appears only in Ready while Synced reports drift.
+ */
 function problemMessages(object: ExternalDatabase | undefined): string[] {
-  // Conflict and NotAllowed do not count as retries, because rechecking them must not rewrite the status.
+  // Leave out Conflict and NotAllowed. The operator rechecks those periodically, but must not rewrite the
+  // status when it does.
   return (object?.status?.conditions ?? []).filter(({ type, status, reason }) =>
     reason === "SecretConflict" ||
     (type === "Synced" && status !== "True" && reason !== "Conflict" && reason !== "NotAllowed")

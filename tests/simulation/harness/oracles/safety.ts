@@ -60,7 +60,8 @@ export class SafetyOracle {
     this.mutations = new MutationOracle(world, ledger, this.#policies, fail);
     this.provenance = new Provenance(world, fail, coverage);
     world.store.listen((change) => {
-      // The store already shows a forced removal, so record it before judging cloud changes that preceded it.
+      // If a user removed a resource despite its finalizer, note that before calling `check()`. Otherwise
+      // `check()` would find the resource missing and blame the operator for earlier changes to its database.
       const { uid } = change.object.metadata;
       if (change.by === "user" && change.type === "DELETED" && this.#hadFinalizer.has(uid)) {
         ledger.taint(uid, "forced");
@@ -115,7 +116,8 @@ export class SafetyOracle {
   #onTakeover(effect: Effect, before: Readonly<Record<string, string>>): void {
     const owner = before[TAG.uid];
     if (owner === undefined || before[TAG.retained] === owner) return;
-    if (this.provenance.isCopy(effect.id) || belongsToAnotherCluster(before)) return; // provenance.ts checks these adoptions.
+    // provenance.ts checks the adoption of a copied database or of another cluster's database.
+    if (this.provenance.isCopy(effect.id) || belongsToAnotherCluster(before)) return;
     const { metadata, status } = this.world.store.byUid(owner) ?? {};
     if (metadata === undefined || (status?.providerId ?? effect.id) !== effect.id) return;
     if (metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes(FINALIZER)) return;
@@ -226,8 +228,8 @@ export class SafetyOracle {
   }
 
   /**
-   * When `status.providerId` changes, checks that the new database is owned and that the old one is not
-   * leaked.
+   * Checks a change of `status.providerId`: the resource must own the database with the new ID, and the
+   * database with the old ID must not be left behind as an orphan.
    */
   #onRecord(before: ExternalDatabase, after: ExternalDatabase, by: string): void {
     const lost = before.status?.providerId;

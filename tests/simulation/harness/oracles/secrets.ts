@@ -131,8 +131,8 @@ export class SecretOracle {
     if (!requestsSecret(this.world, object) || this.changedRecently(object)) return;
     const tamperedAt = this.#tamperedAt.get(secretName(object) ?? "") ?? Number.NEGATIVE_INFINITY;
     if (this.world.clock.monotonic() - tamperedAt < this.noticeMs + STALLED_WATCH_MS) return;
-    // Skip a database in a special state such as storage-full. The provider reports only that state, so the
-    // operator cannot see that a password change is still pending.
+    // Skip a database in a state such as storage-full. The provider reports that state instead of
+    // "modifying", so the operator cannot see that a password change is still pending.
     if (this.world.cloud.get(object.status?.providerId ?? "")?.word !== undefined) return;
     const problem = secretProblem(this.world, object);
     if (problem !== undefined) {

@@ -61,7 +61,10 @@ export class StatusOracle {
     this.fail("L4", `${by} rewrote the status of ${object.metadata.name} without changing it`);
   }
 
-  /** Checks that the writer had seen the generation it reports, and that Synced is accurate. */
+  /**
+   * Checks a status write. The process must have received the generation that it reports as observed, and
+   * Synced may be True only if the database has the version and size that this generation requests.
+   */
   #onClaim(
     { metadata, status }: ExternalDatabase,
     before: ExternalDatabase | undefined,
@@ -84,7 +87,8 @@ export class StatusOracle {
     }
     const synced = status?.conditions?.find((c) => c.type === "Synced");
     if (synced?.status !== "True") return;
-    // Do not blame the writer for an old Synced condition that a cluster restore brought back unnoticed.
+    // A cluster restore can bring back an old Synced=True condition without the operator noticing. If this
+    // write merely left that condition in place, the operator is not at fault.
     const hasCondition = (object: ExternalDatabase | undefined) =>
       object?.status?.conditions?.some((c) => equal(c, synced)) ?? false;
     if (this.restored(uid) && hasCondition(before) && !hasCondition(known)) return;

@@ -64,7 +64,8 @@ function drawCloud(rng: Rng): Partial<CloudSettings> {
     clientTokens: rng.chance(0.5),
     describesItself: rng.chance(0.95),
     tokenMemoryMs: rng.chance(0.5) ? 0 : bound,
-    // If a provider does not report its read lag, the operator assumes 15 s. Do not exceed that.
+    // Read lag is the delay before a new database appears in lists. Keep it within 15 s, which is what the
+    // operator assumes if the cloud does not report a value.
     readLagMs: rng.pick([0, 1_000, 5_000, 15_000]),
     effectBoundMs: bound,
     latencyMs: rng.pick([5, 50, 500, 2_000]),
@@ -204,7 +205,10 @@ function drawActions(rng: Rng, names: readonly string[], chaosMs: number, replic
   return actions.sort((a, b) => a.at - b.at);
 }
 
-/** Generates cluster restores, with or without the revision bump that Kubernetes recommends. */
+/**
+ * Generates restores of the cluster from an etcd backup. Some also advance the resourceVersion (`bump`), as
+ * Kubernetes recommends. The others reuse resourceVersions that the operator has already seen.
+ */
 function drawRestores(seed: number, chaosMs: number): TimedAction[] {
   const rng = new Rng(seed, "restores");
   if (!rng.chance(0.15)) return [];

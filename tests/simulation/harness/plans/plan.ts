@@ -33,7 +33,13 @@ export const SECRET_CHANGES = [
   "foreign",
 ] as const;
 
-/** An action or fault. `name` is `namespace/name`, or a name in `default`. Names must be unique across namespaces. */
+/**
+ * A user action or a fault in a simulation run.
+ *
+ * `name` identifies a resource as `namespace/name`, or as just `name` in the `default` namespace. Two
+ * resources must not share a name, even in different namespaces. `nth` selects an existing database or
+ * process by index, and wraps around.
+ */
 export type Action =
   // Actions of users.
   | {
@@ -50,14 +56,21 @@ export type Action =
   | { readonly do: "stripFinalizers"; readonly name: string }
   | { readonly do: "stripStatus"; readonly name: string }
   /**
-   * Tampers with `status.providerId`. "former" sets an earlier database's ID, "nowhere" sets a nonexistent
-   * ID, and "next" clears the ID as if the database were being replaced.
+   * Edits `status.providerId` by hand. `to` selects the new value: "former" is the ID of the resource's
+   * previous database, and "nowhere" is an ID that does not exist. "next" clears the ID and increments
+   * `status.incarnation`, as the operator does when it replaces a database.
    */
   | { readonly do: "editStatus"; readonly name: string; readonly to: "former" | "nowhere" | "next" }
-  /** A DELETE that races with the write of the finalizer and removes the resource anyway, within `ms`. */
+  /**
+   * Deletes a resource while the operator is adding its finalizer. The API server misses the new finalizer
+   * and removes the resource within `ms` milliseconds.
+   */
   | { readonly do: "crossDelete"; readonly name: string; readonly ms: number }
   | { readonly do: "adopt"; readonly name: string; readonly nth: number; readonly spec: ExternalDatabaseSpec }
-  /** A hostile adoption: the new resource forges annotations and labels to pose as the database's owner. */
+  /**
+   * Creates a resource that tries to adopt the `nth` database by posing as its owner. The resource copies the
+   * database's tags into its own annotations and labels.
+   */
   | {
     readonly do: "takeOver";
     readonly name: string;
@@ -144,7 +157,8 @@ export const CRASH_MOMENTS = ["before", "sent", "answered"] as const;
 /** The call at which a process crashes. */
 export interface CrashPoint {
   /**
-   * Zero-based index of the call to crash at. Counts only Lease calls if `of` is set, and other calls if not.
+   * Zero-based index of the call to crash at. If `of` is "lease", only Lease requests are counted. Otherwise,
+   * all calls except Lease requests are counted.
    */
   readonly call: number;
   readonly of?: "lease";

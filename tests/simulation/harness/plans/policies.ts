@@ -30,8 +30,8 @@ export function drawPolicies(plan: Plan, names: readonly string[]): Plan {
     cloud: {
       ...plan.cloud,
       protectable: rng.chance(0.5),
-      // Only a cloud that reports its capabilities may lack snapshots. Otherwise the operator would retry the
-      // final snapshot forever.
+      // Disable snapshots only in a cloud that reports its capabilities. If the operator cannot find out that
+      // snapshots are unsupported, it retries the final snapshot forever.
       snapshots: rng.chance(0.85) || plan.cloud.describesItself === false,
       snapshotFailures: rng.chance(0.4) ? rng.between(0.05, 0.6) : 0,
     },

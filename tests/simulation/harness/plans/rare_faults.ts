@@ -1,8 +1,9 @@
 /**
  * Adds the less common faults to a plan.
  *
- * Duplicate responses and reordered watch events are omitted because they cannot happen. A create that a
- * proxy sends twice to a cloud without client tokens is omitted because no operator could handle it.
+ * Some faults are left out on purpose. Duplicate responses and reordered watch events cannot happen in a real
+ * system. A proxy can send a create twice, but unless the cloud supports client tokens (idempotency keys), no
+ * operator could prevent the second database.
  *
  * @module
  */

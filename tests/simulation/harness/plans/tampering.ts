@@ -1,4 +1,9 @@
-/** Adds manual status edits and takeover attempts within a namespace to a plan. @module */
+/**
+ * Adds two kinds of tampering to a plan: manual edits of a resource's status, and resources that try to adopt
+ * the database of another resource in the same namespace.
+ *
+ * @module
+ */
 import { Rng } from "../random.ts";
 import type { Plan, TimedAction } from "./plan.ts";
 

@@ -46,7 +46,8 @@ export function drawTenants(plan: Plan, names: readonly string[]): Plan {
 }
 
 /**
- * Generates actions that point a resource at another database. An edit, deletion or crash may interrupt them.
+ * Generates actions that set a resource's `spec.providerId` to another database. Sometimes adds an edit, a
+ * deletion or a crash shortly afterward, to interrupt the operator while it switches databases.
  */
 function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[] {
   const at = rng.int(0, chaosMs - 10_000);
@@ -66,7 +67,11 @@ function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[
   ];
 }
 
-/** A tenant retains a database. Then the same tenant, or a new one with the same namespace name, tries to adopt it. */
+/**
+ * Generates actions that delete a resource with `deletionPolicy: Retain`, and then create a resource of the
+ * same name that tries to adopt the database. Sometimes the namespace is recreated in between, so that the
+ * second resource belongs to a different tenant.
+ */
 function drawNamespaceReuse(rng: Rng, { chaosMs, actions }: Plan): TimedAction[] {
   const name = "reused/shop";
   const at = rng.int(chaosMs / 2, chaosMs - 2);

@@ -169,7 +169,9 @@ function act(world: World, action: Action): void {
       cloud.faults.add(outage(action));
       return;
     case "switchAccount":
-      if (!cloud.settings.describesItself) return; // This cloud hides its account ID, so a switch is undetectable.
+      // Skip the switch if the cloud does not report its account ID, because the operator could not detect
+      // it.
+      if (!cloud.settings.describesItself) return;
       cloud.configure({ account: OTHER_ACCOUNT });
       world.observer.accountSwitched();
       clock.setTimeout(() => {

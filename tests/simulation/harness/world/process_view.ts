@@ -49,7 +49,7 @@ export class ProcessView {
     return newerOf(this.#received.get(uid), this.#watched(uid));
   }
 
-  /** Returns the newest version of a resource that its actor holds. */
+  /** Returns the newest version of a resource that its actor has cached or that the watch has delivered. */
   heldByActor(uid: string): ExternalDatabase | undefined {
     return newerOf(this.supervisor().latest?.(uid), this.#watched(uid));
   }
@@ -95,12 +95,15 @@ export class ProcessView {
     };
   }
 
-  /** Returns the newest version that the watch delivered to the resource's runner. */
+  /** Returns the newest version of a resource that the operator has received from its watch. */
   #watched(uid: string): ExternalDatabase | undefined {
     return [...this.supervisor().runners].find((k) => k.object.metadata.uid === uid)?.object;
   }
 
-  /** Stores the returned resource as seen by the operator, if the operator is reconciling that resource. */
+  /**
+   * Awaits an API response and remembers the returned resource as a version that the operator has seen.
+   * Ignores a resource that the operator is not reconciling.
+   */
   async #record(response: Promise<ExternalDatabase>): Promise<ExternalDatabase> {
     const object = await response;
     const { uid } = object.metadata;
@@ -134,8 +137,9 @@ export class ProcessView {
   }
 
   /**
-   * Returns whether a GET of this resource comes from something other than its own actor, such as the orphan
-   * detector. That must be so if the actor is idle or is already waiting for another response.
+   * Returns whether a GET of this resource was sent by another part of the operator, such as the orphan
+   * detector, so that the resource's actor never sees the response. The actor cannot be the sender if it is
+   * idle or is already waiting for another response.
    */
   #isReadByOther(key: ObjectKey): boolean {
     if ((this.#writing.get(keyText(key)) ?? 0) > 0) return true;

@@ -36,8 +36,9 @@ export interface Subject {
 export type SubjectFactory = (deps: OperatorDeps) => Subject;
 
 /**
- * Creates the real operator. Invariant checks skip optional members that are missing, so `Required` makes
- * renaming such a member a compile error.
+ * Creates the real operator. The type uses `Required` so that renaming a member of `Operator` causes a
+ * compile error. Otherwise the member would count as absent, and the checks that use it would be skipped
+ * silently.
  */
 export const operatorSubject: (deps: OperatorDeps) => Required<Subject> & {
   readonly supervisor: Required<Subject["supervisor"]>;

@@ -121,7 +121,7 @@ export class World {
     this.#applyClass();
   }
 
-  /** Returns whether the administrator granted the database to the namespace. */
+  /** Returns whether an administrator has allowed the namespace to adopt the database. */
   isGranted(namespace: string, id: string): boolean {
     return this.plan.adoption === "flag" ||
       this.#grants.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id));
