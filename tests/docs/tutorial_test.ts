@@ -9,7 +9,8 @@ const block = (language: string, text: string) => `\`\`\`${language}\n${text}\n\
 Deno.test("the introductory guides work in the demo", async (t) => {
   await using directory = await tempDirectory();
   await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
-  // Replace `deno task -q` with main.ts, which avoids a dashboard build and a JSR request for every command.
+  // The guides run commands with `deno task -q`. Make the shell run main.ts directly instead, because each
+  // task would first build the dashboard and contact the JSR registry.
   const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
   const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
   const shell = { directory: directory.path, env: shellEnv(), prelude };

@@ -12,7 +12,7 @@ export function parameters<T>(runs: number, limitMs: number): Parameters<T> {
   return {
     seed: seed(),
     numRuns: override === undefined ? runs : Number(override),
-    // The limit also stops shrinking, and the smallest failure so far is reported.
+    // The time limit includes shrinking. If it expires, fast-check reports the smallest failing input so far.
     interruptAfterTimeLimit: override === undefined ? limitMs : limitMs * 100,
     endOnFailure: Deno.env.get("FUZZ_SHRINK") === "no",
   };

@@ -10,7 +10,7 @@ export interface Bug {
   readonly file: string;
   /** Every occurrence of `before` is replaced. */
   readonly edit: readonly [before: string, after: string];
-  /** The tests of which one must fail, selected by a part of their name. */
+  /** A test file and a part of a test name. At least one matching test must fail when the bug is planted. */
   readonly test: readonly [file: string, filter: string];
 }
 

@@ -11,7 +11,10 @@ import { type Bug, BUGS } from "./bugs.ts";
 
 const copy = await checkOut();
 
-/** Runs tests in the copy. A timeout or a module that does not load is `broken`, and catches nothing. */
+/**
+ * Runs tests in the copy of the repository. Returns `broken` if they time out or fail to load, which does not
+ * count as catching the bug.
+ */
 async function runTest([file, filter]: Bug["test"]): Promise<"passed" | "failed" | "broken"> {
   const { success, stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["test", "-A", "--no-check", "--fail-fast", ...mapFlags(), "--filter", filter, file],

@@ -1,6 +1,7 @@
 /**
- * Runs each scenario against the operator and against the naive reconciler from the article that inspired
- * it. The expected failures show that the scenarios can detect the defects they target.
+ * Runs each scenario against this operator and against the naive reconciler from the article that inspired
+ * this project (see tests/simulation/harness/article/reconciler.ts). The naive reconciler is expected to fail
+ * some scenarios, which shows that they detect real bugs.
  *
  * @module
  */

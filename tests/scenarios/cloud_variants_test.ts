@@ -552,8 +552,8 @@ function passwords(world: World, names: readonly string[]): string[] {
 }
 
 for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
-  // Skip the restart case for responses that look like the provider's own. A restarted operator has no
-  // earlier response to compare them with, so it accepts them.
+  // Skip the restart case for responses that the cloud itself could validly send. The operator distrusts
+  // those only if it received a different response earlier, and a restart erases that memory.
   const own = label === "the provider's 404" || /object/.test(label);
   for (const restarted of own ? [false] : [false, true]) {
     const when = restarted ? "at startup" : "at runtime";

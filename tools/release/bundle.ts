@@ -1,8 +1,10 @@
 /**
- * Builds the program that the image runs: minified chunks, of which a process loads only those that it uses.
+ * Bundles the operator for the container image. The bundle is split into minified chunks, so that a process
+ * loads only the code that it uses.
  *
- * The chunks form a local npm package. Deno passes such files straight to V8, but first parses any other module
- * itself, which for a bundle takes more memory than the operator does.
+ * The chunks are packaged as a local npm package to save memory. Deno passes npm files straight to V8. It
+ * parses any other module itself first, and parsing the bundle would take more memory than running the
+ * operator.
  *
  * @module
  */
@@ -12,10 +14,16 @@ import { pathToFileURL } from "node:url";
 import { buildDashboard } from "../build_dashboard.ts";
 import { readFile, ROOT, runtimePackages, USES_NPM_STD } from "./packages.ts";
 
-/** This folder is as deep as `src/cli/runtime/`, so that the relative path to the dashboard stays valid. */
+/**
+ * The output folder for the chunks. It must be three levels deep, like `src/cli/runtime/`, because host.ts
+ * finds the dashboard at `../../../dist/page`.
+ */
 const CHUNKS = "node_modules/operator/lib";
 
-/** Development tools. They need files, subprocesses or addresses that the image does not permit. */
+/**
+ * Development commands and providers that are left out of the image. They need file, subprocess or network
+ * permissions that the image does not grant.
+ */
 const OMITTED = [
   "src/cli/commands/{cloud,demo,plan}.ts",
   "src/demo/tools/*.ts",
@@ -46,8 +54,9 @@ async function copyNotices(folder: string): Promise<void> {
 }
 
 /**
- * Returns the relative paths of the files that go into the bundle, which the bundler writes as comments unless it
- * minifies. Source maps would omit the packages that have source maps of their own.
+ * Returns the relative paths of the source files in the bundle. They are read from the comments that the
+ * bundler writes into an unminified build. The bundle's source maps cannot be used, because they omit
+ * packages that have source maps of their own.
  */
 export function bundledSources(): string[] {
   const folder = Deno.makeTempDirSync();
@@ -61,8 +70,8 @@ export function bundledSources(): string[] {
 }
 
 /**
- * Returns the arguments for `deno` and the environment with which the image would run the bundle in `folder`.
- * `allow` adds paths and hosts to the image's permissions. Append the operator's own arguments.
+ * Returns the `deno` arguments and environment that run the bundle in `folder` as the Dockerfile does.
+ * `allow` adds paths and hosts to the image's permissions. The caller appends the operator's own arguments.
  */
 export function imageCommand(
   folder: string,

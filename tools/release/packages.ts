@@ -52,7 +52,7 @@ export function runtimePackages(
 ): RuntimePackages {
   const bundled = new Map(
     Object.entries(npmPackages).filter(([, { localPath }]) => {
-      // Sources are relative paths, so compare only the part within Deno's cache.
+      // `localPath` is absolute and `sources` are relative, so compare only the part from `/npm/` onward.
       const folder = `${localPath.slice(localPath.lastIndexOf("/npm/"))}/`;
       return sources.some((source) => source.includes(folder));
     }),

@@ -40,7 +40,7 @@ export interface ClusterSubject {
 }
 
 const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
-/** Watches only replay past events, so they can be short. */
+/** Timeout of each watch. It can be short, because the test reads only events that have already happened. */
 const WATCH_SECONDS = 1;
 
 /** Returns the result of each action, followed by all watch events. */
@@ -291,7 +291,10 @@ class Transcript {
     return this.#describeSecret(secret);
   }
 
-  /** Checks that an object whose content changed also has a newer resourceVersion. */
+  /**
+   * Returns a transcript note: empty if the object's content is unchanged, otherwise whether its
+   * resourceVersion increased as it should.
+   */
   #versionChange({ metadata: { uid, resourceVersion } }: ExternalDatabase, text: string): string {
     const known = this.#newest.get(uid);
     const version = BigInt(resourceVersion);

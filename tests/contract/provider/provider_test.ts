@@ -14,7 +14,10 @@ import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { providerContract } from "./suite.ts";
 
-/** Builds a provider for the cloud. `http` creates an HTTP provider whose mutations the suite can observe. */
+/**
+ * Builds a provider for the simulated cloud. The provider must call `sent` whenever it sends a mutation.
+ * Providers that are created with `http` already do.
+ */
 type Connect = (context: {
   cloud: SimulatedCloud;
   clock: ManualClock;

@@ -39,7 +39,7 @@ export interface ContractFixture {
   readonly snapshots?: (() => readonly string[]) | undefined;
   /** Makes the next final snapshot fail. */
   readonly failSnapshot?: (() => void) | undefined;
-  /** Replaces the tag value that tests escaping, for backends that reject some of its characters. */
+  /** A tag value with special characters, to use if the backend rejects the suite's default value. */
   readonly oddTag?: string | undefined;
   /** Two passwords to use if the backend rejects the suite's default passwords. */
   readonly passwords?: readonly [string, string] | undefined;

@@ -34,7 +34,10 @@ async function axeViolations(page: Page): Promise<string[]> {
   );
 }
 
-/** The pages to check. `ready` expands a page's content. `once` limits it to one theme and screen size. */
+/**
+ * The pages to check. `ready` waits for a page to load and opens its collapsed sections. A page with `once`
+ * is checked in only one theme and screen size.
+ */
 const VIEWS: readonly {
   readonly name: string;
   readonly path: string;

@@ -44,8 +44,8 @@ async function permissionsOf(kube: Kube, account: string, namespace: string): Pr
     for (const url of nonResourceURLs) permissions.push(...allow(url, ...verbs));
   }
   for (const { apiGroups, resources, resourceNames = [""], verbs } of status.resourceRules) {
-    // Each RBAC rule must have one API group and one resource. Several would be joined by commas and fail the
-    // test.
+    // This assumes one API group and one resource per RBAC rule. A rule with several would produce a name
+    // such as "/pods,secrets", which fails the comparison.
     for (const name of resourceNames) {
       permissions.push(...allow(`${apiGroups}/${resources}${name && `[${name}]`}`, ...verbs));
     }

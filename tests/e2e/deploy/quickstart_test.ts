@@ -43,8 +43,8 @@ Deno.test("the quickstart gives the application a working database, and its clea
     const [app] = parseManifests(example("app"))[0]!.spec.template.spec.containers;
     let uri = "";
 
-    // No pods run here, so these functions replace the commands that need one. Each key is the end of a
-    // command.
+    // The test cluster cannot run pods. If a command in the guide ends with one of these keys, the test calls
+    // the key's function instead of running the command.
     const replacements = Object.entries({
       [`status deployment/${NAME}`]: async () => {
         const hosts = { [serverUrl.host]: `127.0.0.1:${postgres.port}` };

@@ -121,7 +121,7 @@ async function startCluster(stack: AsyncDisposableStack, directory: string, clas
       apiVersion: "crd.my.domain/v1",
       kind: "ExternalDatabaseClass",
       metadata: { name },
-      // Poll often, so that each guide sees the databases that the previous guide left.
+      // Poll often, so that the operator soon notices databases that an earlier guide left in the cloud.
       spec: { provider: "http", parameters: { url }, defaults: { pollInterval: "10s" } },
     });
     assertEquals((await kube.kubectlWith({ stdin }, "apply", "-f", "-")).code, 0);

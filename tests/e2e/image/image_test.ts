@@ -47,7 +47,8 @@ Deno.test("the image", async (t) => {
     assertEquals(await succeeds(container.run("sh", "-c", script)), "65532\n");
   });
 
-  // Chroot isolation does not support a read-only root file system.
+  // Imitate `readOnlyRootFilesystem` by removing write permissions. The container runs in a chroot, where
+  // buildah cannot mount the root file system read-only.
   await runOrThrow("chmod", ["-R", "a-w", container.root]);
   const outputs = {
     "--version": [OPERATOR_VERSION],

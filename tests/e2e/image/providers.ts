@@ -44,7 +44,8 @@ export async function startProviders(stack: AsyncDisposableStack): Promise<Provi
   }, {
     name: "mysql",
     port: mariadb.port,
-    // Verifying an IP address depends on the patch in mysql/driver.ts, which must survive minification.
+    // mysql/driver.ts patches the driver so that it can verify a certificate for an IP address. Using
+    // verify-full checks that the patch still works in the image's minified code.
     credentials: {
       servers: mariadb.url("sslmode=verify-full"),
       "ca.crt": await Deno.readTextFile(mariadb.caFile),

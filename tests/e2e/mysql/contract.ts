@@ -11,7 +11,8 @@ for (const engine of ENGINES) {
     let first = false;
     const setup = await fixture(engine, {
       onStatement: (text) => {
-        // beforeSend runs only before a call's first mutating statement.
+        // Report only the first mutating statement of each provider call, because the provider runs its
+        // `beforeSend` callback only once per call. Taking the lock marks the start of a call.
         if (first && MUTATES.test(text)) onSend();
         first = isLock(text) || first && !MUTATES.test(text);
       },
@@ -25,8 +26,8 @@ for (const engine of ENGINES) {
       versions: { first: server.version },
       mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
       stall: () => {
-        // Do not stall reads while a database's lock is held, so that a mutating call stalls at its first
-        // write.
+        // A mutating call locks the database, reads, and then writes. Let those reads through, so that the
+        // call hangs at its first write.
         proxy.stall = (text, earlier) =>
           MUTATES.test(text) ||
           !text.startsWith("SET") &&

@@ -1,4 +1,7 @@
-/** Alternating and read-only logins on MySQL and MariaDB. */
+/**
+ * Tests the extra users of a MySQL or MariaDB database: one for password rotation, and one for read-only
+ * access.
+ */
 import { assertEquals } from "@std/assert";
 import { LONG } from "../../support/long.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";

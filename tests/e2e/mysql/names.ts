@@ -1,4 +1,7 @@
-/** Tests of `spec.databaseName` and the class parameters. A name that is taken is never touched. */
+/**
+ * Tests `spec.databaseName` and the class parameters. If another database already has the requested name, the
+ * provider must not change that database.
+ */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { clientTokenOf, TAG } from "../../../src/api/constants.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
@@ -12,8 +15,9 @@ const collation = async ({ server }: Fixture) =>
     WHERE schema_name = '${databaseName}'`))[0]?.["c"];
 
 /**
- * Creates an empty database by hand and opens a session on it, unless the name is in use. The result checks
- * that the operator touched neither, and then drops the database.
+ * Creates a database named `databaseName` outside the operator and connects to it. Returns a function that
+ * asserts that the database and the connection are intact, and then drops the database. Returns `undefined`
+ * if the name is already in use.
  */
 async function intrude(f: Fixture): Promise<(() => Promise<void>) | undefined> {
   if (await collation(f) !== undefined) return undefined;
@@ -30,7 +34,7 @@ async function intrude(f: Fixture): Promise<(() => Promise<void>) | undefined> {
   };
 }
 
-/** Reads and deletes the request's database, as the operator does after a restart. */
+/** Finds the databases with these tags, then reads and deletes each, as the operator does after a restart. */
 const discard = (f: Fixture, tags: Record<string, string>) =>
   retryUntil(async () => {
     const { items } = await listAll(f.provider, tags);
@@ -51,7 +55,8 @@ onEachEngine("a chosen name has one winner, and a new id each time that it is us
   assertEquals([first!.databaseName, await collation(f)], [databaseName, normal]);
   assert(await f.logsIn(first!));
 
-  // MySQL keeps a user that is a DEFINER elsewhere. Its grant must not reach the next owner of the name.
+  // MySQL refuses to drop a user that is the DEFINER of a view in another database. The delete must still
+  // revoke the user's privileges, or the user could access the next database with the same name.
   const { username } = first!.access!;
   await f.server.sql(`CREATE DATABASE db_clone; CREATE DEFINER = ${username} VIEW db_clone.v AS SELECT 1`);
   await f.provider.delete(first!.id, CALL);

@@ -18,7 +18,7 @@ function toLua(value: unknown): string {
   return `{${Object.entries(value).map(([key, field]) => `[${toLua(key)}]=${toLua(field)}`)}}`;
 }
 
-/** Runs the health check in the Lua version that Argo CD implements. */
+/** Returns the result of examples/argocd-health.yaml for a resource. Uses Lua 5.1, as Argo CD does. */
 async function argoHealth(resource: unknown): Promise<string> {
   const [patch] = parseManifests(await Deno.readTextFile(`${ROOT}examples/argocd-health.yaml`));
   const [script] = Object.values(patch!.data);
@@ -48,7 +48,8 @@ Deno.test("deployment tools wait for the database", async (t) => {
     assertEquals(await argoHealth(await ns.get("early")), "Progressing");
   });
 
-  // A resource that did not count as new would wait out this consistency window.
+  // If a resource is not new, the operator waits `effectBoundMs` before a create, in case an earlier create is
+  // still pending. The long wait makes this test fail if the operator does not recognize a resource as new.
   const cloud = fastCloud({
     engines: { postgres: ["14"] },
     clientTokens: false,

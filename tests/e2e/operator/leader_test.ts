@@ -30,8 +30,9 @@ Deno.test("only the leader calls the cloud", async (t) => {
     cloud.ledger.calls({ since }).filter(({ caller }) => caller?.startsWith(`${pod}_`));
 
   /**
-   * Slows down the cloud until the pod has its maximum number of calls in flight. The test can then freeze or
-   * stop the pod without catching it between a leadership check and the request that follows.
+   * Slows down the cloud until the pod has its maximum number of calls in flight, so that it cannot start
+   * another. Otherwise, the test could freeze the pod just after a leadership check, and the pod would send
+   * that request after losing its Lease.
    */
   async function saturate(pod: string, verb: "create" | "modify"): Promise<void> {
     await eventually(

@@ -148,7 +148,8 @@ async function assertNoLeaks(
   await using operator = spawnOperator(ns, server.url);
   await waitForReadiness(operator, 200);
   await scenario(ns, cloud);
-  // If a deletion races with adding the finalizer, the resource disappears before its database does.
+  // Wait, because a resource that is deleted while its finalizer is being added can disappear before the
+  // operator has deleted its database.
   await until("all databases are deleted", () => cloud.databases().length === 0, 30_000);
   const uids = cloud.ledger.createEffects().map(({ uid }) => uid);
   assertEquals(new Set(uids).size, uids.length);
@@ -181,7 +182,8 @@ Deno.test("deletion during creation leaks no database", (t) =>
         const count = LONG ? 15 : 4;
         await ns.applyMany(count, {}, "available");
         await ns.allReady();
-        // The namespace controller waits five seconds before it deletes anything.
+        // Provision slowly, so that these resources are still Creating when they are deleted. Kubernetes
+        // waits five seconds before it deletes the contents of a namespace.
         cloud.configure({ provisionMs: 8_000 });
         await ns.applyMany(count, {}, "creating");
         await until("the creates have started", () => cloud.databases().length === 2 * count);

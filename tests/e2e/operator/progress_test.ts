@@ -29,7 +29,7 @@ Deno.test("drift, a deleted Secret and a rotation are handled within seconds of 
   }
   const before = await password("db-1");
   cloud.edit(id("db-2"), { sizeGb: 10 });
-  // The delay makes the cloud's first list finish before the resources are listed.
+  // Delay Kubernetes requests, so that the operator lists the databases before it lists the resources.
   const slow: Fetch = (url, init) => delay(200).then(() => fetch(url, init));
   await using _operator = await runOperator(ns, cloud, { pollIntervalMs, fetch: slow });
   await ns.kubectl("delete secret db-0-connection");
@@ -101,12 +101,13 @@ async function assertReported(condition: string, detail: string, respond?: () =>
   const resource = await ns.waitFor("orders", (resource) => conditionOf(resource, "Ready") === condition);
   assertEquals(conditionOf(resource, "Synced"), condition);
   assertStringIncludes(messageOf(resource, "Ready"), detail);
-  // The pod stays ready because another replica would have the same problem.
+  // The operator's pod must stay ready during a cloud outage, because another replica would do no better.
   assertEquals((await probe(operator, "/readyz")).status, 200);
 
   const reason = condition.split("/")[1]!;
   const events = (await ns.events("orders", reason)).map((event) => `${event.type} ${event.reason}`).sort();
-  // Ignore a ProviderUnavailable Event. The operator may first treat a 404 as an outage of a proxy.
+  // Allow an extra ProviderUnavailable Event. The operator may at first assume that a 404 comes from a proxy
+  // whose backend is down.
   if (reason === "CreateFailed" && events.at(-1) === "Warning ProviderUnavailable") events.pop();
   assertEquals(events, [`Warning ${reason}`]);
   await ns.deleteAll();

@@ -12,7 +12,7 @@ import { Namespace, until } from "../support/namespace.ts";
 import { logged } from "../support/operator_process.ts";
 import { ShardRig, SHARDS } from "../support/shards.ts";
 
-/** Resources per class before the churn starts. */
+/** Number of resources per class before the test starts to create, edit and delete resources continuously. */
 const COUNT = LONG ? 100 : 4;
 const CHURN_MS = LONG ? 100 : 1_000;
 
@@ -32,7 +32,8 @@ function writers(cloud: SimulatedCloud): string[] {
 }
 
 Deno.test("relabeling a class and killing a shard under churn cause no duplicate, leak or second writer", async () => {
-  // Without client tokens, only the Leases and the consistency window prevent duplicates.
+  // The cloud does not deduplicate creates (`clientTokens: false`). The operator must prevent duplicates
+  // itself, by holding Leases and by waiting until earlier creates are visible.
   const settings = { clientTokens: false, latencyMs: 300, readLagMs: 1_000, effectBoundMs: 2_000 };
   await using rig = await ShardRig.create(await sharedKube(), settings);
   const { ns, clouds } = rig;

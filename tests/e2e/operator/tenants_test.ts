@@ -1,6 +1,6 @@
 /**
- * A tenant with `edit` in one namespace cannot take another's database, bypass a class, or lose data by reapplying a
- * manifest. Tenant requests use the token of a ServiceAccount.
+ * A user with the `edit` role in one namespace (a tenant) cannot take another namespace's database, bypass a
+ * class's limits, or lose data by reapplying a manifest. Each tenant authenticates as a ServiceAccount.
  *
  * @module
  */
@@ -80,7 +80,10 @@ Deno.test("tenant isolation", async (t) => {
   }
 
   let attempts = 0;
-  /** Tries to adopt, observe and delete a database. Nothing may change, and nothing about its owner may be shown. */
+  /**
+   * Tries to adopt, observe and delete another tenant's database. Asserts that the database is unchanged and
+   * that the operator reveals nothing about its owner.
+   */
   async function assertRefused(tenant: typeof a, providerId: string, metadata: Fields = {}) {
     const before = structuredClone(cloud.get(providerId)!);
     const hidden = [

@@ -19,7 +19,8 @@ for (const major of MAJORS) {
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [true, false]);
     await provider.modify(id, { password: SECOND }, CALL);
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [false, true]);
-    // The server logs the full text of a failed statement.
+    // Make a password change fail, so that PostgreSQL logs the full statement. The log must not contain the
+    // plaintext password.
     await sql(server, `ALTER ROLE "${role}" SUPERUSER`);
     const refused = await assertRejects(
       () => provider.modify(id, { password: FIRST }, CALL),

@@ -15,7 +15,10 @@ import { newServer, OPERATOR, providerOn, requestFor, sharedServer, sql } from "
 /** The PostgreSQL JDBC driver, by default from Debian's libpostgresql-jdbc-java. */
 const JDBC_DRIVER = Deno.env.get("POSTGRES_JDBC_JAR") ?? "/usr/share/java/postgresql.jar";
 
-/** Restarts a server with the certificate in its folder. `hba` is the only connection type that it accepts. */
+/**
+ * Restarts a server with TLS, using server.crt and server.key from its folder. `hba` is the pg_hba.conf
+ * connection type to accept.
+ */
 async function serveTls(server: PostgresServer, hba = "hostssl"): Promise<void> {
   const script = `cp server.crt server.key data && chown --reference=data data/server.* &&
     echo 'ssl = on' >> data/postgresql.conf && echo '${hba} all all all scram-sha-256' > data/pg_hba.conf`;
@@ -121,7 +124,7 @@ Deno.test("clients reach a TLS-only server with only the Secret, which follows t
     await makeCertificates(server.dir);
     await serveTls(server);
     const ca = await read("ca.crt");
-    // A private key in the bundle must not reach tenants.
+    // Append the CA's private key to ca.crt. The operator must not copy the key into the connection Secret.
     await cluster.setCredentials({
       servers: `${url}?sslmode=verify-full`,
       "ca.crt": ca + await read("ca.key"),

@@ -19,7 +19,8 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
   const provider = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), {
     onStatement: (text) => {
       if (LOCKS.test(text)) first = true;
-      // beforeSend runs only before a call's first mutating statement.
+      // Report only the first mutating statement of each provider call, because the provider runs its
+      // `beforeSend` callback only once per call. Taking the lock marks the start of a call.
       if (MUTATES.test(text) && first) {
         first = false;
         onSend();
@@ -33,8 +34,8 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
     logsIn: ({ access }, password) => logsIn(server, access!.username, password),
     mutations: () => proxy.requests.filter((text) => MUTATES.test(text)).length,
     stall: () => {
-      // Do not stall reads while a database's lock is held, so that a mutating call stalls at its first
-      // write.
+      // A mutating call locks the database, reads, and then writes. Let those reads through, so that the call
+      // hangs at its first write.
       proxy.stall = (text, before) =>
         !LOCKS.test(text) &&
         (MUTATES.test(text) || !/^SELECT pg_try/.test(before.findLast(locksOrMutates) ?? ""));

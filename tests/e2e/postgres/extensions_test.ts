@@ -76,7 +76,8 @@ Deno.test("a template supplies untrusted extensions, and its name injects nothin
   await provider.modify(made.id, { login: "readOnly", password }, CALL);
   await sql(server, "TABLE seeded", { ...tenantOf(made), user: made.access!.logins!.usernames.readOnly });
   assertEquals(made.extensions, ["citext", "pageinspect", "plpgsql"]);
-  // The database is usable without the extension, so the refusal is left to drift repair.
+  // A create succeeds even if an extension cannot be installed, because the database is usable without it.
+  // The operator later handles the missing extension as drift.
   const partial = await create([HOSTILE[0]!]);
   assertEquals([partial.state, partial.extensions], ["Available", []]);
 

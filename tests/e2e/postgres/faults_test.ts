@@ -70,8 +70,8 @@ const NAMES = `SELECT 'role ' || rolname AS name FROM pg_roles r
     WHERE strpos(shobj_description(d.datdba, 'pg_authid'), $1) > 0`;
 
 /**
- * Runs `work` for a disconnect before and after each statement, then checks that nothing is left on the
- * server.
+ * Runs `work` for each point at which the connection can drop: before and after each of `statements`. Then
+ * checks that no roles or databases are left on the server.
  */
 async function cutEach(
   major: (typeof MAJORS)[number],
@@ -124,7 +124,8 @@ for (const major of MAJORS) {
       const request = requestFor(server, { password: PASSWORD });
       proxy.cutAt(n, cut);
       const outcome = await classOf(first.create(request, CALL));
-      // The last statement only releases the lock, so the call still succeeds.
+      // Losing the connection at the last statement does not fail the create, because that statement only
+      // releases the lock.
       const expected = n === create.length - 1 ? "ok" : n < firstMutation ? "retryable" : "unknown";
       assertEquals(outcome, expected, `cut ${cut} ${create[n]}`);
       const made = await retryUntil(

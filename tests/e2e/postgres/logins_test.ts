@@ -1,4 +1,6 @@
-/** Alternating and read-only logins on PostgreSQL. */
+/**
+ * Tests the extra roles of a PostgreSQL database: one for password rotation, and one for read-only access.
+ */
 // @ts-types="@types/pg"
 import pg from "pg";
 import { assertEquals } from "@std/assert";

@@ -1,4 +1,7 @@
-/** Tests of `spec.databaseName`. A name that is taken is never touched. */
+/**
+ * Tests `spec.databaseName`. If another database already has the requested name, the provider must not change
+ * that database.
+ */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
@@ -28,7 +31,7 @@ Deno.test("a chosen name has one winner, and a new id each time that it is used"
   assertEquals((await failure(create())).code, "NameTaken");
   const [first] = (await listAll(provider)).items;
 
-  // The name stays reserved while its owner waits for a restore.
+  // If a database is dropped by hand, its role still reserves the name, so that the database can be restored.
   await sql(server, `DROP DATABASE ${databaseName}`);
   assertEquals((await failure(create())).code, "NameTaken");
   await provider.delete(first!.id, CALL);
@@ -53,7 +56,8 @@ Deno.test("a database that appears during a create, or before its recovery, is n
   const server = await sharedServer(18);
   await using proxy = new FaultProxy(server.port, postgresProtocol);
   await using provider = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }));
-  // The operator's role owns the other database, so nothing but the operator's own checks protects it.
+  // Create the conflicting database with the operator's own role. PostgreSQL then permits the provider to
+  // change or drop it, so only the provider's ownership checks protect it.
   const intrude = () =>
     sql(server, `CREATE DATABASE ${databaseName}`, OPERATOR).then(() => describe(server, databaseName));
   const assertUntouched = async (before: unknown) => {

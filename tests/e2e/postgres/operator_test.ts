@@ -42,7 +42,7 @@ async function survivesKills(major: PostgresMajor): Promise<void> {
       await forAll(async (name) => {
         await cluster.ready(name, ({ binding }) => rotation === undefined || binding?.rotation === rotation);
         const { username = "", password = "" } = await cluster.secret(name);
-        // The first login creates this table, which must survive the next kill.
+        // `logsIn` created the table `proof` before the rotation. Check that the table still exists.
         if (rotation) await sql(server, "TABLE proof", { user: username, password, database: username });
         assert(await logsIn(server, username, password));
         secrets.push(password);
@@ -195,7 +195,8 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       for (const change of changes) {
         await change();
         await cluster.edit("orders", { sizeGb: ++sizeGb });
-        // If the cache is still fresh, the first request that fails belongs to the update.
+        // The reason depends on which request fails first. It is UpdateFailed if the operator's cached read
+        // of the database is recent enough to start the update.
         await cluster.reports(
           "orders",
           ["ProviderUnavailable", "ObserveFailed", "UpdateFailed"],

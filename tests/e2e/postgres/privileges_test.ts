@@ -151,7 +151,8 @@ Deno.test("a manually dropped database is Failed until its role is dropped too",
   ]);
   await sql(server, `DROP DATABASE "${name}"`);
   const dropped = await provider.get(id, CALL);
-  // Without an endpoint, the operator could mistake this for a failed create and replace it.
+  // The dropped database must still report its endpoint. Otherwise, the operator could assume that it was
+  // never created successfully, and replace it.
   assertEquals([dropped.state, dropped.providerState, dropped.endpoint], [
     "Failed",
     "DatabaseDropped",

@@ -58,13 +58,15 @@ Deno.test("an unreachable server's databases are not absent, and other servers a
     assertEquals(items, [first]);
     assert(unreadable.length === 1 && unreadable[0]?.id === undefined);
     assertEquals(await provider.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
-    // A new process cannot identify the unreachable server, so it cannot place new databases.
+    // A new provider has never read the identity of the stopped server, so it refuses to choose a server for
+    // a new database. It can still read databases on the running server.
     const fresh = providerOn(urls);
     assertEquals(await fresh.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
     assertEquals(await fresh.create(requestFor(old), CALL).catch((e) => e.errorClass), "retryable");
     assertEquals((await fresh.get(first.id, CALL)).id, first.id);
     await fresh.close();
-    // Removing a server from the list does not make its databases absent.
+    // If a server is removed from the configuration, reading its databases must fail with a retryable error.
+    // "Not found" would make the operator recreate them.
     const short = providerOn(urls.slice(0, 1));
     assertEquals(await short.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
     await short.close();
@@ -86,7 +88,10 @@ Deno.test("creates, password changes and deletes complete after the server crash
   await using server = await newServer(17);
   await using proxy = new FaultProxy(server.port, postgresProtocol);
   await using provider = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), { timeoutMs: 60_000 });
-  /** Crashes and restarts the server at the nth statement, and retries the call until it is done. */
+  /**
+   * Calls `send`, and crashes and restarts the server at the nth statement. Repeats `send` until its result
+   * satisfies `done`.
+   */
   const withCrash = async <T>(n: number, send: () => Promise<T>, done: (value: T) => boolean) => {
     let count = 0;
     let back: Promise<void> | undefined;

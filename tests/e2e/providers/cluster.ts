@@ -152,7 +152,7 @@ export class TestCluster {
     await this.request("PATCH", `${SECRETS}/account`, { data });
   }
 
-  /** Edits the class so that database `id` is the only one that it grants for adoption. */
+  /** Edits the class so that resources can adopt the database `id` and no other. */
   async grant(id: string): Promise<void> {
     const adoption = [{ namespace: "default", providerIds: [id] }];
     await this.request("PATCH", `${CLASSES}/production`, { spec: { adoption } });

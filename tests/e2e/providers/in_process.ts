@@ -20,7 +20,9 @@ import { CALL, listAll } from "../../support/provider_calls.ts";
 import { loopbackConfig } from "../../unit/kube/support.ts";
 import { TestCluster } from "./cluster.ts";
 
-/** A real provider with an empty account, and ways to change its databases outside the operator. */
+/**
+ * A real provider that has no databases yet, and functions that change its databases outside the operator.
+ */
 export interface Backend {
   readonly provider: DatabaseProvider;
   /** The same kind of provider for a different, empty account. */
@@ -35,7 +37,10 @@ export interface Backend {
   move(database: Database): Promise<void>;
   /** Backs up the account while it is still empty. */
   backUp?(): Promise<void>;
-  /** Restores the empty account, so that all databases disappear. Returns a function that undoes this. */
+  /**
+   * Makes all databases disappear, as if a backup from before they were created had been restored. Returns a
+   * function that brings them back.
+   */
   restore(): Promise<() => Promise<void>>;
   /** Upgrades a database to a newer minor version. */
   upgrade?(database: Database): Promise<void>;

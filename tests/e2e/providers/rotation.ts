@@ -1,4 +1,7 @@
-/** Tests of alternating and read-only logins that every SQL engine must pass. */
+/**
+ * Tests of a database's users ("logins") that every SQL engine must pass. Password rotation alternates
+ * between two logins, and a third is read-only.
+ */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import {
@@ -25,7 +28,7 @@ export interface SqlFixture {
   readonly proxy: FaultProxy<string>;
   /** The engine and version. */
   readonly spec: { readonly engine: string; readonly version: string };
-  /** The operator's URL, through the proxy. */
+  /** The URL with which the operator connects to the database server. It points at `proxy`. */
   readonly url: string;
   create(): Promise<Database>;
   /** Logs in. Returns `null` if the server refuses the credentials. */
@@ -34,7 +37,9 @@ export interface SqlFixture {
   leftovers(): Promise<string[]>;
 }
 
-/** Returns the request that gives a login a new password, and the credentials that result. */
+/**
+ * Returns a modify request that sets a new password for one of a database's users, and the new credentials.
+ */
 function renewal({ access }: Database, login: Login) {
   const password = crypto.randomUUID();
   return {
@@ -43,7 +48,7 @@ function renewal({ access }: Database, login: Login) {
   };
 }
 
-/** Enables a login and connects with it. */
+/** Enables one of a database's users by giving it a new password, and connects as that user. */
 export async function logIn(f: SqlFixture, database: Database, login: Login): Promise<Client & Credentials> {
   const { request, credentials } = renewal(database, login);
   await f.provider.modify(database.id, request, CALL);
@@ -186,7 +191,8 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
 
   async "the published login works while a rotation is interrupted after any statement"(f) {
     for (let n = 0, reached = true; reached; n++) {
-      // Use a new database each time, so that the statements that create a login are interrupted too.
+      // Use a new database in each round. Only the first rotation creates the second user, and the test must
+      // interrupt those statements too.
       const database = await f.create();
       using owner = await logIn(f, database, "primary");
       await owner.sql("CREATE TABLE t (n INT)");
@@ -219,8 +225,9 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
 const OVERLAP_MS = 2_000;
 
 /**
- * Runs the operator as a process and kills it at random through five rotations. Meanwhile, a client logs in
- * continuously with credentials that it read half an overlap earlier.
+ * Kills the operator at random points during five password rotations. Meanwhile, a client keeps logging in
+ * with credentials that it read from the Secret a second earlier. Every attempt must succeed, because old
+ * credentials stay valid for `OVERLAP_MS`.
  */
 export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
   await using cluster = await startOperator(f);
@@ -241,7 +248,7 @@ export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
       reads.push(latest);
       const { at, credentials } = reads.find(({ at }) => at >= latest.at - OVERLAP_MS / 2)!;
       const worked = await works(f, credentials);
-      // On a busy machine, the client itself can be later than the overlap allows.
+      // Ignore a failure if the test ran so slowly that these credentials may already have expired.
       if (!worked && performance.now() - at < OVERLAP_MS) failed.push(credentials);
       if (worked && credentials.password !== latest.credentials.password) outdatedLogins++;
     }
@@ -249,7 +256,8 @@ export async function rotatesWithoutFailedLogins(f: SqlFixture): Promise<void> {
   const kills = (async () => {
     await cluster.edit("orders", { rotation: { interval: "3s", overlap: `${OVERLAP_MS / 1_000}s` } });
     for (let rotations = 1; rotations <= 5; rotations++) {
-      // Most random times fall between rotations, so most kills are tied to a random statement.
+      // Usually kill the operator at a random SQL statement, because a kill at a random time rarely
+      // interrupts a rotation.
       if (Math.random() < 0.3) await delay(Math.random() * 3_000).then(() => cluster.restart());
       else {await cluster.killAt(f.proxy, () =>
           Math.random() < 0.15, Math.random() < 0.5 ? "before" : "after");}

@@ -119,7 +119,10 @@ const SCENARIOS = {
     assertEquals(await cluster.databases(), []);
   },
 
-  /** Credentials for another account change nothing, and a wiped status is recovered. */
+  /**
+   * The operator changes nothing while its credentials belong to another provider account. It also rebuilds a
+   * status that was erased.
+   */
   async account(cluster: InProcessCluster) {
     await cluster.apply("orders");
     const { status } = await cluster.available("orders");
@@ -150,7 +153,10 @@ const SCENARIOS = {
     await cluster.delete("wiped");
   },
 
-  /** Deletion handles rejected, protected and unfinished databases. */
+  /**
+   * Deletes resources whose create was rejected, that have deletion protection, or that are still being
+   * created.
+   */
   async deletion(cluster: InProcessCluster) {
     await cluster.apply("wrong", { version: "9.6" });
     await cluster.until(
@@ -269,7 +275,9 @@ const SCENARIOS = {
 
   /** While all databases are missing, none is recreated and no finalizer is removed. */
   async massAbsence(cluster: InProcessCluster) {
-    const names = ["a", "b", "c", "d", "e"]; // Recreation stops if more than three go missing.
+    // Use enough databases to open the circuit breaker, which blocks recreation if more than three go
+    // missing.
+    const names = ["a", "b", "c", "d", "e"];
     await cluster.backend.backUp?.();
     for (const name of names) await cluster.apply(name);
     const ids = new Map<string, string | undefined>();

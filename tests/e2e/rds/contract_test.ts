@@ -19,7 +19,8 @@ async function setUp(): Promise<ContractFixture> {
       isRead = of === "get" || of === "list" || of === "info";
       if (mutates) onSend();
     },
-    // Stall reads here. The proxy cannot distinguish a plain read from the read that precedes a mutation.
+    // Make `get`, `list` and `info` hang here instead of in the proxy. The proxy cannot distinguish their
+    // requests from the read at the start of a mutation, which must succeed.
     fetch: (url, init) => stalled && isRead ? new Promise(() => {}) : transport.mutate(url, init),
   });
   return {

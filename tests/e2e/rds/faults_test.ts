@@ -77,7 +77,8 @@ Deno.test("retrying an interrupted create gives one instance", async () => {
       proxy.cutAt(0, cut);
       assertEquals(await classOf(first.create(request, CALL)), "unknown");
       assertEquals((await server.instances()).length, cut === "after" ? 1 : 0);
-      // Interrupt the retry too. If the instance exists, the retry only reads it.
+      // Interrupt the retry too. If the first attempt created the instance, the retry is interrupted while it
+      // reads that instance, so the error is "retryable" instead of "unknown".
       proxy.cutAt(cut === "after" ? 1 : 0, "after");
       assertEquals(await classOf(first.create(request, CALL)), cut === "after" ? "retryable" : "unknown");
       const made = await second.create(request, CALL);

@@ -1,5 +1,6 @@
 /**
- * Copies, switchovers and deletion defaults on RDS, with the operator as a process.
+ * Tests which RDS instance a resource owns after a copy or a blue/green switchover, and the default deletion
+ * behavior. The operator runs as a subprocess.
  *
  * @module
  */

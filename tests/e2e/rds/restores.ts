@@ -55,7 +55,9 @@ export async function restores(t: Deno.TestContext, server: RdsServer, region: s
   await step(
     "a final snapshot restores with the class's settings and without its former owner's tags",
     async () => {
-      // Adoption adds tags that would make the restored instance look like a copy.
+      // Retain and adopt the instance first, so that its final snapshot has the adoption tags. If the
+      // restored instance inherited those tags, the operator would mistake it for a copy that it does not
+      // own.
       await cluster.edit("orders", { deletionPolicy: "Retain" });
       await cluster.delete("orders");
       await takeSnapshot(original.identifier, "retained");

@@ -1,5 +1,6 @@
 /**
- * Instance classes, tags, class drift and maintenance windows, with the operator as a process.
+ * Tests updates on RDS: instance classes, tags, changed ExternalDatabaseClass parameters and maintenance
+ * windows. The operator runs as a subprocess.
  *
  * @module
  */
@@ -91,7 +92,8 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     await cluster.ready("orders");
     assertEquals(await tags(), { team: "checkout", environment: "production", backup: "daily" });
 
-    // The instance records which tags are the operator's, so that does not depend on the status.
+    // The operator must remove its tags even after the status is erased, because the list of tags that it
+    // manages is stored on the instance.
     await cluster.edit("orders", { paused: true, tags: null });
     await editClass({ tags: null });
     await cluster.wipeStatus("orders");

@@ -60,9 +60,9 @@ export async function installLooseCrd(kube: Kube): Promise<void> {
 const TOUCH_INTERVAL_MS = 12_000;
 
 /**
- * Waits for `work` while periodically annotating terminating CRDs. After a write conflict, the API server
- * resumes a CRD deletion only on the next change or after five minutes (see crd_finalizer.go in
- * Kubernetes).
+ * Waits for `work`, and meanwhile annotates terminating CRDs periodically to keep their deletion going. If
+ * the API server hits a write conflict while it deletes a CRD, it retries only when the CRD changes or after
+ * five minutes (see crd_finalizer.go in Kubernetes).
  */
 export async function awaitCrdDeletion<T>(kube: Kube, work: Promise<T>): Promise<T> {
   const finished = new AbortController();

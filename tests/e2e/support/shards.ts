@@ -8,7 +8,7 @@ import type { Kube } from "./kube.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request } from "./namespace.ts";
 import { fastCloud } from "./operator.ts";
 
-/** The names of the classes. Each starts with its name as its `shard` label. */
+/** The names of the classes and of their shards. Initially, class `a` has the label `shard=a`, and so on. */
 export const SHARDS = ["a", "b", "c"] as const;
 
 /** Owns the classes, their clouds and the operator processes. */
@@ -33,7 +33,10 @@ export class ShardRig implements AsyncDisposable {
     return rig;
   }
 
-  /** Starts a process for the classes with the label `shard`, or for all classes. `pod` names it in the clouds' logs. */
+  /**
+   * Starts an operator that serves the classes whose `shard` label has this value, or all classes if `shard`
+   * is omitted. The simulated clouds record `pod` as the caller of its requests.
+   */
   start(pod: string, shard?: string): Child {
     const { kube, name } = this.ns;
     const args = [

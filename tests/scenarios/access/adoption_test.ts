@@ -170,7 +170,7 @@ Deno.test("changing spec.providerId during an adoption releases the first databa
     world.start({ allowAdoption: true });
     await world.run(1_000);
     const [one, two] = [world.cloud.insert().id, world.cloud.insert().id];
-    // The tag write succeeds, but the read that verifies it fails.
+    // Let the adoption tag the database, but fail the read with which the operator then verifies the tags.
     const endFault = world.cloud.faults.add({
       verbs: ["get"],
       skip: 1,

@@ -384,7 +384,7 @@ for (const adopts of [false, true]) {
       await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available");
       const cloud = accounts.cloud("gold");
       const { id } = cloud.insert({ name: "old" });
-      // Occupy the account's only request slot.
+      // The account allows one request at a time. Delay one request, so that later requests have to wait.
       cloud.faults.add({ verbs: adopts ? ["get"] : ["create"], times: 1, fault: { delayMs: 8_000 } });
       const busy = cloud.ledger.calls().length;
       if (!adopts) world.cluster.create("default", "first", { className: "gold" });

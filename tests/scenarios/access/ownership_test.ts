@@ -125,7 +125,8 @@ Deno.test("a delayed retained tag does not let a third resource take the databas
     world.start({ allowAdoption: true });
     await provision(world, "orders", { deletionPolicy: "Retain" });
     const id = world.get("orders")!.status!.providerId!;
-    // The first tag write takes effect late. The retry succeeds immediately.
+    // The first request that tags the database as retained fails, but takes effect 50 seconds later. The
+    // operator's retry succeeds immediately.
     world.cloud.faults.lateEffect("modify", 1, 50_000);
     await world.delete("orders", 40_000);
     const { uid } = world.cluster.create("default", "invoices", { providerId: id }).metadata;
@@ -143,7 +144,8 @@ Deno.test("a stale retained tag does not let another namespace take a database f
     await provision(world);
     const { uid } = world.get("orders")!.metadata;
     const id = world.get("orders")!.status!.providerId!;
-    // Imitates a deletion with Retain, followed by a cluster restore that brought the resource back.
+    // Tag the database as retained although its resource exists. This happens if the resource is deleted with
+    // the Retain policy and then restored from a cluster backup.
     world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.retained]: uid } });
     world.cluster.create("other", "thief", { providerId: id });
     await world.run(120_000);
@@ -302,7 +304,8 @@ Deno.test("a spec restored into another cluster creates a database only with ifE
     const old = world.get("orders")!;
     first.crash();
     world.cluster.meta("default", "orders", { finalizers: [] });
-    world.cluster.delete("default", "orders"); // The emptied cluster now stands in for a second one.
+    // With the resource removed, the same fake cluster can act as the second cluster.
+    world.cluster.delete("default", "orders");
     const restored = world.cluster.create("default", "orders");
     assert(restored.metadata.uid !== old.metadata.uid);
     world.start({ clusterId: "second" });

@@ -1,5 +1,5 @@
 /**
- * Passwords survive rotation, deletion, adoption and repointing.
+ * Passwords stay valid through rotation, deletion, adoption and changes to `spec.providerId`.
  *
  * @module
  */

@@ -26,14 +26,17 @@ const ROTATION = { interval: "6h", overlap: "1h" };
 
 type Secret = Record<string, string>;
 
-/** An operator whose provider adds the logins of a SQL server to the simulated cloud's only database. */
+/**
+ * Runs an operator on a simulated cloud with one database. The provider is extended to give that database
+ * several users ("logins"), as the PostgreSQL and MySQL providers do.
+ */
 class Rig {
   /** The password of each enabled login. */
   readonly passwords = new Map<string, string>();
   readonly requests: ModifyRequest[] = [];
-  /** When each test login was made, in monotonic milliseconds. */
+  /** The times at which the operator verified a password with `tryLogin`, in monotonic milliseconds. */
   readonly logins: number[] = [];
-  /** Makes every test login fail. */
+  /** Makes every `tryLogin` call fail. */
   locked = false;
   refuses: (request: ModifyRequest) => boolean = () => false;
   process: Process;
@@ -318,7 +321,8 @@ test("the read-only Secret has its own login and entries, and removing the field
   rig.restart();
   await assertQuiet(world, HOUR);
 
-  // The login is revoked even if the operator is down when the field, the status and the Secret are removed.
+  // Removing `readOnlySecretRef` must disable the read-only user, even if the operator restarts and finds
+  // that the status and the read-only Secret are gone too.
   for (const offline of [false, true]) {
     rig.edit({ readOnlySecretRef: {} });
     await world.waitFor(() => rig.works(rig.secret(READER)));

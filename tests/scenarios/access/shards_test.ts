@@ -1,5 +1,6 @@
 /**
- * Shards divide the classes by label. Leases ensure that one shard at a time changes a class and its account.
+ * Each shard is an operator deployment that serves the classes with a certain label. Leases ensure that only
+ * one shard at a time changes a class and the databases in its provider account.
  *
  * @module
  */
@@ -148,7 +149,8 @@ test("relabeling moves an idle class without a write", async (shards) => {
   const [a, b] = [shards.shard("a"), shards.shard("b")];
   await provision(world, "x", { className: "gold", ...WITH_SECRET });
   const calls = world.secrets.calls.length;
-  world.secrets.fault = () => sleep(world.clock, 2_000); // The resource arrives before its Secret.
+  // Delay Secret requests, so that the new shard sees the resource before it sees the connection Secret.
+  world.secrets.fault = () => sleep(world.clock, 2_000);
   for (const [shard, expected] of [["b", [[], ["x"]]], ["a", [["x"], []]]] as const) {
     classes.label("gold", { shard });
     await assertQuiet(world, 20_000);
@@ -182,7 +184,8 @@ test("acquiring an account restarts the consistency window", async (shards) => {
   cloud.configure({ clientTokens: false, readLagMs: 40_000 });
   shards.addClass("gold", "a");
   shards.shard("a"), shards.shard("b");
-  await world.run(2 * MINUTE); // The window that follows the start of the processes has passed.
+  // Let the consistency window pass: after startup, a shard waits for earlier creates to become visible.
+  await world.run(2 * MINUTE);
   cloud.faults.loseResponse("create");
   world.cluster.create("default", "x", { className: "gold" });
   await world.waitFor(() => cloud.ledger.createEffects().length > 0);

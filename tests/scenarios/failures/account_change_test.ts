@@ -14,7 +14,8 @@ import { inWorld } from "../../support/world.ts";
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
   inWorld({}, async (world) => {
     world.start();
-    await provision(world); // Only one, so the guard against mass disappearance plays no part.
+    // Use only one database. If many went missing at once, the circuit breaker would block mutations anyway.
+    await provision(world);
     const { id } = databaseOf(world, "orders");
     const mark = world.cloud.ledger.mark();
     world.cloud.configure({ account: "another" });
@@ -160,13 +161,15 @@ Deno.test("a stale resource does not let a copy in another account replace the r
       const { status = {} } = world.get("orders") ?? {};
       first.crash();
       world.cloud.configure({ account: "another" });
-      world.cluster.setStatus("default", "orders", {}); // Imitates a stale list from before the ID was recorded.
+      // Make the restarted operator see an outdated copy of the resource, without the database ID.
+      world.cluster.setStatus("default", "orders", {});
       world.start();
       const mark = world.cloud.ledger.mark();
       const lookedUp = () => world.cloud.ledger.calls({ since: mark }).some((c) => c.uid !== undefined);
       await world.waitFor(lookedUp, 60_000, 5);
       await world.run(ms);
-      if (world.get("orders")?.status?.providerId !== undefined) return; // The race needs an unset ID.
+      // Skip this run if the operator has already stored an ID, because the race is then over.
+      if (world.get("orders")?.status?.providerId !== undefined) return;
       late++;
       world.cluster.setStatus("default", "orders", status);
       await world.run(POLL_INTERVAL);

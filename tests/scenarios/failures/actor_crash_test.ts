@@ -122,7 +122,9 @@ Deno.test("force-removing a resource stops its crashing actor", () =>
 Deno.test("an actor that crashes during a create waits out the consistency window", () =>
   inWorld({ clientTokens: false, readLagMs: 5_000, effectBoundMs: 60_000 }, async (world) => {
     world.start();
-    await world.run(600_000); // Let the operator's initial wait after startup pass.
+    // Let the consistency window pass: after startup, the operator waits for earlier creates to become
+    // visible.
+    await world.run(600_000);
     world.cloud.faults.lateEffect("create", 1, 55_000);
     world.cluster.create("default", "orders");
     const creates = () => world.cloud.ledger.calls({ verb: "create" }).length;
@@ -142,7 +144,9 @@ Deno.test("an actor that crashes before recording the ID finds its database desp
   for (const clientTokens of [true, false]) {
     await inWorld({ clientTokens, readLagMs: 20_000, latencyMs: 2_000 }, async (world) => {
       world.start();
-      await world.run(120_000); // Let the operator's initial wait after startup pass.
+      // Let the consistency window pass: after startup, the operator waits for earlier creates to become
+      // visible.
+      await world.run(120_000);
       world.cluster.create("default", "orders");
       await world.run(1_500);
       const { status } = world.get("orders")!;

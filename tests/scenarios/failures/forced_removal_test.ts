@@ -1,7 +1,7 @@
 /**
- * A resource can disappear without being finalized: a user strips the finalizer, or a DELETE races with the
- * patch that adds it (the resource "vanishes"). The operator deletes the database only if its ID was never
- * recorded. Otherwise it reports an orphan.
+ * A resource can disappear before the operator has cleaned up: a user removes the finalizer, or the resource
+ * is deleted just as the finalizer is being added. The operator then deletes the database only if its ID
+ * never reached the status. Otherwise, it keeps the database and reports it as orphaned.
  *
  * @module
  */

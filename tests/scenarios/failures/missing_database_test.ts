@@ -59,7 +59,8 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
 };
 
 for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
-  const absent = label !== "an empty list"; // In that case, reads by ID still find the databases.
+  // If only lists are empty, the operator still finds each database by ID and does not consider it missing.
+  const absent = label !== "an empty list";
   Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>
     inWorld({}, async (world) => {
       const size = LONG ? 30 : 8;
@@ -67,7 +68,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       const names = await fleet(world, size);
       const mark = world.cloud.ledger.mark();
       const endFault = inject(world);
-      // These three resources read their databases before the next bulk list.
+      // Make three resources read their own database now, before the next poll lists all databases.
       world.cluster.edit("default", names[0]!, { pollInterval: "10s" });
       world.cluster.edit("default", names[1]!, { sizeGb: 50 });
       world.cluster.annotate("default", names[2]!, { [ANNOTATION.reconcile]: "1" });
@@ -200,7 +201,9 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
 
 Deno.test("in a large fleet, all missing databases are counted before any is recreated", () =>
   inWorld({ latencyMs: 5 }, async (world) => {
-    const size = LONG ? 1_200 : 520; // More than one batch of 500 poll results.
+    // The operator processes poll results in batches of 500. Use enough databases to need more than one
+    // batch.
+    const size = LONG ? 1_200 : 520;
     world.start({ concurrency: 256 });
     const names = await fleet(world, size);
     const gone = names.filter((_, i) => i % 10 === 9);

@@ -292,7 +292,8 @@ Deno.test("a 429 without Retry-After causes increasing backoff", () =>
     await world.run(1_000);
     world.cloud.faults.outage({ status: 429, code: "Throttled", message: "Slow down" }, 120_000);
     for (let i = 0; i < 50; i++) world.cluster.create("default", `db-${i}`);
-    await world.run(2_000); // The first burst is sent before the operator has slowed down.
+    // Do not count the first requests, which the operator sends before it has received a 429.
+    await world.run(2_000);
     const mark = world.cloud.ledger.mark();
     await world.run(100_000);
     const calls = world.cloud.ledger.calls({ since: mark }).length;

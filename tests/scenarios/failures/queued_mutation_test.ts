@@ -1,5 +1,6 @@
 /**
- * A mutation that waits in the rate limiter is canceled if it is no longer wanted, even while the watch is stalled.
+ * A create, update or delete that is waiting in the rate limiter must be canceled if it is no longer wanted,
+ * for example because the spec changed. This must work even while the watch delivers no events.
  *
  * @module
  */
@@ -88,9 +89,9 @@ for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
         for (const step of steps) await step(world);
         await world.waitFor(() => attempts() === 1);
 
-        // Slow down the retry's read of the database, so that throttling begins between that read and the
-        // mutation. Skip this for changes to the database itself, because only the resource is read again
-        // after that point.
+        // Slow down the retry's read of the database, so that throttling starts after that read and before
+        // the mutation. Skip this if `change` edits the database instead of the resource: the operator does
+        // not read the database again after that point, so it could not notice the change.
         if (change !== lostTags && change !== recovery) {
           faults.add({ verbs: ["get", "list"], times: 1, fault: { delayMs: 5_000 } });
           await world.waitFor(() => faults.list().every((rule) => rule.times === 0), MINUTE, 1_000);

@@ -25,7 +25,8 @@ Deno.test("a removed finalizer is restored immediately", () =>
 for (const tokens of [true, false]) {
   for (const running of [true, false]) {
     for (const what of ["status", "finalizer", "finalizer and status"] as const) {
-      if (what === "finalizer and status" && !running) continue; // It would look like a new resource.
+      // Skip this case: to a restarted operator, a resource without a finalizer or status looks new.
+      if (what === "finalizer and status" && !running) continue;
       const label = `${what} wiped, operator ${running ? "running" : "down"}, tokens: ${tokens}`;
       Deno.test(`the ID and finalizer are restored without a create (${label})`, () =>
         inWorld({ clientTokens: tokens, readLagMs: 5_000 }, async (world) => {
@@ -80,7 +81,8 @@ for (const hibernating of [false, true]) {
         await provision(world);
         const { id, tags } = databaseOf(world, "orders");
         await world.run(60_000);
-        // Adoption refuses a database with a live owner, so an administrator moves the tags by hand.
+        // Transfer the database to `heir` by editing its owner tags, as an administrator would. The operator
+        // refuses to adopt a database whose resource still exists.
         world.cluster.create("default", "heir", { providerId: id, driftPolicy: "Report" });
         const { uid } = world.get("heir")!.metadata;
         world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "heir" } });
@@ -305,7 +307,7 @@ for (const kind of ["network", "notFound"] as const) {
       await world.run(5_000);
       const now = world.get("orders")!;
       const uid = now.metadata.uid;
-      // Deliver an edit that triggers a status write. The restore will undo this edit.
+      // Deliver an edit that triggers a status write. The write hangs until `hold` is called.
       armed = true;
       supervisor.onUpsert({
         ...now,
@@ -313,7 +315,7 @@ for (const kind of ["network", "notFound"] as const) {
         metadata: { ...now.metadata, generation: 2, resourceVersion: "900" },
       });
       await world.waitFor(() => hold !== undefined, 10_000);
-      // The restore brings back the earlier version of the resource.
+      // Imitate a cluster restore that undoes the edit while the status write is in flight.
       supervisor.onUpsert(now, "900");
       await world.run(1_000);
       hold!();

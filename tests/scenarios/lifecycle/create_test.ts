@@ -147,7 +147,7 @@ Deno.test("a queued create uses the latest spec", () =>
   inWorld({}, async (world) => {
     world.start({ concurrency: 1 });
     await world.run(1_000);
-    // Occupy the account's only request slot.
+    // The operator can send one request at a time. Delay the first create, so that the second has to wait.
     world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 8_000 } });
     world.cluster.create("default", "first");
     await world.run(500);
@@ -295,7 +295,10 @@ for (const { what, refused } of CANCELLATIONS) {
     }));
 }
 
-/** Returns the client tokens of all create requests, by UID and incarnation. */
+/**
+ * Returns the idempotency tokens of all create requests, grouped by resource UID and incarnation (a number
+ * that increases each time the resource's database is replaced).
+ */
 function tokens(world: World): Map<string, Set<string | undefined>> {
   const sent = new Map<string, Set<string | undefined>>();
   for (const { verb, tags, clientToken } of world.cloud.ledger.mutatingCalls()) {

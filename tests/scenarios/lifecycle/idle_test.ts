@@ -288,7 +288,8 @@ Deno.test("a hibernating actor reports that polls have stalled", () =>
     await provision(world);
     await world.run(5 * MINUTE);
     assert(runnerOf(operator, "orders").hibernating);
-    // One 429 pauses all provider calls for five minutes, so no second poll fails.
+    // This 429 makes the operator pause all provider calls for five minutes. It must report the outage
+    // although it receives no further errors.
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 2 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
@@ -302,7 +303,8 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
     world.cluster.edit("default", "orders", { sizeGb: 30 }); // Restarts the actor's idle timer.
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 30);
     await world.available("orders");
-    // One 429 makes the operator suspend all provider calls for five minutes, so it sees no further errors.
+    // This 429 makes the operator pause all provider calls for five minutes. It must report the outage
+    // although it receives no further errors.
     world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);

@@ -109,7 +109,8 @@ Deno.test("a spec edit or the reconcile annotation allows another update attempt
     world.cluster.edit("default", "orders", { onMissing: "Report" });
     await world.run(60_000);
     assertEquals(updates(world).length, 5);
-    world.cluster.edit("default", "orders", { sizeGb: 60 }); // A new size gets three new attempts.
+    // Changing the size resets the limit of three update attempts.
+    world.cluster.edit("default", "orders", { sizeGb: 60 });
     await world.run(60_000);
     assertEquals(updates(world).filter((d) => d === '{"sizeGb":60}').length, 3);
     world.cloud.configure({ stubborn: [] });

@@ -18,7 +18,8 @@ const statusWrites = (world: World, name: string) =>
 interface Failure {
   readonly spec?: Partial<ExternalDatabaseSpec>;
   /**
-   * Causes the failure and returns a function that fixes it. Unless `fresh` is set, `orders` already exists.
+   * Causes the failure and returns a function that fixes it. The resource `orders` is created before this
+   * runs, or afterward if `fresh` is set.
    */
   readonly inject: (world: World) => (() => void) | Promise<() => void>;
   readonly fresh?: true;

@@ -218,7 +218,7 @@ Deno.test("the reconcile span ends if the actor crashes and the resource is remo
   inWorld({ latencyMs: 50 }, async (world) => {
     const tracing = new RecordingTracer();
     const process = world.start({ tracing });
-    await world.run(500); // Wait for the account identity check.
+    await world.run(500); // Let the operator finish asking the provider which account it is connected to.
     world.cluster.create("default", "orders", {});
     const creating = () => tracing.spans.some(({ name, ended }) => name === "cloud create" && ended === 0);
     await world.waitFor(creating, 5_000, 10);

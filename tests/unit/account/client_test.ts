@@ -187,7 +187,7 @@ Deno.test("a not-found result has the time at which the read was sent, not queue
   const run = { env: { clock, client }, signal } as unknown as OperationRun;
   const read = readById(run, "db-2", "poll");
   await settle();
-  await clock.advance(30_001); // the first read times out and frees the slot
+  await clock.advance(30_001); // The first read times out, which lets the second read start.
   const observation = await read;
   assertEquals(observation.kind, "absent");
   assert(observation.sentAt >= from + 30_000, `sent after ${observation.sentAt - from} ms`);

@@ -51,7 +51,8 @@ Deno.test("a tag write with an unknown outcome temporarily blocks updates and de
   const first = lock.permit("db-1", "metadata", { tags: true });
   first.acquire();
   first.release(lost);
-  await clock.advance(1); // The next mutations must start later than the tag write ended.
+  // Advance the clock, so that the next mutations start strictly after the tag write ended.
+  await clock.advance(1);
   const now = () => ["values", "metadata", "delete"].map((kind) => canAcquire("db-1", kind as MutationKind));
   assertEquals([now(), canAcquire("db-2", "delete")], [[false, true, false], true]);
   await clock.advance(BOUND_MS - 2);

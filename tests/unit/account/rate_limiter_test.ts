@@ -93,12 +93,14 @@ Deno.test("concurrency drops after a pause and recovers with each success", asyn
   const call = () =>
     limiter.run("poll", never, async () => {
       most = Math.max(most, ++running);
-      await sleep(clock, 2_000); // slow enough that the reduced rate is not the limit
+      // Use slow calls, so that the concurrency limit restricts them and the request rate does not.
+      await sleep(clock, 2_000);
       running--;
     });
   const calls = Array.from({ length: 64 }, call);
   limiter.pause(3_000);
-  for (let i = 0; i < 20; i++) limiter.pause(3_000); // overlapping pauses reduce the concurrency once
+  // Overlapping pauses must reduce the concurrency only once.
+  for (let i = 0; i < 20; i++) limiter.pause(3_000);
   await clock.advance(2_999);
   assertEquals([most, running], [64, 0]);
   most = 0;

@@ -3,7 +3,10 @@ import { TAG } from "../../../src/api/constants.ts";
 import { databaseOf, fleet, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-/** Provisions `orders`, and then occupies the only slot with a create that takes nine seconds. */
+/**
+ * Limits the operator to one provider request at a time and provisions `orders`. Then starts a nine-second
+ * create for another resource, so that all other requests have to wait.
+ */
 async function occupySlot(world: World): Promise<void> {
   world.start({ concurrency: 1 });
   await provision(world);
@@ -57,7 +60,8 @@ Deno.test("mutations that make several calls do not deadlock at concurrency 1", 
   inWorld({}, async (world) => {
     world.start({ concurrency: 1, allowAdoption: true, missingGraceMs: 0, pollIntervalMs: 10_000 });
     const { cluster, cloud } = world;
-    // A repeated create looks up the UID tag and checks the account while it holds the slot.
+    // Force retries of a create. A retry makes extra provider calls (a search by UID tag and a read of the
+    // account's identity) while it already occupies the only concurrency slot.
     cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
     const names = await fleet(world, 3);
     const [first, second] = [cloud.insert().id, cloud.insert().id];

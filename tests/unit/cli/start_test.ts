@@ -271,7 +271,7 @@ Deno.test("With --http-auth and TLS", async (t) => {
     await fixture.file(first.key, "tls.key"),
   ];
 
-  // Timers with the certificate's reload interval fire only when the test asks.
+  // Capture the certificate reload timers instead of scheduling them, so that the test can trigger a reload.
   const reloads = new Map<unknown, () => void>();
   const clock: Clock = {
     ...systemClock,

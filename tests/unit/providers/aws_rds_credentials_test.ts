@@ -173,7 +173,7 @@ Deno.test("every credential source works with the image's permissions", async ()
   using token = tempFile("the-token");
   using keys = tempFile(profile("FILE"));
   using role = tempFile(JSON.stringify({ assumeRoleArn: ROLE }));
-  // Each source takes precedence over those before it.
+  // Credential sources, from lowest to highest precedence.
   const sources = {
     POD: {
       env: { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: token.path },

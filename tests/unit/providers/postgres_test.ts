@@ -103,7 +103,8 @@ Deno.test("records round-trip and contain a searchable fragment for each tag", (
     assertEquals(parseRecord(comment), record);
     for (const [k, v] of Object.entries(tags)) assert(comment.includes(tagFragment(k, v)));
     const has = Object.hasOwn(tags, key) && tags[key] === value;
-    // A text search for a tag in the database comment may falsely match only the name and createdAt fields.
+    // Tags are found by a text search of the JSON comment. The only allowed false match is a tag whose key
+    // equals one of the JSON's own fields, `name` or `createdAt`.
     if (!has && comment.includes(tagFragment(key, value))) assert(["name", "createdAt"].includes(key));
   }));
   assertEquals(parseRecord(null), undefined);
@@ -255,7 +256,10 @@ const CANCELED = { severity: "ERROR", code: "57014" };
 class StubServer {
   readonly clock = new ManualClock();
   sizes: Record<string, number> = { db_a: 3, db_b: 5 };
-  /** If set, a size query takes `ms` milliseconds and skips the databases from the name `from` onward. */
+  /**
+   * If set, a size query takes `ms` milliseconds and returns sizes only for database names that sort before
+   * `from`.
+   */
   slow: { ms: number; from: string } | undefined;
   canceled = false;
   recorded = true;

@@ -119,7 +119,8 @@ interface Graph {
 const LIBRARIES = ["npm:pg@", "npm:mysql2@", "npm:@aws-sdk/"];
 
 /**
- * Returns the modules reachable from `main.ts`. `follows` selects the modules whose dynamic imports count.
+ * Returns the modules that `main.ts` imports, directly or indirectly. A module's dynamic imports are included
+ * only if `follows` returns true for that module.
  */
 function reached({ roots, modules }: Graph, follows: (specifier: string) => boolean): Set<string> {
   const byName = new Map(modules.map((each) => [each.specifier, each.dependencies ?? []]));

@@ -71,7 +71,8 @@ Deno.test("only lifecycle transitions connect the top-level states", () => {
 });
 
 Deno.test("every leaf state handles or explicitly ignores every event, whatever the guards return", () => {
-  // wasAvailable is the complement of the guards before it whenever the status has an ID, which these events imply.
+  // Treat the guard wasAvailable as a fallback for events that occur only if the status has a database ID.
+  // With an ID, it passes whenever the guards before it (wasCreating and wasDrifted) fail.
   const isFallback = (event: string, { guard }: AnyTransitionDefinition) =>
     guard === undefined || (guard === "wasAvailable" && /^(cache|database)\.(?!unrecorded)/.test(event));
   for (const state of STATES.filter((s) => s.type === "atomic")) {
@@ -100,7 +101,10 @@ Deno.test("a mutation starts only on entry to its state, so a retry passes the s
   }
 });
 
-/** Returns the ways to start an operation. A transition to its `waiting` child starts nothing, as shown above. */
+/**
+ * Returns the guards or events of the transitions that start an operation. Transitions to the operation's
+ * `waiting` child state are omitted, because the previous test shows that they cannot start a mutation.
+ */
 function waysToRun(operation: string): string[] {
   return unique(EDGES.filter(({ to }) => statesRunning(operation).includes(to)).map(({ cause }) => cause));
 }

@@ -16,9 +16,9 @@ type Spec = Partial<ExternalDatabaseSpec>;
 
 /** How to reach a state, and the expected outcome. */
 export interface Recipe {
-  /** The last step leads to the state. */
+  /** The actions that drive the resource into the state. The last action triggers the transition. */
   readonly steps: readonly Step[];
-  /** Removes the obstacle, if clearing the injected faults is not enough. */
+  /** Actions that let the resource leave the state, if clearing the injected faults is not enough. */
   readonly fix?: readonly Step[];
   /** Number of databases that the operator creates. @default 1 */
   readonly creates?: number;

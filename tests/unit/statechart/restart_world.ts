@@ -8,7 +8,10 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { pathOf } from "../../../src/statechart/path.ts";
 import { type Process, World } from "../../support/world.ts";
 
-/** Its cloud has read lag and no client tokens, so only the statechart prevents duplicates. */
+/**
+ * A test world whose cloud returns stale reads and does not deduplicate creates, so that only the statechart
+ * prevents duplicate databases.
+ */
 export class RestartWorld extends World {
   /** Setting this renames every database. */
   identifierSuffix = "";

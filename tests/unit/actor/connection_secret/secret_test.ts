@@ -173,7 +173,8 @@ Deno.test("each engine maps to its URI scheme", () => {
     "oracle",
   ];
   assertEquals(names.map(uriSchemeOf), schemes);
-  // The type derived from the engine must match the type that the provider reports later.
+  // The Secret's `type` is first derived from the engine name and later reported by the provider. Both must
+  // give the same value.
   assertEquals(names.map((name) => connectionDetails("p", name).type), schemes);
   assertEquals(names.map((name) => accessOf(name, "orders").type), schemes);
 });

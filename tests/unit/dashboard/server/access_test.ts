@@ -158,7 +158,8 @@ Deno.test("concurrent requests share a review, and the number waiting is limited
   const held = Promise.withResolvers<void>();
   cluster.hold = held.promise;
   const same = Array.from({ length: 40 }, () => status("/metrics", "Bearer good"));
-  while (gate.waiting < same.length) await delay(0); // Each request first hashes its token.
+  // Wait until all requests are queued. Each first hashes its token asynchronously.
+  while (gate.waiting < same.length) await delay(0);
   const others = Array.from({ length: 60 }, (_, i) => status("/metrics", `Bearer guess-${i}`));
   const first = await Promise.race(others);
   assertEquals(first, 429);

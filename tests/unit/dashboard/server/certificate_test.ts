@@ -69,7 +69,9 @@ async function withListener(
 Deno.test("an invalid key pair error identifies the file", () =>
   inFolder(async ({ write, ...files }) => {
     const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-    for (let i = 0; i < 50; i++) { // Repeat, because the certificate and key reads race.
+    // Both files are missing and are read concurrently. Repeat to check that the error always names the
+    // certificate, whichever read fails first.
+    for (let i = 0; i < 50; i++) {
       await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
     }
     await write(one);

@@ -65,7 +65,9 @@ function get(path: string): string {
   return `GET ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n`;
 }
 
-/** Allows every request, but blocks those for one path until `end` resolves. */
+/**
+ * A fake authentication check that allows every request, but delays requests for `path` until `end` resolves.
+ */
 class BlockingGate {
   held = 0;
   released = 0;

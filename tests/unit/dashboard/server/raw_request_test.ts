@@ -195,6 +195,7 @@ Deno.test("a wildcard listener requires a loopback host name only for unauthenti
   assert(!isHostAllowed("evil.example", "127.0.0.1", { listen }));
   assert(isHostAllowed("localhost", "127.0.0.1", { listen }));
   assert(isHostAllowed("databases.example", "10.0.0.7", { listen }));
-  // Authentication defeats DNS rebinding, because a browser does not send credentials to another origin.
+  // With authentication, any host name is allowed. A DNS rebinding attack then fails anyway, because the
+  // browser does not send the dashboard's credentials to the attacker's host name.
   assert(isHostAllowed("databases.example", "127.0.0.1", { listen, gate: { guard: (handle) => handle } }));
 });

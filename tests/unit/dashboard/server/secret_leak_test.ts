@@ -78,7 +78,7 @@ function serveCollector() {
   return { received, url: `http://127.0.0.1:${server.addr.port}`, close: () => server.shutdown() };
 }
 
-// Both log formats receive the same fields, so the short suite checks only one.
+// Both log formats contain the same fields, so only `test:long` checks the text format too.
 for (const format of LONG ? ["json", "text"] : ["json"]) {
   Deno.test(`no password or token appears in ${format} logs, HTTP responses, Events, statuses or traces`, async () => {
     const clouds = [1, 2].map((seed) =>
@@ -252,7 +252,8 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       );
       Object.assign(outputs, collector.received);
       assert(outputs["telemetry /v1/traces"]?.includes("orders"), "traces were captured");
-      // Passwords that the provider rejected are secret too, because a retry can apply them.
+      // `secrets` must include the passwords that the provider rejected, because a retry can still apply
+      // them.
       assert(secrets.size >= 8, [...secrets.keys()].join());
       const leaks = Object.entries(outputs).flatMap(([where, text]) =>
         [...secrets].filter(([, secret]) => text.includes(secret) || text.includes(btoa(secret)))

@@ -65,7 +65,8 @@ function assertHarmless(html: string): void {
     !/\son\w+=/i.test(html.replaceAll("&quot;", "").replace(/&lt;[^<]*/g, "")),
     "text was rendered as an event handler",
   );
-  // Option values are not displayed, so they need no bidirectional escaping.
+  // Look for an unescaped right-to-left override (U+202E). Ignore `value` attributes, which are not
+  // displayed.
   const turned = /.{60}\u202e/.exec(html.replace(/ value="[^"]*"/g, ""))?.[0];
   assert(turned === undefined, `unescaped bidirectional character: ${turned}`);
   assertStringIncludes(html, "&lt;script>alert(2)&lt;/script>");

@@ -29,7 +29,7 @@ Deno.test("history navigation stops at the oldest entry and at the current state
   assertEquals(moveSelection(entries, 9, 1), undefined);
   assertEquals(moveSelection(entries, undefined, 1), undefined);
   assertEquals(moveSelection([], undefined, -1), undefined);
-  // If the selected entry was discarded, navigation continues from the oldest one.
+  // If the selected entry is no longer in the history, the selection moves relative to the oldest entry.
   assertEquals(moveSelection(entries.slice(4), 2, 1), 6);
 });
 
