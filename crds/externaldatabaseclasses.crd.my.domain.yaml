@@ -77,7 +77,7 @@ spec:
                     maxLength: 4096
                   maxProperties: 64
                 credentialsSecretRef:
-                  description: "Secret that holds the provider credentials. Keys: token for http; servers (one URL per line) for postgres and mysql; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN for aws-rds. Changes take effect without a restart."
+                  description: Secret that holds the provider credentials. The http provider reads the key token. The postgres and mysql providers read the key servers, with one URL per line. The aws-rds provider reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN. Changes take effect without a restart.
                   type: object
                   properties:
                     namespace:
@@ -128,7 +128,7 @@ spec:
                                   - NotIn
                                   - Exists
                                   - DoesNotExist
-                                description: How the label relates to values.
+                                description: How to test the label. In and NotIn compare it with the values list. Exists and DoesNotExist check only whether it is set.
                               values:
                                 description: Label values, for In and NotIn.
                                 maxItems: 256
@@ -140,7 +140,7 @@ spec:
                               - key
                               - operator
                     deletionPolicies:
-                      description: "Deletion policies that a resource may set. A deletion with another policy is blocked. Default: all policies."
+                      description: "Deletion policies that a resource may set. If a resource that sets any other policy is deleted, the deletion waits until its policy is allowed. Default: all policies."
                       minItems: 1
                       maxItems: 3
                       type: array
@@ -202,7 +202,7 @@ spec:
                   additionalProperties:
                     type: string
                 adoption:
-                  description: Grants that let a namespace adopt, observe or restore databases that it did not create. No grant overrides a live owner in this cluster.
+                  description: Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A database that another resource in this cluster still owns cannot be adopted or observed.
                   maxItems: 256
                   type: array
                   items:
@@ -212,7 +212,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Namespace whose resources receive the grant.
+                        description: Namespace whose resources get access to the databases and snapshots that this entry selects.
                       providerIds:
                         description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                         maxItems: 256
@@ -222,7 +222,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                       fromCluster:
-                        description: Cluster ID in the database's tags. Without providerIds, grants every database and snapshot of the namespace with the same name in that cluster.
+                        description: Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.
                         type: string
                         minLength: 1
                         maxLength: 256
@@ -289,7 +289,7 @@ spec:
               type: object
               properties:
                 account:
-                  description: Account ID that the provider last reported.
+                  description: ID of the provider account that the class's credentials belong to, as last reported by the provider.
                   type: string
                   maxLength: 1024
                 observedGeneration:

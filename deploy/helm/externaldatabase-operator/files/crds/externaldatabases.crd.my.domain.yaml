@@ -83,7 +83,7 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[A-Za-z][A-Za-z0-9-]*$
-                  description: Database engine, such as postgres or mysql. A change after the database exists is reported and not applied.
+                  description: Database engine, such as postgres or mysql. If you change it after the database exists, the operator reports the change but does not apply it.
                 version:
                   type: string
                   minLength: 1
@@ -96,7 +96,7 @@ spec:
                   maximum: 65536
                   description: Minimum storage size in GiB. A larger database is left at its size.
                 databaseName:
-                  description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the class's prefix. A name that is taken is reported as a Conflict. A change after the database exists is reported and not applied. Default: a generated name."
+                  description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name."
                   type: string
                   minLength: 1
                   maxLength: 253
@@ -119,18 +119,18 @@ spec:
                   additionalProperties:
                     type: string
                 restoreFrom:
-                  description: Creates the database from a snapshot, on RDS only. A change after the database exists is reported and not applied.
+                  description: Creates the database from a snapshot, on RDS only. If you change it after the database exists, the operator reports the change but does not apply it.
                   type: object
                   properties:
                     snapshot:
                       type: string
                       maxLength: 253
                       pattern: ^[A-Za-z][A-Za-z0-9:-]*$
-                      description: Name of the snapshot, not its ARN. A snapshot of a database that this namespace did not create needs a grant on the class.
+                      description: Name of the snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
                   required:
                     - snapshot
                 deletionPolicy:
-                  description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default, else Snapshot on RDS and Delete elsewhere."
+                  description: "What happens to the database when this resource is deleted. Delete: delete it. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere."
                   type: string
                   enum:
                     - Delete
@@ -152,13 +152,13 @@ spec:
                     - Repair
                     - Report
                 onMissing:
-                  description: "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report for an adopted database or with restoreFrom. For a created database, the class default, else Recreate."
+                  description: "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report if the database was adopted or restoreFrom is set. Otherwise, the class default, or Recreate if the class has none."
                   type: string
                   enum:
                     - Recreate
                     - Report
                 ifExists:
-                  description: "What to do when the account already holds a database that another resource with this namespace and name created. Report: create nothing. Adopt: take it over, if exactly one matches and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
+                  description: "What to do when the provider account already holds a database from an earlier resource with the same namespace and name. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
                   type: string
                   enum:
                     - Report
@@ -172,12 +172,12 @@ spec:
                   type: string
                   maxLength: 32
                 className:
-                  description: "Name of the ExternalDatabaseClass that selects the provider account. A change after provisioning starts is reported and not applied. If unset or empty: the default class, else the account configured by the operator's flags."
+                  description: Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
                 providerId:
-                  description: ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it repoints the resource and retains the previous database. A database that this namespace did not create needs a grant on the class.
+                  description: ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
                   type: string
                   minLength: 1
                   maxLength: 253
@@ -202,12 +202,12 @@ spec:
                       additionalProperties:
                         type: string
                     extraKeys:
-                      description: Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.
+                      description: "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI."
                       type: object
                       additionalProperties:
                         type: string
                 readOnlySecretRef:
-                  description: Requests a second connection Secret, whose login can read all tables and write none. Removing this field revokes the login. Only for the postgres and mysql providers.
+                  description: Requests a second connection Secret, for a database user that can read all tables and write none. Removing this field disables that user. Only for the postgres and mysql providers.
                   type: object
                   properties:
                     name:
@@ -227,7 +227,7 @@ spec:
                       additionalProperties:
                         type: string
                     extraKeys:
-                      description: Up to 32 additional keys for the Secret. In a value, $(NAME) is replaced by the standard key NAME, such as uri or password.
+                      description: "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI."
                       type: object
                       additionalProperties:
                         type: string
@@ -239,9 +239,9 @@ spec:
                       type: string
                       maxLength: 32
                       pattern: ^([0-9]{1,5}[smh])+$
-                      description: Time between the publication of a password and the next rotation, such as 720h. At least 1s.
+                      description: How often to rotate the password, such as 720h, measured from when the current password appeared in the Secret. At least 1s.
                     overlap:
-                      description: How long the previous credentials keep working after new ones are published, such as 1h. Two logins then alternate, and no rotation starts during an overlap. Only for the postgres and mysql providers. If unset, the previous password stops working at once.
+                      description: How long the previous credentials keep working after the Secret gets new ones, such as 1h. If set, each rotation switches the Secret between two database users, and the next rotation waits until the overlap ends. Only for the postgres and mysql providers. If unset, the previous password stops working at once.
                       type: string
                       maxLength: 32
                       pattern: ^([0-9]{1,5}[smh])+$
@@ -299,7 +299,7 @@ spec:
                   type: string
                   maxLength: 253
                 resolvedProviderId:
-                  description: Set if spec.providerId is a name or ARN. The name is resolved once, because it can pass to another database.
+                  description: The database ID that spec.providerId resolved to, if that field holds a name or ARN. The name is looked up only once, because another database could take the same name later.
                   type: object
                   properties:
                     name:
@@ -314,17 +314,17 @@ spec:
                     - name
                     - id
                 supersededProviderId:
-                  description: The value of spec.providerId that a blue/green switchover made obsolete. The operator ignores this value in the spec.
+                  description: Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.
                   type: string
                   maxLength: 253
                 defaultDeletionPolicy:
-                  description: The safest default deletion policy that the class has set for this database. Editing the class never weakens it; spec.deletionPolicy overrides it.
+                  description: The deletion policy to use if spec.deletionPolicy is unset. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.
                   type: string
                   enum:
                     - Snapshot
                     - Retain
                 repointingTo:
-                  description: ID of the database that the resource is being repointed to.
+                  description: ID of the database that the resource is switching to after a change to spec.providerId.
                   type: string
                   maxLength: 253
                 copies:
@@ -431,7 +431,7 @@ spec:
                       desired:
                         type: string
                         maxLength: 63
-                        description: The desired value, or its checksum if it is long. Changing it resets the count.
+                        description: The value that the updates request, or its checksum if it is long. When this value changes, the attempts count is reset.
                       lastAttemptTime:
                         type: string
                         format: date-time
@@ -469,7 +469,7 @@ spec:
                       type: string
                       format: date-time
                     overlapEndTime:
-                      description: When the overlap of the last rotation ends, and the previous login is disabled.
+                      description: When the credentials from before the last rotation stop working. See spec.rotation.overlap.
                       type: string
                       format: date-time
                   required:
@@ -499,7 +499,7 @@ spec:
                       type: string
                       format: date-time
                     overlapEndTime:
-                      description: When the overlap of the last rotation ends, and the previous login is disabled.
+                      description: When the credentials from before the last rotation stop working. See spec.rotation.overlap.
                       type: string
                       format: date-time
                   required:
