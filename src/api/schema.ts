@@ -217,7 +217,7 @@ export const statusSchema = z.object({
     "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",
   ),
   lostProviderId: z.string().max(253).optional().describe(
-    "ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.",
+    "ID of the last database that went missing and was replaced by a new one. See lastRecreateTime.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",

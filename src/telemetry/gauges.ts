@@ -90,11 +90,11 @@ function resourceGauges(
   );
   const replaced = instruments.gauge(
     "externaldatabase_replaced",
-    "Resources whose database went missing and was replaced by an empty one.",
+    "Resources whose database went missing and was replaced by a new one.",
   );
   const lastReplacement = instruments.gauge(
     "externaldatabase_last_replacement_timestamp_seconds",
-    "When a missing database of any existing resource was last replaced by an empty one, or 0 if never.",
+    "When a missing database of any existing resource was last replaced by a new one, or 0 if never.",
   );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();

@@ -19,7 +19,7 @@ export interface ActorSample {
    * Age in seconds. Set only if the resource has never been Ready, is not paused and needs no intervention.
    */
   readonly unreadySeconds?: number | undefined;
-  /** When the database was last replaced by an empty one, in Unix milliseconds. */
+  /** When the database was last replaced by a new one, in Unix milliseconds. */
   readonly replacedAt?: number | undefined;
 }
 

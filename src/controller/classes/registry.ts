@@ -174,7 +174,10 @@ export class ClassRegistry {
     const standing = this.#o.shard?.standing(this.accountOf(object));
     if (standing === undefined || standing.kind === "held") return view;
     const name = this.nameOf(object);
-    if (standing.kind === "waiting") return { ...view, name, loading: true };
+    if (standing.kind === "waiting") {
+      const missing = "this shard does not hold the Lease for the provider account yet";
+      return { ...view, name, loading: true, missing };
+    }
     const subject = name === "" ? "the account configured by flags" : `ExternalDatabaseClass "${name}"`;
     return { ...view, name, missing: `${subject} has a conflict: ${standing.message}` };
   }

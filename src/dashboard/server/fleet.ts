@@ -34,7 +34,7 @@ export interface FleetRow {
   readonly message: string;
   readonly endpoint?: string | undefined;
   readonly providerId?: string | undefined;
-  /** The last database that went missing and was replaced by an empty one. */
+  /** The last database that went missing and was replaced by a new one. */
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
   /** When the operator next acts on this resource, for example to retry. Unset if nothing is scheduled. */
   readonly createdAt?: string | undefined;

@@ -57,6 +57,8 @@ export function withClass(
   return inherited === undefined ? rest : { ...rest, class: inherited };
 }
 
+const NOT_LISTED = "the API server has not returned the list of ExternalDatabaseClasses yet";
+
 /** Returns a blocking condition if the class is unavailable or differs from `spec.className`. */
 export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {
   const { name, missing, loading } = view.class ?? { name: "" };
@@ -64,7 +66,7 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
     return transient(
       unknown(
         "ClassMissing",
-        `Waiting for the list of ExternalDatabaseClasses: ${missing ?? "no response yet"}`,
+        `Waiting for the class to become usable: ${missing ?? NOT_LISTED}`,
       ),
     );
   }
@@ -95,7 +97,7 @@ export function classlessDeletion(object: ExternalDatabase, view: View): Conditi
   if (loading) {
     return transient(unknown(
       "ClassMissing",
-      `Deletion is waiting for the list of ExternalDatabaseClasses: ${missing ?? "no response yet"}`,
+      `Deletion is waiting for the class to become usable: ${missing ?? NOT_LISTED}`,
     ));
   }
   if (missing === undefined) return undefined;

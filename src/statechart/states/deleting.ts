@@ -7,7 +7,7 @@ import { ANNOTATION, TAG } from "../../api/constants.ts";
 import { type ConditionValue, no, providerError } from "../conditions/condition.ts";
 import { polledReadiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
-import { isAdoptionUnfinished } from "../guards/deletion.ts";
+import { isAdoptionUnfinished, keepsDatabase, nothingToCleanUp } from "../guards/deletion.ts";
 import type { ExternalState } from "../model/database.ts";
 import { quote } from "../model/drift.ts";
 import { candidates } from "../model/ownership.ts";
@@ -105,7 +105,7 @@ export const Deleting: StateConfig = {
       next: "#Deleting.awaitingDeletion",
     }),
     awaitingDeletion: awaitingDeletion((ctx) =>
-      isDeleteRequested(ctx) ? deleting() : no(
+      isDeleteRequested(ctx) ? deleting(ctx) : no(
         "Deleting",
         `Database ${quotedId(ctx)} is already being deleted at the provider. ` +
           "Waiting for that to finish.",
@@ -136,14 +136,14 @@ export const Deleting: StateConfig = {
         "The status has no database ID. Searches by tag until it finds the one database that the resource owns, or finds none.",
       dueAt: nextDiscoveryAt,
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
-      synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(),
+      synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(ctx),
     }),
     notOwned: operation("confirm", {
       description:
         "The database lacks the resource's tags. Waits until the tags return, the database is gone or the abandon annotation is set.",
       dueAt: nextOwnerCheckAt,
       synced: (ctx) =>
-        isAdoptionUnfinished(ctx) ? deleting() : no(
+        isAdoptionUnfinished(ctx) ? deleting(ctx) : no(
           "Conflict",
           `Cannot delete database ${quotedId(ctx)} because it does not have this resource's tags. ` +
             `Restore its ${TAG.uid} tag. To remove the resource and keep the database instead, set the annotation ` +
@@ -160,14 +160,16 @@ export const Deleting: StateConfig = {
         "Changes nothing while the resource is paused, or its policy, class or provider account is unusable.",
       dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? -Infinity : Infinity,
       wakeAt: repointingSettlesAt,
-      synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(),
+      synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(ctx),
       ready: (ctx, synced) => synced.reason === "Paused" ? polledReadiness(ctx, synced) : synced,
     }),
   },
 };
 
-function deleting(): ConditionValue {
-  return no("Deleting", "Deleting the database.");
+function deleting(ctx: Context): ConditionValue {
+  const kept = !isDeleteRequested(ctx) &&
+    (keepsDatabase(ctx) || nothingToCleanUp(ctx) || isAdoptionUnfinished(ctx));
+  return no("Deleting", kept ? "Removing the resource. No database is deleted." : "Deleting the database.");
 }
 
 function candidatesOf(ctx: Context): readonly ExternalState[] {
@@ -245,5 +247,5 @@ function doubtCondition(ctx: Context): ConditionValue {
       }
     }
   }
-  return deleting();
+  return deleting(ctx);
 }

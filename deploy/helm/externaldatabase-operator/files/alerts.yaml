@@ -108,7 +108,7 @@ groups:
         expr: externaldatabase_replaced > 0 and time() - externaldatabase_last_replacement_timestamp_seconds < 86400
         labels: { severity: critical }
         annotations:
-          summary: A missing database was replaced by an empty one in the last 24 hours
+          summary: A missing database was replaced by a new one in the last 24 hours
           description: >-
             The data is gone. The dashboard lists the affected resources, and status.lostProviderId names the lost database.
             Restore a backup, grant the namespace access to it, and set spec.providerId to the restored database.

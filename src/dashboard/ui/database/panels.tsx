@@ -29,15 +29,14 @@ export function Failures({ failures }: Pick<DatabaseDetail, "failures">): JSX.El
   );
 }
 
-/** Warns that the database was replaced by an empty one. */
+/** Warns that the database was replaced by a new one. */
 export function Replacement({ row: { replaced } }: Pick<DatabaseDetail, "row">): JSX.Element | null {
   if (replaced === undefined) return null;
   return (
     <section class="panel failures" aria-labelledby="replacement-heading">
       <h2 id="replacement-heading">Database replaced</h2>
       <p>
-        <code>{displayText(replaced.providerId)}</code> went missing and was replaced by an empty database
-        {" "}
+        <code>{displayText(replaced.providerId)}</code> went missing and was replaced by a new database{" "}
         <RelativeTime at={replaced.at} />. Its data can be recovered only from a backup.
       </p>
     </section>

@@ -99,7 +99,7 @@ function Replaced({ rows }: Pick<AttentionProps, "rows">): JSX.Element {
         <span class="group-title">Replaced</span>
         <span class="number">{rows.length}</span>
       </h3>
-      <p class="muted">These databases went missing and were replaced by empty ones.</p>
+      <p class="muted">These databases went missing and were replaced by new ones, without their data.</p>
       <details open={rows.length <= MAX_ROWS_PER_REASON}>
         <summary>Resources</summary>
         <ul>

@@ -335,7 +335,7 @@ spec:
                     type: string
                     maxLength: 253
                 lostProviderId:
-                  description: ID of the last database that went missing and was replaced by an empty one. See lastRecreateTime.
+                  description: ID of the last database that went missing and was replaced by a new one. See lastRecreateTime.
                   type: string
                   maxLength: 253
                 providerState:
