@@ -76,7 +76,7 @@ export const rdsParametersSchema = z.strictObject({
     .default(MASTER_USERNAME),
   managedMasterPassword: flag.default(false)
     .describe(
-      "RDS keeps the master password of new instances in Secrets Manager. Existing instances are unchanged.",
+      "If true, RDS keeps the master password of new instances in Secrets Manager. Existing instances are unchanged.",
     ),
   masterPasswordKmsKeyId: z.string().min(1).max(2048).optional(),
   iamAuthentication: flag.optional(),
