@@ -245,7 +245,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Namespace whose resources get access to the databases and snapshots that this entry selects.
+                        description: Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.
                       providerIds:
                         description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                         maxItems: 256
@@ -276,7 +276,7 @@ spec:
                         - Retain
                         - Snapshot
                     driftPolicy:
-                      description: Default driftPolicy. Does not apply to adopted databases.
+                      description: Default driftPolicy for databases that the operator creates. Adopted databases default to Report.
                       type: string
                       enum:
                         - Repair

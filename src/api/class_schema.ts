@@ -24,7 +24,7 @@ const labelSelectorSchema = z.object({
 
 const adoptionGrantSchema = z.object({
   namespace: z.string().min(1).max(63).describe(
-    "Namespace whose resources get access to the databases and snapshots that this entry selects.",
+    "Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.",
   ),
   providerIds: z.array(z.string().min(1).max(253)).max(256).optional().describe(
     "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
@@ -99,7 +99,7 @@ export const classSpecSchema = z.object({
       "Default deletionPolicy. Does not apply to adopted databases.",
     ),
     driftPolicy: driftPolicy.describe(
-      "Default driftPolicy. Does not apply to adopted databases.",
+      "Default driftPolicy for databases that the operator creates. Adopted databases default to Report.",
     ),
     onMissing: onMissing.describe(
       "Default onMissing policy. Does not apply to adopted or restored databases.",

@@ -27,12 +27,12 @@ export const FINALIZER = "db.my.domain/finalizer";
 export const ANNOTATION = {
   /** Any new value triggers an immediate reconcile with a fresh read of the database. */
   reconcile: "db.my.domain/reconcile",
-  /**
-   * Any new value confirms that a missing database is really gone. The operator then acts on the loss even if
-   * many databases are missing at once, which normally makes it wait.
-   */
+  /** Set to the resource's UID to remove its finalizer without calling the provider. */
   abandon: "db.my.domain/abandon",
-  /** Any new value confirms that a missing database is really gone, which overrides the circuit breaker. */
+  /**
+   * Any new value confirms that a missing database is really gone. The operator can then recreate it or finish
+   * a deletion even if many databases are missing at once, which normally makes it wait.
+   */
   confirmAbsence: "db.my.domain/confirm-absence",
   /** Any new value rotates the password in the connection Secret. */
   rotatePassword: "db.my.domain/rotate-password",

@@ -137,7 +137,8 @@ export function choice(
  * resource, such as `database.drifted`, which selects the next state.
  */
 export function classifying(
-  description = "Examines the resource, then its database, and raises the event that selects the next state.",
+  description =
+    "Checks the resource and then its database. The event that describes them selects the next state.",
 ): StateConfig {
   return { description, tags: "choice", entry: "classify" };
 }

@@ -151,7 +151,7 @@ export class Forecast {
     }
   }
 
-  /** Runs the resource's actor until it waits or finishes. */
+  /** Runs the resource's state machine until it waits or finishes. */
   async #planResource(input: PlanInput, resolved: ResolvedClass, read: FirstRead): Promise<PlannedResource> {
     const { clock, random, accounts, signal } = this.#options;
     const { promise, resolve, reject } = Promise.withResolvers<StateReport>();

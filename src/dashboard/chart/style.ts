@@ -4,12 +4,15 @@
  * @module
  */
 
+/** Fonts about as narrow as the layout assumes. The default on many Linux systems, DejaVu Sans, is too wide. */
+const FONTS = "Helvetica, Arial, DejaVu Sans Condensed, sans-serif";
+
 /** Returns the diagram CSS. `color` turns a light-theme color and a dark-theme color into one CSS value. */
 export function diagramCss(color: (light: string, dark: string) => string): string {
   const paper = color("#ffffff", "#161c25");
   const muted = color("#566272", "#9aa7b8");
   return `
-.diagram { font: 12px Helvetica, Arial, sans-serif; color: ${muted}; fill: ${color("#18202b", "#e8edf4")} }
+.diagram { font: 12px ${FONTS}; color: ${muted}; fill: ${color("#18202b", "#e8edf4")} }
 .diagram .Pending { color: ${color("#5058cc", "#9aa2ff")} }
 .diagram .Creating, .diagram .connectionSecret { color: ${color("#1668bd", "#6db3ff")} }
 .diagram .Available { color: ${color("#117042", "#5fd19a")} }

@@ -8,7 +8,7 @@ import { diagramCss } from "./style.ts";
 /** Returns the SVG text, with a heading and the legend. It follows the viewer's light or dark theme. */
 export function toSvg(diagram: Diagram): string {
   const title = diagram.path || "ExternalDatabase lifecycle";
-  const description = wrap(diagram.description, WIDTH);
+  const description = wrap(diagram.description, WIDTH - 28);
   const legend = diagram.path === "" ? LEGEND : [NOTATION, ...LEGEND];
   const top = 48 + description.length * LINE;
   const legendY = top + diagram.height + LINE;

@@ -29,7 +29,7 @@ function plain(text: string): string {
   return text.toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-+|-+$/g, "");
 }
 
-/** Returns a 32-bit FNV-1a hash, which is enough to distinguish the few databases of one resource. */
+/** Returns a 32-bit FNV-1a hash, which is enough to distinguish a database from its replacements. */
 function digest(text: string): string {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(text)) hash = Math.imul(hash ^ byte, 0x01000193);
