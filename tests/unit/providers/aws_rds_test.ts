@@ -595,6 +595,24 @@ Deno.test("a repeated restore returns the instance, which has the snapshot's ver
   assertEquals((await failure(provider.create(request(), CALL)))[1], "IdempotencyMismatch");
 });
 
+Deno.test("a snapshot is found in any letter case, and only a definite response means that it is missing", async () => {
+  const read = (response: StubResponse) => stubRds(() => response).provider.snapshot!("Nightly", CALL);
+  const snapshot = (source: string, size = "<AllocatedStorage>30</AllocatedStorage>") =>
+    ok(
+      "DescribeDBSnapshots",
+      `<DBSnapshots><DBSnapshot><DBSnapshotIdentifier>nightly</DBSnapshotIdentifier>${size}
+        <DBInstanceIdentifier>${source}</DBInstanceIdentifier><TagList>${tagList(TAGS)}</TagList>
+        <Engine>postgres</Engine><EngineVersion>16.4</EngineVersion></DBSnapshot></DBSnapshots>`,
+    );
+  const identifier = instanceIdentifier("u-1-1", TAGS);
+  const expected = { id: "nightly", engine: "postgres", version: "16.4", sizeGb: 30, tags: TAGS };
+  assertEquals(await read(snapshot(identifier)), { ...expected, identifier, original: true });
+  assertEquals((await read(snapshot("copy-with-the-same-tags")))?.original, false);
+  assertEquals(await read(awsError(404, "DBSnapshotNotFound")), undefined);
+  assertEquals((await failure(read(awsError(500, "InternalFailure"))))[0], "retryable");
+  assertEquals((await failure(read(snapshot(identifier, ""))))[1], "InvalidResponse");
+});
+
 Deno.test("no mutation is sent while the identifier changes", async () => {
   for (const fields of [{ DBInstanceIdentifier: "edb-one-old1" }, { DBInstanceStatus: "renaming" }]) {
     const { provider, requests } = stubRds(() => described(instance(fields)));

@@ -8,6 +8,7 @@ import {
   parseRecord,
   requestDigest,
 } from "../../../src/providers/local/record.ts";
+import { processesOf, signalServer, waitForExit } from "../../../src/providers/local/processes.ts";
 import { applyChange, applyDelete, idOf, validateCreate } from "../../../src/providers/local/requests.ts";
 import { Semaphore } from "../../../src/util/semaphore.ts";
 import { type CreateRequest, type Database, ProviderError } from "../../../src/providers/provider.ts";
@@ -253,6 +254,36 @@ Deno.test("folder access for the server user is checked only when running as roo
     await Deno.chmod(`${path}/a`, 0o700);
     const real = await Deno.realPath(path);
     assertEquals(await findInaccessibleFolder(`${real}/a/b`), Deno.uid() === 0 ? `${real}/a` : undefined);
+  });
+});
+
+Deno.test("only a PostgreSQL process on the same data folder is found, signaled and waited for", async () => {
+  await withFolder(async (path) => {
+    await Deno.mkdir(`${path}/bin`);
+    await Deno.symlink("/usr/bin/diff", `${path}/bin/postgres`);
+    // Like postgres, diff accepts -D. It runs until its input is closed.
+    const start = (command: string, data: string) =>
+      new Deno.Command(command, { args: ["-D", data, "-", "/dev/null"], stdin: "piped" }).spawn();
+    const data = `${path}/data`;
+    const server = start(`${path}/bin/postgres`, data);
+    const others = [start(`${path}/bin/postgres`, `${data}2`), start("/usr/bin/diff", data)];
+    const all = [server, ...others];
+    try {
+      await eventually("the server", async () => (await processesOf(data)).length > 0);
+      assertEquals(await processesOf(data), [server.pid]);
+      // The aborted signal makes any wait throw.
+      for (const { pid } of others) await waitForExit(new ManualClock(), pid, data, AbortSignal.abort());
+      await assertRejects(() => waitForExit(new ManualClock(), server.pid, data, AbortSignal.abort()));
+      for (const { pid } of all) await signalServer(pid, data, "SIGKILL");
+    } finally {
+      await Promise.allSettled(all.map(({ stdin }) => stdin.close()));
+      await Promise.all(all.map(({ status }) => status));
+    }
+    assertEquals(await Promise.all(all.map(async ({ status }) => (await status).signal)), [
+      "SIGKILL",
+      null,
+      null,
+    ]);
   });
 });
 

@@ -1,14 +1,21 @@
 import fc from "fast-check";
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { asProviderError } from "../../../src/providers/postgres/errors.ts";
+import { asProviderError, isStatementError, loginRefusal } from "../../../src/providers/postgres/errors.ts";
 import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/sql/names.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
-import { formatRecord, parseRecord, tagFragment } from "../../../src/providers/postgres/record.ts";
-import { toEntry } from "../../../src/providers/postgres/rows.ts";
+import {
+  type DatabaseRecord,
+  formatRecord,
+  parseRecord,
+  tagFragment,
+} from "../../../src/providers/postgres/record.ts";
+import { type CatalogRow, toEntry } from "../../../src/providers/postgres/rows.ts";
+import { scramVerifier } from "../../../src/providers/postgres/scram.ts";
 import { POSTGRES_URL, Server } from "../../../src/providers/postgres/servers.ts";
 import { parseServers } from "../../../src/providers/sql/servers_file.ts";
-import { identifier, literal } from "../../../src/providers/postgres/statements.ts";
+import * as sql from "../../../src/providers/postgres/statements.ts";
 import { satisfies, versionOf } from "../../../src/providers/postgres/versions.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { maskUrls } from "../../../src/telemetry/mask.ts";
@@ -19,6 +26,7 @@ import { ManualClock } from "../../support/manual_clock.ts";
 fc.configureGlobal({ seed: seed() });
 
 const text = fc.string({ unit: "binary", maxLength: 300 });
+const READY = { name: "orders", sizeGb: 20, tags: {}, createdAt: "2025-01-01T00:00:00.000Z", ready: true };
 
 Deno.test("derived names are plain identifiers of at most 63 bytes", () => {
   fc.assert(fc.property(text, text, text, (namespace, name, clientToken) => {
@@ -72,21 +80,101 @@ Deno.test("ids round-trip, and only the canonical form is accepted", () => {
 Deno.test("SQL quoting preserves any text and rejects NUL", () => {
   fc.assert(fc.property(text, (value) => {
     if (value.includes("\0")) {
-      assertThrows(() => identifier(value));
-      assertThrows(() => literal(value));
+      assertThrows(() => sql.identifier(value));
+      assertThrows(() => sql.literal(value));
       return;
     }
-    const name = identifier(value);
+    const name = sql.identifier(value);
     assert(name.startsWith('"') && name.endsWith('"'));
     assertEquals(name.slice(1, -1).replaceAll('""', "").includes('"'), false);
     assertEquals(name.slice(1, -1).replaceAll('""', '"'), value);
-    const quoted = literal(value);
+    const quoted = sql.literal(value);
     const escapes = quoted.startsWith("E");
     assertEquals(escapes, value.includes("\\"));
     const inner = quoted.slice(escapes ? 2 : 1, -1);
     assert(!inner.replaceAll(/''|\\\\/g, "").match(/['\\]/), quoted);
     assertEquals(inner.replaceAll(/''|\\\\/g, (pair) => pair[0]!), value);
   }));
+});
+
+/** Replaces each quoted name and string with `?`. The body of a DO block is code, so it is unquoted instead. */
+function structureOf(statement: string): string {
+  const quoted = /(DO )?("(?:[^"]|"")*"|E'(?:[^'\\]|''|\\.)*'|'(?:[^']|'')*')/gs;
+  return statement.replace(quoted, (_match, block: string | undefined, token: string) => {
+    if (block === undefined) return "?";
+    return structureOf(token.replace(/^E?'|'$/g, "").replace(/'(')|\\(.)/gs, "$1$2"));
+  });
+}
+
+Deno.test("a hostile name cannot change the structure of a statement", () => {
+  const record = (name: string) => ({ ...READY, name, tags: { [name]: name } });
+  const statements: ((name: string) => string)[] = [
+    (x) => sql.createRole(x, x, 16, x),
+    (x) => sql.actAsOwner(x, x, x),
+    (x) => sql.grantConnect(x, x, x),
+    (x) => sql.grantRead(x, x),
+    (x) => sql.setPassword(x, x),
+    (x) => sql.limitConnections(x, 5).join(),
+    (x) => sql.createDatabase(x, x, x),
+    (x) => sql.createExtensions(x, [x, x]),
+    (x) => sql.openDatabase(x, x, record(x)),
+    (x) => sql.commentOnDatabase(x, x, record(x)),
+    (x) => sql.closeDatabase(x, x),
+    sql.defaultToReadOnly,
+    sql.disableLogin,
+    sql.dropDatabase,
+    sql.dropUnusedDatabase,
+    sql.dropRole,
+    sql.endSessions,
+    sql.releaseRole,
+  ];
+  for (const build of statements) {
+    for (const name of [`x"; DROP ROLE a; --`, `x'; DROP ROLE a; --`, `x\\'; END $$;\nDROP ROLE a; --\\`]) {
+      assertEquals(structureOf(build(name)), structureOf(build("plain")));
+    }
+  }
+});
+
+Deno.test("a SCRAM verifier matches the example in RFC 7677 and has a random salt by default", async () => {
+  // These keys were computed with Python's hashlib. They yield the RFC's client proof and server signature.
+  const salt = "W22ZaJ0SNY7soEsUEjb6gQ==";
+  const keys = "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=";
+  assertEquals(
+    await scramVerifier("pencil", Buffer.from(salt, "base64")),
+    `SCRAM-SHA-256$4096:${salt}$${keys}`,
+  );
+  assertNotEquals(await scramVerifier("pencil"), await scramVerifier("pencil"));
+});
+
+Deno.test("a database's state follows from its record and the catalog, and ignores forged fields", () => {
+  const read = (record: Partial<DatabaseRecord>, row: Partial<CatalogRow>) => {
+    const comment = formatRecord({ ...READY, ...record });
+    const healthy = { name: "db_a", role: true, database: true, connectable: true, version: 160_004 };
+    const all = { ...healthy, role_comment: comment, database_comment: comment, ...row } as CatalogRow;
+    return toEntry(all, { identity: "42", endpoint: "pg:5432" })!.database;
+  };
+  const cases: [Partial<DatabaseRecord>, Partial<CatalogRow>, state: string, providerState: string][] = [
+    [{}, {}, "Available", "Available"],
+    [{ deleting: true }, { locked: true }, "Deleting", "Deleting"],
+    [{ deleting: true }, {}, "Failed", "DeleteInterrupted"],
+    [{ ready: false }, { connectable: false, locked: true }, "Provisioning", "Provisioning"],
+    [{ ready: false }, { connectable: false }, "Provisioning", "CreateInterrupted"],
+    [{ ready: false }, {}, "Failed", "DatabaseNotEmpty"],
+    [{ pendingExtensions: ["citext"] }, {}, "Provisioning", "CreateInterrupted"],
+    [{ pendingExtensions: ["citext"] }, { database: false }, "Failed", "DatabaseDropped"],
+    [{}, { limit: -2 }, "Failed", "DropInterrupted"],
+    [{}, { connectable: false }, "Failed", "ConnectionsRefused"],
+  ];
+  for (const [record, row, state, providerState] of cases) {
+    const found = read(record, row);
+    assertEquals([found.state, found.providerState], [state, providerState]);
+    // The operator may replace a failed database that has neither of these fields.
+    if (state === "Failed") assert(found.endpoint !== undefined || found.mayHoldData, providerState);
+  }
+  // The owner of an adopted database can edit its comment.
+  const adopted = { role: false, role_comment: null };
+  const forged = read({ ready: false, databaseName: "victim", pendingExtensions: ["x"] }, adopted);
+  assertEquals([forged.id, forged.databaseName, forged.state], ["42/db_a", "db_a", "Available"]);
 });
 
 Deno.test("records round-trip and contain a searchable fragment for each tag", () => {
@@ -219,6 +307,26 @@ Deno.test("errors are classified by SQLSTATE and by whether a mutation was sent"
   }
 });
 
+Deno.test("a statement is known to have failed only if the server reports an error and keeps the session", () => {
+  const brokenPipe = Object.assign(new Error("write EPIPE"), { code: "EPIPE" }); // Resembles a SQLSTATE.
+  const errors = [serverError("42501"), serverError("57P01"), serverError("08006"), brokenPipe];
+  assertEquals(errors.map(isStatementError), [true, false, false, false]);
+});
+
+Deno.test("a login counts as refused only if the reason applies to every client", () => {
+  const cases: [code: string, routine: string, refused: boolean][] = [
+    ["28P01", "auth_failed", true],
+    ["42501", "CheckMyDatabase", true],
+    ["28000", "InitializeSessionUserId", true],
+    ["28000", "ClientAuthentication", false], // pg_hba.conf
+    ["53300", "InitializeSessionUserId", false], // Too many connections.
+  ];
+  for (const [code, routine, refused] of cases) {
+    assertEquals(loginRefusal(Object.assign(serverError(code), { routine })) !== undefined, refused, code);
+  }
+  assertThrows(() => loginRefusal(new Error("connection reset")), Error, "connection reset");
+});
+
 Deno.test("a statement is not sent if it could outlast the call's timeout", () => {
   let late = true;
   let checks = 0;
@@ -318,13 +426,7 @@ class StubServer {
 }
 
 const newCall = () => new Call("get", new AbortController().signal);
-const RECORD = formatRecord({
-  name: "orders",
-  sizeGb: 20,
-  tags: {},
-  createdAt: "2025-01-01T00:00:00.000Z",
-  ready: true,
-} as never);
+const RECORD = formatRecord(READY);
 
 Deno.test("the previous size is reported when a measurement times out", async () => {
   const stub = new StubServer();

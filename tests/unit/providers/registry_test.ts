@@ -3,9 +3,10 @@ import type { ClassProvider } from "../../../src/api/constants.ts";
 import { ClassError, createClassProvider } from "../../../src/providers/from_class.ts";
 import { createLazyProvider } from "../../../src/providers/lazy.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
+import { createProvider } from "../../../src/providers/registry.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, failure } from "../../support/provider_calls.ts";
 import { mapFlags } from "../cli/support.ts";
 
 const options = { clock: systemClock, random: seededRandom(1) };
@@ -79,6 +80,16 @@ Deno.test("an invalid server list in a postgres class fails without revealing th
   assertEquals(error.errorClass, "unauthorized");
   assert(!error.message.includes("hidden"), error.message);
   await provider.close?.();
+});
+
+Deno.test("each SQL provider requires and reads its own server list", async () => {
+  const files = { postgresUrlFile: "/missing/postgres", mysqlUrlFile: "/missing/mysql" };
+  for (const name of ["postgres", "mysql"]) {
+    const without = { ...options, ...files, [`${name}UrlFile`]: undefined };
+    assertThrows(() => createProvider(name, without), Error, `--${name}-url-file`);
+    const error = await failure(createProvider(name, { ...options, ...files }).info(CALL));
+    assertStringIncludes(error.message, `/missing/${name}`);
+  }
 });
 
 Deno.test("a lazy provider loads on first use, and again after a failure or close", async () => {

@@ -1,0 +1,190 @@
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { X509Certificate } from "node:crypto";
+import { asProviderError } from "../../../src/providers/postgres/errors.ts";
+import { POSTGRES_URL } from "../../../src/providers/postgres/servers.ts";
+import { type Login, type ModifyRequest, ProviderError } from "../../../src/providers/provider.ts";
+import type { Call } from "../../../src/providers/sql/call.ts";
+import { listPage } from "../../../src/providers/sql/list.ts";
+import { recordedAfter, revokesReaders } from "../../../src/providers/sql/logins.ts";
+import { checkChosenName, databaseName } from "../../../src/providers/sql/names.ts";
+import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
+import { parseServers } from "../../../src/providers/sql/servers_file.ts";
+import { tlsOptions } from "../../../src/providers/sql/tls.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
+import { selfSigned } from "../../support/self_signed.ts";
+
+/** Lists one stub server for each host in `versions`. Its identity is its host, unless `identities` has another. */
+function stubServers(versions: Record<string, string>, identities: Record<string, string> = {}) {
+  const clock = new ManualClock();
+  const down = new Set<string>();
+  class Stub extends SqlServer {
+    async probe(call: Call) {
+      const { host } = this.address;
+      if (down.has(host)) await Promise.reject(new Error("connection refused"));
+      return this.identified(call, { identity: identities[host] ?? host, versionName: versions[host]! });
+    }
+    satisfies = (version: string) => this.info?.versionName === version;
+    close = () => Promise.resolve();
+  }
+  const set = new ServerSet({
+    clock,
+    urlFile: "servers",
+    readFile: () => Promise.resolve(Object.keys(versions).map((host) => `postgres://op@${host}`).join("\n")),
+    format: POSTGRES_URL,
+    timeoutMs: 10_000,
+    open: (address, peers) => new Stub(address, peers),
+    classify: asProviderError,
+  });
+  const choose = async (request = createRequest(), tokenUnused = false) =>
+    (await set.perform("create", { ...CALL, tokenUnused }, (call) => set.choose(call, request))).address.host;
+  /** Each server has two pages. An item is the host and the name after which its page starts. */
+  const page = (token?: string) =>
+    set.perform("list", CALL, (call) =>
+      listPage(set, call, token, async (server, after) => {
+        await server.probe(call);
+        return { items: [`${server.address.host}:${after}` as never], last: after ? undefined : "x.1/%\n" };
+      }));
+  return { clock, down, set, choose, page };
+}
+
+const REQUESTS = Array.from({ length: 20 }, (_, n) => createRequest({ clientToken: `uid-${n}` }));
+
+Deno.test("creates are spread over the servers with the version, regardless of the order of the list", async () => {
+  const { choose } = stubServers({ a: "16", b: "17", c: "16" });
+  const reordered = stubServers({ c: "16", b: "17", a: "16" });
+  const hosts = await Promise.all(REQUESTS.map((request) => choose(request)));
+  assertEquals(new Set(hosts), new Set(["a", "c"]));
+  assertEquals(await Promise.all(REQUESTS.map((request) => reordered.choose(request))), hosts);
+  const named = await Promise.all(REQUESTS.map((request) => choose({ ...request, databaseName: "shop" })));
+  assertEquals(new Set(named).size, 1, "only a single server can detect that a name is taken");
+  assertEquals((await failure(choose(createRequest({ version: "15" })))).errorClass, "rejected");
+});
+
+Deno.test("a create skips an unreachable server only if no earlier attempt can be on it", async () => {
+  const { choose, down } = stubServers({ a: "16", b: "16" });
+  down.add("a");
+  assertEquals((await failure(choose())).errorClass, "retryable");
+  assertEquals(await choose(createRequest(), true), "b");
+  const unmatched = await failure(choose(createRequest({ version: "17" }), true));
+  assertEquals(unmatched.errorClass, "retryable", "the unreachable server may have the version");
+  down.clear();
+  const request = createRequest();
+  const first = await choose(request);
+  down.add(first);
+  assertEquals(await choose(request), first);
+  assertEquals(await choose(request, true), first === "a" ? "b" : "a");
+  down.add("a").add("b");
+  assertEquals((await failure(choose(request, true))).errorClass, "retryable");
+});
+
+Deno.test("a database on an unreachable or unlisted server is never reported as absent", async () => {
+  const { set, down } = stubServers({ a: "16", b: "16" });
+  const find = (identity: string) => set.perform("get", CALL, (call) => set.byIdentity(call, identity));
+  down.add("b");
+  assertEquals((await find("a")).address.host, "a");
+  const unreachable = await failure(find("b"));
+  assertEquals([unreachable.errorClass, unreachable.code], ["retryable", "Unreachable"]);
+  down.clear();
+  assertEquals((await find("b")).address.host, "b");
+  const unlisted = await failure(find("c"));
+  assertEquals([unlisted.errorClass, unlisted.code], ["retryable", "UnknownServer"]);
+});
+
+Deno.test("two servers with the same identity are refused", async () => {
+  const { set } = stubServers({ a: "16", copy: "16" }, { copy: "a" });
+  const error = await failure(set.perform("info", CALL, (call) => set.account(call, "sql")));
+  assertEquals([error.errorClass, error.code], ["retryable", "DuplicateServer"]);
+});
+
+Deno.test("the account keeps the first server's identity while any server responds", async () => {
+  const { set, down } = stubServers({ a: "16", b: "16" });
+  const account = async () => (await set.perform("info", CALL, (call) => set.account(call, "sql"))).account;
+  down.add("a");
+  await assertRejects(account, ProviderError); // The first server's identity is still unknown.
+  down.clear();
+  assertEquals(await account(), "sql/a");
+  down.add("a");
+  assertEquals(await account(), "sql/a");
+  down.add("b");
+  await assertRejects(account, ProviderError);
+});
+
+Deno.test("a list pages through every server and reports the unreachable ones", async () => {
+  const { page, down } = stubServers({ a: "16", b: "16", c: "16" });
+  const list = async (token?: string): Promise<unknown[]> => {
+    const { items, unreadable = [], nextPageToken } = await page(token);
+    const rest = nextPageToken === undefined ? [] : await list(nextPageToken);
+    return [...items, ...unreadable.map(({ unreachable }) => unreachable), ...rest];
+  };
+  down.add("b");
+  assertEquals(await list(), ["a:", "a:x.1/%\n", "always", "c:", "c:x.1/%\n"]);
+  down.add("a").delete("b");
+  assertEquals(await list(), ["now", "b:", "b:x.1/%\n", "c:", "c:x.1/%\n"]);
+});
+
+Deno.test("a list fails if its only server is unreachable or the server list changes between pages", async () => {
+  const versions: Record<string, string> = { a: "16" };
+  const { page, down, clock } = stubServers(versions);
+  const { nextPageToken } = await page();
+  down.add("a");
+  assertEquals((await failure(page())).errorClass, "retryable");
+  versions.b = "16";
+  await clock.advance(60_000);
+  assertEquals((await failure(page(nextPageToken))).code, "InvalidPageToken");
+});
+
+Deno.test("a chosen database name must be plain and must not look generated", () => {
+  for (const name of ["a", "shop-2_eu", "a".repeat(63)]) checkChosenName("sql", name, undefined);
+  const codeOf = (name: string, problem?: string) =>
+    assertThrows(() => checkChosenName("sql", name, problem), ProviderError).code;
+  for (const name of ["", "Shop", "1a", 'a"b', "a'b", "a`b", "a/b", "a\n", "é", "a".repeat(64)]) {
+    assertEquals(codeOf(name), "InvalidParameter", name);
+  }
+  assertEquals(codeOf("mysql", "it is a system database"), "InvalidParameter");
+  assertEquals(codeOf(databaseName({ namespace: "other", name: "shop", clientToken: "u-1" })), "NameTaken");
+});
+
+Deno.test("a modify records the enabled logins, and revokes read access with the last read-only login", () => {
+  const readers: Login[] = ["readOnly", "readOnlyAlternate"];
+  const cases: [Login[] | undefined, ModifyRequest, after: Login[] | undefined, revokes: boolean][] = [
+    [undefined, { password: "p" }, undefined, false],
+    [undefined, { login: "alternate" }, undefined, false],
+    [undefined, { login: "alternate", password: "p" }, ["primary", "alternate"], false],
+    [undefined, { disableLogins: ["primary"] }, [], false],
+    [["primary", "alternate"], { disableLogins: ["alternate"] }, ["primary"], false],
+    [readers, { disableLogins: ["readOnly"] }, ["readOnlyAlternate"], false],
+    [["primary", ...readers], { disableLogins: readers }, ["primary"], true],
+  ];
+  for (const [before, request, after, revokes] of cases) {
+    const actual = [recordedAfter(before, request).logins, revokesReaders(before, request)];
+    assertEquals(actual, [after, revokes], JSON.stringify(request));
+  }
+});
+
+Deno.test("sslmode decides whether the chain, the host and the certificate version are checked", async () => {
+  const { cert } = await selfSigned("db", Date.now());
+  const leaf = { ...new X509Certificate(cert).toLegacyObject(), subjectaltname: "IP Address:127.0.0.1" };
+  // A version 1 certificate has no version field, so its serial number comes first.
+  const version1 = { raw: Uint8Array.of(0x30, 0x82, 1, 0, 0x30, 0x81, 0x90, 2, 1, 1) };
+  const cases: [url: string, ca: string | undefined, verifies: boolean, acceptsHost: boolean][] = [
+    ["other?sslmode=prefer", cert, false, true],
+    ["other?sslmode=require", undefined, false, true],
+    ["other?sslmode=require", cert, true, true],
+    ["other?sslmode=verify-ca", cert, true, true],
+    ["other?sslmode=verify-full", cert, true, false],
+    ["127.0.0.1?sslmode=verify-full", undefined, true, true],
+  ];
+  for (const [url, caCert, verifies, acceptsHost] of cases) {
+    const options = tlsOptions({ ...parseServers(`postgres://op@${url}`, POSTGRES_URL)[0]!, caCert });
+    const accepts = (chain: object) =>
+      options.checkServerIdentity!("localhost", chain as never) === undefined;
+    assertEquals(
+      [options.rejectUnauthorized, options.ca, accepts(leaf)],
+      [verifies, caCert, acceptsHost],
+      url,
+    );
+    assertEquals(accepts({ ...leaf, ...version1 }), !verifies, url);
+    assertEquals(accepts({ ...leaf, issuerCertificate: version1 }), !verifies, url);
+  }
+});
