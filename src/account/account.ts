@@ -176,7 +176,7 @@ export class ProviderAccount {
           active ? "error" : "info",
           active
             ? "Many databases went missing at once; recreation is suspended"
-            : "The number of missing databases is back to normal; recreation is enabled again",
+            : "The missing databases reappeared, or users confirmed their loss or deleted their resources; recreation is enabled again",
           { code: active ? "CircuitBreakerOpened" : "CircuitBreakerClosed", held },
         );
         resources.onAccountChanged(this);

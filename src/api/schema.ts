@@ -95,7 +95,7 @@ export const specSchema = z.object({
     ),
   ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
     .describe(
-      "What to do when the provider account already holds a database from an earlier resource with the same namespace and name. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
+      "What to do when the provider account already holds a database from another resource with the same namespace and name, such as an earlier resource or one in another cluster. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
     ),
   pollInterval: z.string().max(32).optional()
     .meta({
@@ -208,7 +208,7 @@ export const statusSchema = z.object({
     "Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.",
   ),
   defaultDeletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
-    "The deletion policy to use if spec.deletionPolicy is unset. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.",
+    "The deletion policy to use if spec.deletionPolicy is unset and the database was not adopted. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.",
   ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is switching to after a change to spec.providerId.",

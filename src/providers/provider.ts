@@ -337,8 +337,9 @@ export interface DatabaseProvider {
   snapshot?(name: string, options: CallOptions): Promise<Snapshot | undefined>;
   /**
    * Tests an application's credentials by connecting to the database with them. Returns the server's error
-   * message if the credentials are wrong. Returns `undefined` if they work, or if the server refuses for
-   * another reason, such as a connection limit. Required of providers that report {@linkcode Logins}.
+   * message if no client could log in with them: the password is wrong, or the user is disabled or has no
+   * access to the database. Returns `undefined` if they work, or if the server refuses for another reason,
+   * such as a connection limit. Required of providers that report {@linkcode Logins}.
    */
   tryLogin?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
   /** Creates a database, or returns the database already created with the same client token. */

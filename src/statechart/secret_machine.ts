@@ -152,6 +152,8 @@ export const secretMachine = setup({
         onDone: [{ guard: "isPublicationUnrecorded", target: "startingClock" }, { target: "done" }],
       },
     },
+    // The time is stored in a separate write after the password is published, so that a slow write never
+    // shortens the rotation interval or the overlap.
     startingClock: {
       description:
         "Records in the Secret when the password was published. The rotation interval and overlap are measured from that time.",

@@ -47,7 +47,7 @@ export interface SoakReport {
   readonly leases: { readonly leaders: number; readonly lost: number } | undefined;
 }
 
-/** Time allowed for convergence: five times the longest delay before a failed create or update is retried. */
+/** Time allowed for convergence: five times the 60 s backoff limit for transient create or update errors. */
 const CONVERGENCE_LIMIT_MS = 300_000;
 /** Interval between progress lines while waiting for convergence. */
 const PROGRESS_MS = 20_000;

@@ -86,8 +86,9 @@ export class ClassRegistry {
   readonly #o: ClassRegistryOptions;
   readonly #runtimes = new Map<string, ClassRuntime>();
   /**
-   * The class name of each resource whose provisioning has started, by UID, or `""` for no class. The class
-   * must not change after that, because the database may already exist in its provider account.
+   * The class name of each resource that was seen with the finalizer but without a class in its status, by
+   * UID, or `""` for no class. It applies until `status.className` is set. The class must not change in that
+   * time, because the database may already exist in its provider account.
    */
   readonly #pinned = new Map<string, string>();
   readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;

@@ -36,9 +36,9 @@ export interface FleetRow {
   readonly providerId?: string | undefined;
   /** The last database that went missing and was replaced by a new one. */
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
-  /** When the operator next acts on this resource, for example to retry. Unset if nothing is scheduled. */
+  /** When the resource was created. */
   readonly createdAt?: string | undefined;
-  /** Time of the actor's next scheduled action, if any. */
+  /** When the operator next acts on this resource, for example to retry. Unset if nothing is scheduled. */
   readonly nextTryAt?: string | undefined;
 }
 

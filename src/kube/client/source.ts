@@ -74,7 +74,8 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
         for await (const line of lines(stream.body, call.action)) {
           yield toEvent(line, call, decode, transport.clock.now());
         }
-        // An aborted stream can end without an error in Deno. Do not mistake that for the end of the watch.
+        // If the HTTP client is closed, as it is at shutdown, Deno ends the stream without an error. Do not
+        // mistake that for the normal end of the watch.
         signal.throwIfAborted();
       } catch (error) {
         if (signal.aborted) throw signal.reason;

@@ -29,8 +29,9 @@ export interface ClusterConfig {
   readonly inCluster: boolean;
   readonly proxyUrl: string | undefined;
   /**
-   * Whether the kubeconfig sets `insecure-skip-tls-verify`. The operator only warns about the setting,
-   * because Deno cannot disable certificate verification for a single client.
+   * Whether the kubeconfig sets `insecure-skip-tls-verify`. The operator cannot apply the setting, because
+   * Deno disables verification only through its `--unsafely-ignore-certificate-errors` flag. The operator
+   * logs a warning at startup, and names that flag in TLS errors.
    */
   readonly skipTlsVerify: boolean;
   /** Reads the CA and client certificate. The result is not cached, because the files can rotate. */

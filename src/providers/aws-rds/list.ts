@@ -101,7 +101,7 @@ function readItem(
 function listChangedError(): ProviderError {
   return new ProviderError(
     "retryable",
-    "Cannot list databases: the RDS instances changed between two pages of the list. The operator will retry",
+    "Listing databases: the RDS instances changed between two pages of the list. The operator will retry",
     {
       code: "InvalidPageToken",
     },

@@ -49,8 +49,9 @@ const shape = z.looseObject({
    */
   derived: z.string().optional(),
   /**
-   * True while the operator is creating or dropping a database named by `spec.databaseName`. During that
-   * time, a database with this name belongs to the operator only if it has {@linkcode MARKER_COLLATION}.
+   * If true, a database with this name belongs to the operator only if it has {@linkcode MARKER_COLLATION}.
+   * Set only for a name from `spec.databaseName`: until just after CREATE DATABASE, and again from just
+   * before DROP DATABASE.
    */
   marked: z.boolean().optional(),
   /** Identity of the server that the database was created on. */

@@ -22,8 +22,8 @@ export function literal(text: string): string {
 }
 
 /**
- * Wraps SQL so that it runs as `role`. The operator does not inherit the privileges of the roles that it
- * creates, so it must switch to them.
+ * Wraps SQL so that it runs as `role`. The operator must switch roles, because its own role normally has
+ * NOINHERIT and so does not inherit the privileges of `role`.
  */
 function asRole(role: string, sql: string): string {
   return `SET LOCAL ROLE ${identifier(role)}; ${sql}; RESET ROLE`;

@@ -36,10 +36,7 @@ export function leftUnrecordedCreate({ object, resource }: Context): boolean {
   return isTerminating(object) && !isTerminating(resource.object);
 }
 
-/**
- * The actor of a removed resource can stop, because the resource did not disappear during the creation of its
- * first database.
- */
+/** The resource no longer exists, and it left no newly created database that the operator must delete. */
 export function isCleanupOver(ctx: Context): boolean {
   return !leftUnrecordedCreate(ctx);
 }

@@ -44,12 +44,12 @@ export type ObservedSecret =
     readonly resourceVersion: string;
     /** ID of the database that the passwords are for. */
     readonly providerId?: string | undefined;
+    /** Random ID of a new password that is stored in the Secret but not yet offered to applications. */
+    readonly pending?: string | undefined;
     /**
      * Whether the pending password is for the second of the two database users that rotations alternate
      * between.
      */
-    readonly pending?: string | undefined;
-    /** Whether the pending password is for the alternate login. */
     readonly pendingAlternate?: boolean | undefined;
     /** Random ID of the password that applications use. Absent if that password was edited or removed. */
     readonly revision?: string | undefined;

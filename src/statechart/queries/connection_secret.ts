@@ -259,9 +259,9 @@ export function passwordDueAt(ctx: Context): number {
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return Infinity;
   if (!isSecretInSync(ctx) || !isComplete(desiredDetails(ctx))) return Infinity;
-  // Wait until no delayed earlier request can overwrite the password. Just after an operator restart, a
-  // password that could not wait for the previous process's requests is marked `provisional`. Send it again
-  // once those requests can no longer take effect.
+  // Wait until no delayed earlier request can overwrite the password. Just after an operator restart, the
+  // first password for each database user is sent at once and marked `provisional`. It is sent again once the
+  // previous process's requests can no longer take effect.
   const waits = provisional && !isSwitchingLogin(ctx);
   return Math.max(updateSettlesAt(ctx), waits ? ctx.view.now + restartWindowMs(ctx) : -Infinity);
 }

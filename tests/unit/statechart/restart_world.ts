@@ -9,8 +9,8 @@ import { pathOf } from "../../../src/statechart/path.ts";
 import { type Process, World } from "../../support/world.ts";
 
 /**
- * A test world whose cloud returns stale reads and does not deduplicate creates, so that only the statechart
- * prevents duplicate databases.
+ * A test world whose cloud lists new databases late and does not deduplicate creates, so that only the
+ * statechart prevents duplicate databases.
  */
 export class RestartWorld extends World {
   /** Setting this renames every database. */

@@ -56,7 +56,7 @@ export interface TransitionFlow {
   readonly lastMinute: number;
 }
 
-/** The class that uses this account, or `""` for the account that the `--provider` flag configures. */
+/** The rate limits and current usage of one provider account. */
 export interface AccountSummary {
   /** The class name, or `""` for the provider account that `--provider` configures. */
   readonly class: string;

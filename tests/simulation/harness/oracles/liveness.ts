@@ -389,8 +389,8 @@ function isRefused(
       : status.providerId === id && !status.observeOnly || status.repointingTo === id)
   );
   if (owned || !safety.provenance.isEntitled(object, id)) return true;
-  // The database last belonged to this namespace. Even so, the operator may refuse to adopt it if it could be
-  // a copy with the original's tags, unless an administrator has allowed the adoption.
+  // The namespace may adopt the database. Even so, the operator may refuse if the database could be a copy
+  // with the original's tags, unless an administrator has allowed the adoption.
   return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&
     (tags[TAG.uid] === undefined ||
       (world.cloud.settings.clientTokens && !world.cloud.get(id)?.clientToken) ||

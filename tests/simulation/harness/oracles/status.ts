@@ -63,7 +63,7 @@ export class StatusOracle {
 
   /**
    * Checks a status write. The process must have received the generation that it reports as observed, and
-   * Synced may be True only if the database has the version and size that this generation requests.
+   * Synced must not be True if the database is smaller or older than that generation requests.
    */
   #onClaim(
     { metadata, status }: ExternalDatabase,

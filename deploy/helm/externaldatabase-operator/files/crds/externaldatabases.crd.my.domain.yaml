@@ -158,7 +158,7 @@ spec:
                     - Recreate
                     - Report
                 ifExists:
-                  description: "What to do when the provider account already holds a database from an earlier resource with the same namespace and name. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
+                  description: "What to do when the provider account already holds a database from another resource with the same namespace and name, such as an earlier resource or one in another cluster. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
                   type: string
                   enum:
                     - Report
@@ -318,7 +318,7 @@ spec:
                   type: string
                   maxLength: 253
                 defaultDeletionPolicy:
-                  description: The deletion policy to use if spec.deletionPolicy is unset. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.
+                  description: The deletion policy to use if spec.deletionPolicy is unset and the database was not adopted. It is the safest default that the class has had for this database, so that editing the class cannot change it from Retain to Delete, for example.
                   type: string
                   enum:
                     - Snapshot
