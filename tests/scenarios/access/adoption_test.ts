@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -330,3 +331,35 @@ Deno.test("switching from ObserveOnly to Full adopts the database without waitin
     const took = world.clock.monotonic() - startedAt;
     assert(took < 5_000, `it took ${took} ms`);
   }));
+
+/** Starts an operator whose provider also accepts the name "legacy" for a new database, and returns its ID. */
+function startWithNamedDatabase(world: World, allowAdoption: boolean): string {
+  const { id } = world.cloud.insert();
+  const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
+  world.start({
+    allowAdoption,
+    provider: { ...cloud, get: (target, call) => cloud.get(target === "legacy" ? id : target, call) },
+  });
+  return id;
+}
+
+for (const managementPolicy of ["Full", "ObserveOnly"] as const) {
+  Deno.test(`a name in spec.providerId is resolved to the database ID (${managementPolicy})`, () =>
+    inWorld({}, async (world) => {
+      const id = startWithNamedDatabase(world, true);
+      world.cluster.create("default", "orders", { providerId: "legacy", managementPolicy });
+      await world.reaches("orders", "Ready", "True/Available");
+      const { providerId, resolvedProviderId } = world.get("orders")!.status!;
+      assertEquals([providerId, resolvedProviderId], [id, { name: "legacy", id }]);
+      await assertQuiet(world, 2 * POLL_INTERVAL);
+    }));
+
+  Deno.test(`a name does not reveal the ID of an unauthorized database (${managementPolicy})`, () =>
+    inWorld({}, async (world) => {
+      const id = startWithNamedDatabase(world, false);
+      world.cluster.create("default", "orders", { providerId: "legacy", managementPolicy });
+      await world.reaches("orders", "Synced", "False/Conflict");
+      assert(!JSON.stringify([world.cluster.writes, world.events]).includes(id));
+      assertEquals(world.effects(), []);
+    }));
+}

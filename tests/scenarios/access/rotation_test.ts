@@ -38,6 +38,8 @@ class Rig {
   readonly logins: number[] = [];
   /** Makes every `tryLogin` call fail. */
   locked = false;
+  /** The login for which `tryLogin` throws, as it does when the connection breaks. */
+  unreachable: string | undefined;
   refuses: (request: ModifyRequest) => boolean = () => false;
   process: Process;
 
@@ -93,6 +95,7 @@ class Rig {
       list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(withLogins) })),
       tryLogin: (_id, { user: username, password }) => {
         this.logins.push(this.world.clock.monotonic());
+        if (username === this.unreachable) return Promise.reject(new ProviderError("retryable", "reset"));
         return Promise.resolve(!this.locked && this.works({ username, password }) ? undefined : "denied");
       },
       create: (request, call) => {
@@ -421,6 +424,21 @@ test("a resource is not Ready while its credentials are refused", {}, async (rig
   await world.run(HOUR);
   await world.reaches("orders", "Ready", "True/Available");
 });
+
+test(
+  "a login test that cannot connect changes no password, and the other Secret is still tested",
+  { readOnlySecretRef: {} },
+  async (rig, world) => {
+    await world.run(MINUTE);
+    rig.requests.length = 0;
+    rig.unreachable = "primary";
+    rig.passwords.set("readOnly", "changed");
+    await world.run(6 * MINUTE);
+    assertEquals(rig.requests.map(({ login }) => login), ["readOnly"]);
+    assertEquals(world.logged("LoginCheckFailed")[0]?.name, "orders");
+    await world.available("orders");
+  },
+);
 
 test("a working login is tested once per poll, and a paused one is left alone", {}, async (rig, world) => {
   await world.run(MINUTE);

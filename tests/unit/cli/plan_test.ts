@@ -361,6 +361,12 @@ Deno.test("Only the given manifests are planned, unless --all is set", async () 
   assertEquals(all.plan.resources.map((r) => r.name), ["a", "b", "c", "elsewhere"]);
 });
 
+Deno.test("A manifest can be planned before its namespace exists", async () => {
+  await using fixture = await Fixture.open();
+  const file = await fixture.file(manifest("a", PLAIN, ", namespace: shop"));
+  assertEquals(actions(await fixture.of("a", ["-f", file])), ["create"]);
+});
+
 Deno.test("An invalid name or namespace is reported with its field", async () => {
   await using fixture = await Fixture.open();
   const names = ["Orders_1", "'a/../b'", "'-a'", "a".repeat(254), `${"a".repeat(249)}.b-c`];

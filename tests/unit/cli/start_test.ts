@@ -108,6 +108,16 @@ Deno.test("An invalid command line exits with 2, except for plan, where 2 means 
   }
 });
 
+Deno.test("The exit code of plan reports whether there are changes", async () => {
+  await using fixture = await Fixture.open();
+  const line = `plan --kubeconfig ${fixture.kubeconfig} --provider http --cloud-url ${fixture.cloudUrl}`;
+  assertEquals((await cli(line)).code, 0);
+  await fixture.put("orders");
+  const { code, out, err } = await cli(line);
+  assertEquals([code, err], [2, ""]);
+  assertStringIncludes(out, "default/orders");
+});
+
 Deno.test("An invalid configuration exits with 1 and one line that names the problem", async () => {
   await using fixture = await Fixture.open();
   const start = `start --log-level error --kubeconfig ${fixture.kubeconfig}`;

@@ -1,7 +1,8 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { runCloud } from "../../../src/cli/commands/cloud.ts";
 import { cloudFlags, toCloudOptions } from "../../../src/cli/flags/cloud.ts";
+import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
@@ -10,6 +11,7 @@ import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CALL, classOf, createRequest, waitFor } from "../../support/provider_calls.ts";
+import { tempDirectory } from "../cli/support.ts";
 
 async function withServer(
   body: (base: string, cloud: SimulatedCloud) => Promise<void>,
@@ -208,5 +210,45 @@ Deno.test("the cloud command keeps its state across a restart and rejects a corr
     assertEquals([...Deno.readDirSync(directory)].map((e) => e.name), ["cloud.json"]);
   } finally {
     await Deno.remove(directory, { recursive: true });
+  }
+});
+
+Deno.test("the cloud command rereads its token file, and refuses requests if the file is empty or missing", async () => {
+  await using directory = await tempDirectory();
+  const file = `${directory.path}/tokens`;
+  const args = ["cloud", "--listen=127.0.0.1:0", "--latency=0s", `--token-file=${file}`];
+  const invocation = await parseCommandLine(args, { inPod: false, version: "0" });
+  assert(invocation.command === "cloud");
+  const environment = { log: silentLogger, clock: systemClock, random: seededRandom(1) };
+  const stopped = AbortSignal.abort();
+  await assertRejects(() => runCloud(invocation.options, { ...environment, signal: stopped }), Error, file);
+
+  await Deno.writeTextFile(file, "old\r\n\n new \n");
+  const stop = new AbortController();
+  const url = Promise.withResolvers<string>();
+  const running = runCloud(invocation.options, {
+    ...environment,
+    signal: stop.signal,
+    onListen: url.resolve,
+  });
+  running.catch(url.reject);
+  const statuses = () =>
+    Promise.all(["old", "new", ""].map(async (token) => {
+      const headers = { authorization: `Bearer ${token}` };
+      const response = await fetch(`${await url.promise}/v1/databases`, { headers });
+      await response.body?.cancel();
+      return response.status;
+    }));
+  try {
+    assertEquals(await statuses(), [200, 200, 401]);
+    await Deno.writeTextFile(file, "new\n");
+    assertEquals(await statuses(), [401, 200, 401]);
+    await Deno.writeTextFile(file, "\n");
+    assertEquals(await statuses(), [401, 401, 401]);
+    await Deno.remove(file);
+    assert((await statuses()).every((status) => status >= 400));
+  } finally {
+    stop.abort();
+    await running;
   }
 });
