@@ -62,3 +62,16 @@ export async function assertQuiet(world: World, ms: number, label = "idle"): Pro
   assertEquals(versions(), before, `${label}: writes`);
   assertEquals(world.events.length, events, `${label}: Events`);
 }
+
+/**
+ * Moves all databases to another cloud account, so that neither reads nor lists find them. Returns a function
+ * that moves them back.
+ */
+export function moveDatabasesAway(world: World): () => void {
+  const databases = world.cloud.databases();
+  const { account } = world.cloud.settings;
+  for (const database of databases) Object.assign(database, { account: "elsewhere" });
+  return () => {
+    for (const database of databases) Object.assign(database, { account });
+  };
+}

@@ -8,7 +8,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { databaseOf, fleet, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -426,14 +426,13 @@ for (const returns of [true, false]) {
       const { process, recorded } = await vanishAfter(world, 30);
       assertEquals(recorded, undefined);
       await world.run(8_000);
-      const databases = world.cloud.databases();
-      assertEquals(databases.length, 7);
-      const { account } = databases[0]!;
-      for (const database of databases) Object.assign(database, { account: "elsewhere" });
+      assertEquals(world.cloud.databases().length, 7);
+      const { account } = world.cloud.settings;
+      const moveBack = moveDatabasesAway(world);
       await world.run(3_600_000);
       assertEquals(process.operator.supervisor.size, 7, "the database may still return");
 
-      if (returns) { for (const database of databases) Object.assign(database, { account }); }
+      if (returns) moveBack();
       else {
         for (const name of names) {
           world.cluster.annotate("default", name, { [ANNOTATION.confirmAbsence]: "yes" });

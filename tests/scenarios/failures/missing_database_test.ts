@@ -7,7 +7,15 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  fleet,
+  MINUTE,
+  moveDatabasesAway,
+  POLL_INTERVAL,
+  provision,
+} from "../../support/fleet.ts";
 import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -22,16 +30,12 @@ function originalTags(id: string, world: World): Record<string, string> {
  */
 function hideDatabases(world: World, byId: boolean): () => void {
   const all = world.cloud.databases();
-  for (const record of all) {
-    world.cloud.edit(record.id, { tags: {} });
-    if (byId) Object.assign(record, { account: "elsewhere" });
-  }
+  for (const record of all) world.cloud.edit(record.id, { tags: {} });
+  const moveBack = byId ? moveDatabasesAway(world) : undefined;
   const tags = new Map(all.map((r) => [r.id, originalTags(r.id, world)]));
   return () => {
-    for (const record of all) {
-      if (byId) Object.assign(record, { account: "simulated" });
-      world.cloud.edit(record.id, { tags: tags.get(record.id) ?? {} });
-    }
+    moveBack?.();
+    for (const record of all) world.cloud.edit(record.id, { tags: tags.get(record.id) ?? {} });
   };
 }
 
@@ -255,12 +259,11 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
       verbs: ["get"],
       fault: { response: { status: 404, code: "NotFound", message: "no such database" } },
     });
-    const moved = world.cloud.databases();
-    for (const d of moved) Object.assign(d, { account: "elsewhere" });
+    const moveBack = moveDatabasesAway(world);
     await world.run(900_000);
     assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
     blind();
-    for (const d of moved) Object.assign(d, { account: "simulated" });
+    moveBack();
     await world.run(900_000);
     const others = Array.from({ length: 10 }, (_, n) => world.condition(`db-${n}`, "Synced"));
     assertEquals(new Set(others), new Set(["True/Available"]));
@@ -278,11 +281,10 @@ Deno.test("a database that went missing earlier does not keep the circuit breake
     world.cloud.remove(world.get("lost")!.status!.providerId!);
     await world.run(2 * 3_600_000);
     assertEquals(world.condition("lost", "Synced"), "False/ExternalMissing");
-    const moved = world.cloud.databases();
-    for (const d of moved) Object.assign(d, { account: "elsewhere" });
+    const moveBack = moveDatabasesAway(world);
     await world.run(900_000);
     assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
-    for (const d of moved) Object.assign(d, { account: "simulated" });
+    moveBack();
     await world.run(900_000);
     assertEquals(world.condition("db-0", "Synced"), "True/Available");
     world.cloud.remove(world.get("db-1")!.status!.providerId!);
@@ -472,14 +474,13 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
         for (const name of names) world.cluster.create("default", name, quick ? { pollInterval: "10s" } : {});
         await world.available(...names);
         await world.run(59_000);
-        const records = world.cloud.databases();
-        for (const record of records) Object.assign(record, { account: "elsewhere" });
+        const moveBack = moveDatabasesAway(world);
         for (const name of names.slice(0, 3)) {
           world.cluster.annotate("default", name, { [ANNOTATION.reconcile]: "1" });
         }
         world.cluster.delete("default", names[4]!);
         await world.run(ms);
-        for (const record of records) Object.assign(record, { account: "simulated" });
+        moveBack();
         await world.waitFor(
           () => names.every((n) => n === names[4] || world.condition(n, "Synced") === "True/Available"),
           3 * POLL_INTERVAL,
