@@ -119,10 +119,7 @@ export class LeaderRunner<O extends Runnable> {
       log.log(
         "warn",
         "Database changes are still in flight at shutdown; the leader election Lease will expire instead of being released",
-        {
-          code: "DrainTimedOut",
-          open,
-        },
+        { code: "DrainTimedOut", open },
       );
     }
   }

@@ -51,10 +51,7 @@ export class TombstoneVerifier {
         log.log(
           "warn",
           "Failed to check whether a deleted resource that reappeared in the watch exists; retrying",
-          {
-            code: "TombstoneCheckFailed",
-            ...fields,
-          },
+          { code: "TombstoneCheckFailed", ...fields },
         );
         await sleep(clock, backoffMs(BACKOFF, failures, random), signal).catch(() => {});
       }

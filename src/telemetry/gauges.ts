@@ -67,7 +67,7 @@ function resourceGauges(
 ): (actors: Iterable<ActorSample>) => void {
   const actors = instruments.gauge(
     "externaldatabase_actors",
-    "Number of resources, by state and by the reason of the Ready condition (or of Synced, if only Synced is not True).",
+    "Number of resources, by state and reason. The reason comes from the Ready condition, or from Synced if Ready is True but Synced is not.",
     "state",
     "reason",
   );

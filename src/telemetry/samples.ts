@@ -8,7 +8,7 @@
 export interface ActorSample {
   /** Top-level state of the statechart. */
   readonly state: string;
-  /** Reason of the Ready condition, or of the Synced condition if only Synced is not True. */
+  /** The Ready condition's reason. If Ready is True but Synced is not, the Synced condition's reason. */
   readonly reason: string;
   /** Whether the resource needs manual intervention. */
   readonly needsAttention?: boolean;

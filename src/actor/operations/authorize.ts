@@ -140,9 +140,7 @@ async function taggedResource(
         throw new OperationError(
           "kubernetes",
           `Cannot check whether another resource owns the database (Kubernetes API error: ${error.kind})`,
-          {
-            cause: error,
-          },
+          { cause: error },
         );
       }
     }

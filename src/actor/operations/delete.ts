@@ -82,12 +82,6 @@ function logUnrecorded({ env, ctx }: OperationRun, id: string): void {
   env.log.log(
     "warn",
     "Deleting a new database because its resource was removed while the database was being created",
-    {
-      code: "UnrecordedDatabaseDeleted",
-      namespace,
-      name,
-      uid,
-      providerId: id,
-    },
+    { code: "UnrecordedDatabaseDeleted", namespace, name, uid, providerId: id },
   );
 }

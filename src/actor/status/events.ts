@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { ANNOTATION } from "../../api/constants.ts";
 import type { Condition, ExternalDatabase } from "../../api/schema.ts";
 import type { EventRecord } from "../../kube/port.ts";
 import type { Context } from "../../statechart/context.ts";
@@ -145,7 +146,7 @@ const RELEASED: Record<ReleaseCause, { readonly reason: string; readonly message
     },
     abandon: {
       reason: "Abandoned",
-      message: (id) => `Kept database ${id} because the db.my.domain/abandon annotation is set.`,
+      message: (id) => `Kept database ${id} because the ${ANNOTATION.abandon} annotation is set.`,
     },
     observeOnly: {
       reason: "Released",

@@ -57,9 +57,7 @@ export async function secureHttp(
       log.log(
         "warn",
         "Clients of the dashboard and metrics send their bearer tokens unencrypted. Set --tls-cert-file and --tls-key-file to enable HTTPS.",
-        {
-          code: "TokensWithoutTls",
-        },
+        { code: "TokensWithoutTls" },
       );
     }
     transport = environment.transport.separate({

@@ -184,9 +184,9 @@ export class ClassRegistry {
   }
 
   #view(object: ExternalDatabase): ClassView | undefined {
-    // Once a default class exists, only resources that were provisioned earlier may use the provider account
-    // that `--provider` configures. Recognize them by their status and not by the finalizer, which users
-    // could add themselves to bypass the default class.
+    // Once a default class exists, new resources must use it. Only a resource that already started
+    // provisioning may keep using the provider that the `--provider` flag configures. Check the status for
+    // that, because a user could add the finalizer to a new resource to bypass the default class.
     const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
     if (!this.#synced) {
       const probe = "?"; // placeholder for the default class, which is not known yet

@@ -102,9 +102,7 @@ function listChangedError(): ProviderError {
   return new ProviderError(
     "retryable",
     "Listing databases: the RDS instances changed between two pages of the list. The operator will retry",
-    {
-      code: "InvalidPageToken",
-    },
+    { code: "InvalidPageToken" },
   );
 }
 

@@ -186,7 +186,9 @@ export class Instance {
     }
   }
 
-  /** Moves the database to its next lifecycle phase, unless a delete changed the phase meanwhile. */
+  /**
+   * Saves `change` if the database is still in phase `from`. A concurrent delete may have changed the phase.
+   */
   async #advance(from: LocalRecord["phase"], change: Partial<LocalRecord>): Promise<void> {
     await this.#save((record) => record.phase === from ? { ...record, ...change } : undefined);
   }

@@ -179,9 +179,7 @@ export class Server extends SqlServer<ServerInfo> {
       throw new ProviderError(
         "retryable",
         `${ACTIONS[call.verb]}: ${this.label} is a standby. Put the primary in the server list instead`,
-        {
-          code: "Standby",
-        },
+        { code: "Standby" },
       );
     }
     const version = versionOf(row.version);

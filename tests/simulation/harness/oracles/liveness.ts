@@ -22,9 +22,8 @@ import { isObserveOnly, secretName } from "../../../../src/statechart/model/spec
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: World, safety: SafetyOracle): string[] {
   const problems = cacheProblems(world);
-  // Normally, a resource may report that the credentials point to the wrong cloud account only if
-  // `status.account` names a different one. Also accept that report if a user or a cluster restore cleared
-  // `status.account`, because the operator still has the original account in memory.
+  // A resource may report "wrong cloud account" even though `status.account` is empty. This happens if a user
+  // or a cluster restore cleared that field, because the operator still has its value in memory.
   const elsewhere = (o: ExternalDatabase) =>
     o.status?.account === undefined &&
     (safety.ledger.isTainted(o.metadata.uid, "account") ||
@@ -198,8 +197,8 @@ function liveProblem(world: World, safety: SafetyOracle, object: ExternalDatabas
   }
   if (spec.paused) return expectReason(object, "Paused");
   if (status.account !== undefined && status.account !== ACCOUNT) {
-    // The status names a different cloud account than the credentials point to. Unless the database is in the
-    // current account after all, the operator cannot read it and must not report it as usable.
+    // `status.account` differs from the cloud account that the credentials belong to. The operator can read
+    // only databases in the account of its credentials, and must not report any other database as usable.
     const readable = world.cloud.get(status.providerId ?? "")?.account === ACCOUNT;
     // A Ready reason such as SecretConflict also counts as "usable", because it implies that the database
     // works and only the Secret has a problem.

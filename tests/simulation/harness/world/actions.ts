@@ -169,8 +169,8 @@ function act(world: World, action: Action): void {
       cloud.faults.add(outage(action));
       return;
     case "switchAccount":
-      // Skip the switch if the cloud does not report its account ID, because the operator could not detect
-      // it.
+      // The operator can detect a switch to another cloud account only if the cloud reports its account ID.
+      // Otherwise, skip this fault.
       if (!cloud.settings.describesItself) return;
       cloud.configure({ account: OTHER_ACCOUNT });
       world.observer.accountSwitched();
