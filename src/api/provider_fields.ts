@@ -17,7 +17,9 @@ export const PROVIDER_FIELDS = [
   "rotation.overlap",
   "instanceClass",
   "tags",
-  "restoreFrom",
+  "restoreFrom.snapshot",
+  "restoreFrom.database",
+  "restoreFrom.time",
   "recoveryWindow",
 ] as const;
 

@@ -9,6 +9,7 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Entropy } from "../util/passwords.ts";
 import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
+import type { Jobs } from "../kube/jobs_port.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";
 import type { ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
@@ -28,6 +29,8 @@ export interface OperatorDeps {
   readonly provider: DatabaseProvider;
   /** The Secrets client. Without it, resources that request a connection Secret report an error. */
   readonly secrets?: Secrets | undefined;
+  /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
+  readonly jobs?: Jobs | undefined;
   /** Source of random bytes for passwords. @default the platform's cryptographic source */
   readonly entropy?: Entropy | undefined;
   /** If omitted, classes are disabled. */

@@ -110,7 +110,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           defaultOnMissing: "Report",
           deletionProtection: true,
           warnings,
-          fields: ["instanceClass", "tags", "restoreFrom"],
+          fields: ["instanceClass", "tags", "restoreFrom.snapshot"],
         };
       });
     },
