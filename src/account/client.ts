@@ -11,6 +11,7 @@ import { noTracing, type Span, type Tracing } from "../telemetry/tracing.ts";
 import { DeadlineError, withDeadline } from "../util/wait.ts";
 import {
   type CallOptions,
+  type Copier,
   type CreateRequest,
   type Database,
   type DatabasePage,
@@ -392,6 +393,30 @@ export class ProviderClient {
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
     return this.#mutate({ verb: "purge", id, priority, signal, precondition, call, prepare }, permit);
+  }
+
+  /**
+   * Calls the provider's {@linkcode Copier} for a database. The callbacks work as in {@linkcode create}. Requests
+   * and responses hold passwords, so the history gets neither.
+   */
+  async copy<T>(
+    id: string,
+    send: (copier: Copier, options: CallOptions) => Promise<T>,
+    priority: Priority,
+    signal: AbortSignal,
+    precondition: () => void,
+    prepare?: () => Promise<void>,
+  ): Promise<T> {
+    let response: T | undefined;
+    const call = async (o: CallOptions) => {
+      const { copier, name } = this.#provider;
+      if (copier === undefined) {
+        throw new ProviderError("retryable", `Provider ${name} cannot copy databases`);
+      }
+      response = await send(copier, o);
+    };
+    await this.#traced({ verb: "copy", id, priority, signal, precondition, call, prepare });
+    return response as T;
   }
 
   async #indexed(response: Promise<Database>): Promise<Database> {

@@ -4,8 +4,10 @@
  * @module
  */
 import { NotSentError, type ProviderClient } from "../account/client.ts";
+import type { ClassSpec } from "../api/class_schema.ts";
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
 import type { CrdStateCache } from "../kube/crd_state_cache.ts";
+import type { Jobs } from "../kube/jobs_port.ts";
 import { type Cluster, type EventRecorder, KubeError } from "../kube/port.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import { ProviderError } from "../providers/provider.ts";
@@ -60,6 +62,15 @@ export interface AccountEnv {
   readonly recordedBy: (id: string, signal: AbortSignal) => Promise<readonly ExternalDatabase[]>;
 }
 
+/** The provider account of a class, which need not be the resource's own. */
+export interface ClassAccount {
+  readonly client: ProviderClient;
+  /** The account ID that the provider last reported. */
+  readonly id: string | undefined;
+  /** Returns the class's current spec, or `undefined` for the account that `--provider` configures. */
+  readonly spec: () => ClassSpec | undefined;
+}
+
 /** All dependencies of an operation. */
 export interface OperationEnv extends AccountEnv {
   readonly cluster: Cluster;
@@ -69,6 +80,13 @@ export interface OperationEnv extends AccountEnv {
   readonly crd: CrdStateCache;
   /** The Secret client, if the operator has access to Secrets. */
   readonly secrets: Secrets | undefined;
+  /** The Job client, if the operator has a namespace for copies. */
+  readonly jobs?: Jobs | undefined;
+  /**
+   * Returns the account of a class, or for "" the one that `--provider` configures. Returns `undefined` if this
+   * process does not serve that class, and rejects until the classes have been listed.
+   */
+  readonly accountNamed: (className: string) => Promise<ClassAccount | undefined>;
   /** The source of randomness for passwords. */
   readonly entropy: Entropy;
   readonly recorder: EventRecorder;

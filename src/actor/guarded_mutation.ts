@@ -10,6 +10,8 @@
 import { NotSentError, type TimedResponse } from "../account/client.ts";
 import type { Priority } from "../account/rate_limiter.ts";
 import {
+  type CallOptions,
+  type Copier,
   type CreateRequest,
   type Database,
   type ModifyRequest,
@@ -54,15 +56,15 @@ export interface MutationOptions {
  * reading a database and changing it.
  * @throws {SupersededError} If a precondition fails.
  */
-export function guardedMutation(
+export function guardedMutation<T>(
   run: OperationRun,
   options: MutationOptions,
-  work: (mutation: Mutation) => Promise<void>,
-): Promise<void> {
+  work: (mutation: Mutation) => Promise<T>,
+): Promise<T> {
   return run.env.client.withSlot(options.priority, run.signal, async () => {
     const mutation = new Mutation(run, options);
     await mutation.verify();
-    await work(mutation);
+    return await work(mutation);
   });
 }
 
@@ -158,6 +160,11 @@ export class Mutation {
     return this.#cache(
       await this.#send("lock", id, (...args) => env.client.lock(id, request, ...args), isAllowed),
     );
+  }
+
+  /** Sends a request that prepares or completes the resource's database as a copy. */
+  copy<T>(id: string, send: (copier: Copier, options: CallOptions) => Promise<T>): Promise<T> {
+    return this.#send("update", id, (...args) => this.run.env.client.copy(id, send, ...args));
   }
 
   /** Removes what a missing database left on its server. */

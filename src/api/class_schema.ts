@@ -39,6 +39,15 @@ const adoptionGrantSchema = z.object({
   }],
 });
 
+const copyGrantSchema = z.object({
+  namespace: z.string().min(1).max(63).describe("Namespace of the resources that may be copied."),
+  names: z.array(z.string().min(1).max(253)).max(256).optional()
+    .describe("Names of the resources that may be copied. Default: all in the namespace."),
+  targetNamespaceSelector: labelSelectorSchema.describe(
+    "Selects the namespaces that may receive a copy, and so read all of its data. An empty selector matches every namespace.",
+  ),
+});
+
 /** Schema of a class's `spec`, without the parts that {@linkcode classSpecSchemaFor} adds. */
 const classSpecSchema = z.object({
   provider: z.string(),
@@ -101,6 +110,9 @@ const classSpecSchema = z.object({
   ),
   adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
     "Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A database that another resource in this cluster still owns cannot be adopted or observed.",
+  ),
+  copyGrants: z.array(copyGrantSchema).max(256).optional().describe(
+    "Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.",
   ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(

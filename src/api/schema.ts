@@ -8,6 +8,7 @@
  * @module
  */
 import { z } from "zod";
+import { copyStatusSchema, restoreFromSchema } from "./copy.ts";
 import { ACCESS_LEVELS, MAX_USERS, USER_NAME } from "./users.ts";
 
 /** Range of `spec.pollInterval` in milliseconds: 10 seconds to 24 hours. */
@@ -86,14 +87,9 @@ export const specSchema = z.object({
     .describe(
       "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved.",
     ),
-  restoreFrom: z.object({
-    snapshot: z.string().max(253).regex(/^[A-Za-z][A-Za-z0-9:-]*$/).describe(
-      "Name of the snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
-    ),
-  }).optional()
-    .describe(
-      "Creates the database from a snapshot, on RDS only. If you change it after the database exists, the operator reports the change but does not apply it.",
-    ),
+  restoreFrom: restoreFromSchema.optional().describe(
+    "Creates the database as a copy of another resource's database, or from a snapshot. If you change it after the database exists, the operator reports the change but does not apply it.",
+  ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
       "What happens to the database when this resource is deleted. Delete: delete it, on the postgres and mysql providers after recoveryWindow. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere.",
@@ -259,6 +255,9 @@ export const statusSchema = z.object({
   ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is switching to after a change to spec.providerId.",
+  ),
+  copy: copyStatusSchema.optional().describe(
+    "The source and progress of the copy in spec.restoreFrom.database.",
   ),
   copies: z.array(z.string().max(253)).max(10).optional().describe(
     "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",

@@ -5,6 +5,7 @@
  * @module
  */
 import { escapeUnsafe } from "../util/text.ts";
+import { restoreFromProblem } from "./copy.ts";
 import { parseDuration } from "./duration.ts";
 import { type ExternalDatabaseSpec, POLL_INTERVAL_MS, specSchema } from "./schema.ts";
 import { templateProblem } from "./secret_template.ts";
@@ -27,7 +28,7 @@ export function validateSpec(value: unknown, resource = ""): SpecValidation {
     const path = issue?.path ?? [];
     return invalid(path.map(String), valueAt(value, path), issue?.message);
   }
-  const { pollInterval, managementPolicy, providerId, rotation } = parsed.data;
+  const { pollInterval, managementPolicy, providerId, rotation, restoreFrom } = parsed.data;
   if (managementPolicy === "ObserveOnly" && providerId === undefined) {
     return { ok: false, message: "spec.providerId is required when managementPolicy is ObserveOnly" };
   }
@@ -43,7 +44,8 @@ export function validateSpec(value: unknown, resource = ""): SpecValidation {
   }
   // Check the raw spec instead of the parsed one, because parsing drops a tag named __proto__.
   const raw = value as ExternalDatabaseSpec;
-  const message = tagsProblem(raw.tags) ?? secretsProblem(raw, resource);
+  const message = tagsProblem(raw.tags) ?? secretsProblem(raw, resource) ??
+    (restoreFrom && restoreFromProblem(restoreFrom));
   return message === undefined ? { ok: true, spec: parsed.data } : { ok: false, message };
 }
 

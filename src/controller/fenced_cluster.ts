@@ -6,6 +6,7 @@
 import { messageOf } from "../util/text.ts";
 import { type Cluster, KubeError } from "../kube/port.ts";
 import type { LeasePort } from "../kube/client/lease.ts";
+import type { Jobs } from "../kube/jobs_port.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 
 /**
@@ -40,6 +41,16 @@ export function fencedSecrets(
     create: (secret, options) => fenced(fence, () => secrets.create(secret, options)),
     patch: (key, operations, options) => fenced(fence, () => secrets.patch(key, operations, options)),
     delete: (key, uid, options) => fenced(fence, () => secrets.delete(key, uid, options)),
+  };
+}
+
+/** Wraps a Job client like {@linkcode fencedCluster}. */
+export function fencedJobs(jobs: Jobs | undefined, fence: (() => void) | undefined): Jobs | undefined {
+  if (jobs === undefined || fence === undefined) return jobs;
+  return {
+    get: (name, options) => jobs.get(name, options),
+    start: (request, options) => fenced(fence, () => jobs.start(request, options)),
+    delete: (name, options) => fenced(fence, () => jobs.delete(name, options)),
   };
 }
 

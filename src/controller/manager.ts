@@ -18,7 +18,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { View } from "../statechart/view.ts";
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
-import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
+import { fencedCluster, fencedJobs, fencedSecrets } from "./fenced_cluster.ts";
 import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
@@ -33,7 +33,9 @@ import { isClassUnrecorded } from "../statechart/model/class.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
 import { consistentAt } from "../statechart/queries/deadlines.ts";
 import type { ActorRunner } from "../actor/runner.ts";
-import type { AccountEnv, OperationEnv } from "../actor/env.ts";
+import { attemptTime, awaitsAttempt, COPY_DEADLINE_MS, hasOpenAttempt } from "../statechart/model/copy.ts";
+import { OperationError } from "../statechart/stores/backoff.ts";
+import type { AccountEnv, ClassAccount, OperationEnv } from "../actor/env.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
@@ -138,6 +140,8 @@ export class Operator {
     const common: Omit<OperationEnv, keyof AccountEnv> = {
       cluster,
       secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), deps.fence),
+      jobs: fencedJobs(deps.jobs, deps.fence),
+      accountNamed: (name) => this.#classAccount(name),
       entropy: deps.entropy ?? systemEntropy,
       readNamespace: sharedNamespaceReads(cluster, clock, this.#stop.signal),
       crd: new CrdStateCache(cluster, clock, this.#stop.signal),
@@ -161,6 +165,7 @@ export class Operator {
         ...this.#accountEnv(account, cluster),
         cluster: fencedCluster(cluster, fence),
         secrets: fencedSecrets(common.secrets, fence),
+        jobs: fencedJobs(common.jobs, fence),
       };
       envs.set(account, env);
       return env;
@@ -318,7 +323,26 @@ export class Operator {
       secrets: object === undefined ? [] : this.secretInformer.of(object.metadata),
       secretsListed: this.secretInformer.listed && !reassigning,
       ...(of === undefined ? {} : { class: of }),
+      activeCopies: object && awaitsAttempt(object) ? this.#activeCopies(uid) : undefined,
     };
+  }
+
+  /** A start counts before its status is written. An attempt stops counting once its Job must have ended. */
+  #activeCopies(except: string): ExternalDatabase[] {
+    const since = this.#deps.clock.now() - COPY_DEADLINE_MS;
+    return [...this.supervisor.runners].filter(({ object, operation }) =>
+      object.metadata.uid !== except &&
+      (operation === "startCopy" || (hasOpenAttempt(object) && attemptTime(object) > since))
+    ).map(({ object }) => object);
+  }
+
+  #classAccount(name: string): Promise<ClassAccount | undefined> {
+    if (this.classes.list() === undefined) {
+      return Promise.reject(new OperationError("busy", "The classes have not been listed yet"));
+    }
+    if (name !== "" && this.classes.get(name) === undefined) return Promise.resolve(undefined);
+    const { client, identity } = this.classes.accountNamed(name);
+    return Promise.resolve({ client, id: identity.info?.account, spec: () => this.classes.specOf(name) });
   }
 
   /** Stops reconciling a resource if it belongs to another shard. Returns true in that case. */

@@ -176,6 +176,12 @@ export function patchStatus(
     ...(changesOwnership
       ? testOwnership(object)
       : testFields(object, "status", guarded.filter((field) => status[field] !== undefined))),
+    // A delayed write must not reopen a copy's earlier attempt.
+    ...testFields(
+      object,
+      "status",
+      status["copy"] && writes.some(({ path }) => path === "/status/copy") ? ["copy"] : [],
+    ),
     ...writes,
   ];
 }

@@ -8,6 +8,7 @@
  * @module
  */
 import type { Context } from "./context.ts";
+import { hasOpenAttempt } from "./model/copy.ts";
 import { driftOf, isEmpty } from "./model/drift.ts";
 import { ownership, repointTarget } from "./model/ownership.ts";
 import { isTerminating } from "./model/resource.ts";
@@ -32,12 +33,14 @@ export const EVENTS = {
   "resource.deleting": "The resource has a deletion timestamp.",
   "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
   "resource.suspended": "The resource is paused or invalid, or its class or provider account is unavailable.",
+  "resource.copying": "The status records an attempt to copy a database, whose Job or logins may exist.",
   "resource.repointed": "spec.providerId names a database other than the one in the status.",
   "cache.empty": "The status has a database ID, but that database has not been read yet.",
   "cache.stale":
     "The cached read of the database expired or was invalidated, or the last poll did not list the database.",
   "database.unrecorded": "The status has no database ID.",
   "database.provisioning": "The database is not usable yet.",
+  "database.awaitingCopy": "The database is to be a copy, and is not complete yet.",
   "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
   "database.inSync": "The database is available and matches the spec.",
   "database.drifted": "The database differs from the spec or from the parameters of its class.",
@@ -59,7 +62,9 @@ export const EVENTS = {
 export type EventType = keyof typeof EVENTS;
 
 /** An event of the statechart. It has no payload, because guards read their data from the context. */
-export type DatabaseEvent = { [T in EventType]: { readonly type: T } }[EventType];
+export interface DatabaseEvent {
+  readonly type: EventType;
+}
 
 /**
  * Returns the event for a resource that needs special handling, such as deletion. Otherwise returns
@@ -71,6 +76,7 @@ export function classifyResource(ctx: Context): EventType | undefined {
   if (isTerminating(object)) return "resource.deleting";
   if (needsFinalizer(ctx)) return "resource.needsFinalizer";
   if (suspensionOf(ctx) !== undefined) return "resource.suspended";
+  if (hasOpenAttempt(object)) return "resource.copying";
   if (isObserveOnly(object) || object.status?.providerId === undefined) return undefined;
   return (object.status.repointingTo ?? repointTarget(object)) === undefined
     ? undefined
@@ -101,7 +107,7 @@ export function classifyDatabase(ctx: Context): EventType {
   }
   switch (database.state) {
     case "Provisioning":
-      return "database.provisioning";
+      return database.copy === undefined ? "database.provisioning" : "database.awaitingCopy";
     case "Deleting":
       return discarded ? "database.provisioningFailed" : "database.deleting";
     case "Failed":

@@ -5,6 +5,7 @@
  * @module
  */
 import { assign, raise, setup } from "xstate";
+import * as copy from "./guards/copy.ts";
 import * as creation from "./guards/creation.ts";
 import * as deletion from "./guards/deletion.ts";
 import * as drift from "./guards/drift.ts";
@@ -18,7 +19,7 @@ import { secretMachine } from "./secret_machine.ts";
 import type { PollNeed } from "./view.ts";
 import { type Operation, READS } from "./vocabulary.ts";
 
-const predicates = { ...creation, ...drift, ...deletion, isAbsenceConfirmed, isReadDue };
+const predicates = { ...creation, ...copy, ...drift, ...deletion, isAbsenceConfirmed, isReadDue };
 
 /** The name of a guard. */
 export type Guard = keyof typeof predicates;

@@ -5,6 +5,7 @@
  */
 import type { AdoptionGrant, ClassBounds, ClassDefaults, ClassSpec } from "../api/class_schema.ts";
 import type { ProviderField } from "../api/provider_fields.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 
@@ -153,6 +154,8 @@ export interface View {
   readonly secrets?: readonly ObservedSecret[] | undefined;
   /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
+  /** The other resources that are starting or running a copy. Set only while this resource's copy could start. */
+  readonly activeCopies?: readonly ExternalDatabase[] | undefined;
   /** When the last complete poll started, or -Infinity if there was none. */
   readonly polledAt: number;
   /** The resource's class. If absent, the operator's flags apply. */

@@ -60,7 +60,7 @@ export function adopt(run: OperationRun): Promise<void> {
  */
 export async function recover(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object }, signal } = run;
-  const namespaceUid = stores.resource.namespaceUid = await authorizeNamespace(env, object, signal);
+  const namespaceUid = stores.resource.namespaceUid = (await authorizeNamespace(env, object, signal)).uid;
   const id = recoveryTarget(stores.context())?.id;
   precondition(id);
   const isWanted = (ctx: Context) => recoveryTarget(ctx)?.id === id && classLimit(ctx) === undefined;
@@ -178,7 +178,7 @@ export interface Adoption {
  */
 export async function prepareAdoption(run: OperationRun, id: string): Promise<Adoption> {
   const { env, ctx: { object }, signal } = run;
-  const namespaceUid = await authorizeNamespace(env, object, signal);
+  const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
   const observation = await readTarget(run, id, namespaceUid);
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
@@ -196,7 +196,9 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
     );
   }
   const { state, unknownState, providerState } = database;
-  if (state !== "Available" && state !== "Locked") {
+  // A new resource can finish a copy that an earlier one retained.
+  const resumesCopy = database.copy && object.spec.restoreFrom?.database && !object.status?.providerId;
+  if (state !== "Available" && state !== "Locked" && !resumesCopy) {
     throw new OperationError(
       "busy",
       `Database ${quote(id)} cannot be adopted while it is ${unknownState ? quote(providerState) : state}`,

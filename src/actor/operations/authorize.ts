@@ -6,7 +6,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { KubeError } from "../../kube/port.ts";
+import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import type { Database } from "../../providers/provider.ts";
 import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
 import { isRetained } from "../../statechart/model/database.ts";
@@ -19,18 +19,17 @@ import type { OperationEnv } from "../env.ts";
 /**
  * Reads the resource's namespace and checks that the class accepts it.
  *
- * @returns The UID of the namespace.
  * @throws {OperationError} With code `NotAllowed` if the class does not accept the namespace.
  */
 export async function authorizeNamespace(
   env: OperationEnv,
   object: ExternalDatabase,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<NamespaceInfo> {
   const { namespace, uid } = object.metadata;
   const found = await env.readNamespace(namespace, { signal });
   const { name = "", allowed } = env.view(uid).class ?? {};
-  if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found.uid;
+  if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found;
   // Keep retrying: the operator does not watch namespaces, so only a retry notices that the labels now match.
   throw new OperationError(
     "retryable",

@@ -4,6 +4,7 @@
  * @module
  */
 import { OPERATOR_NAME, TAG } from "../../api/constants.ts";
+import { originOf } from "../../api/copy.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { requestSettings } from "../../api/settings.ts";
@@ -34,8 +35,8 @@ const SLOW_MS = 1_000;
 export async function create(run: OperationRun): Promise<void> {
   const { env, stores, ctx, signal } = run;
   const { object, resource, log } = ctx;
-  const namespaceUid = await authorizeNamespace(env, object, signal);
-  const restore = await prepareRestore(run, namespaceUid);
+  const namespace = await authorizeNamespace(env, object, signal);
+  const restore = await prepareRestore(run, namespace);
   // The operator never sends a create request before it adds the finalizer. If this process just added the
   // finalizer to a new resource, no database can exist yet, so the search for one can be skipped.
   const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
@@ -46,13 +47,12 @@ export async function create(run: OperationRun): Promise<void> {
     run,
     (record) =>
       guardedMutation(run, options, async (mutation) => {
-        // A restored database starts with the snapshot's password. The password from the Secret is set later,
-        // once the database is available.
+        // A restored or copied database gets the password from the Secret later, once it is available.
         const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
         if (!provenNew) await checkEarlierCreates(run);
         const request = {
-          ...createRequestOf(object, env.clusterId(), namespaceUid),
-          ...(restore && { restoreFrom: restore.snapshot }),
+          ...createRequestOf(object, env.clusterId(), namespace.uid),
+          ...restore?.request,
         };
         const earlier = log.sent("create");
         const database = await mutation.create({
@@ -193,7 +193,7 @@ export function createRequestOf(object: ExternalDatabase, clusterId: string, nam
     ...(userTags && { userTags }),
     tags: {
       ...tagsOf(object, clusterId, namespaceUid),
-      ...(restoreFrom && { [TAG.restoredFrom]: restoreFrom.snapshot }),
+      ...(restoreFrom && { [TAG.restoredFrom]: originOf(restoreFrom) }),
     },
     clientToken: clientToken(object),
   };

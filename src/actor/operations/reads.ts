@@ -38,7 +38,7 @@ export async function observe(run: OperationRun): Promise<void> {
     await readRecorded(run);
     return await explainFailedUpdates(run);
   }
-  const namespaceUid = await authorizeNamespace(env, object, signal);
+  const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
   const observation = await readTarget(run, observedId(object) ?? "", namespaceUid);
   // After a blue/green switchover, a name in `spec.providerId` belongs to the replacement. Resolve it again.
   const { observeOnly, resolvedProviderId: resolved } = object.status ?? {};

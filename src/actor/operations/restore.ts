@@ -1,67 +1,104 @@
 /**
- * Checks the snapshot in `spec.restoreFrom` before a database is created from it.
+ * Checks the snapshot or database in `spec.restoreFrom` before a database is created or filled from it.
  *
  * @module
  */
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
-import type { Snapshot } from "../../providers/provider.ts";
+import { formatQuantity, GIB } from "../../api/quantity.ts";
+import type { NamespaceInfo } from "../../kube/port.ts";
+import type { CreateRequest, Snapshot } from "../../providers/provider.ts";
 import { isGranted } from "../../statechart/model/access.ts";
 import { isOriginal } from "../../statechart/model/ownership.ts";
 import { matchVersion } from "../../statechart/model/versions.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { View } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
-import type { OperationRun } from "../env.ts";
+import { type OperationRun, precondition } from "../env.ts";
+import { requireUnchanged } from "../guarded_mutation.ts";
+import { StatusWriter } from "../status/status_writer.ts";
 import { isLocal } from "./authorize.ts";
+import { type CopySource, readSource } from "./copy_source.ts";
 
-/** A snapshot that the resource is authorized to restore. */
+/** A snapshot or database that the resource is authorized to start from. */
 export interface Restore {
-  readonly snapshot: Snapshot;
+  readonly request: Pick<CreateRequest, "restoreFrom" | "copyFrom">;
   /**
-   * Returns whether the restore is still authorized. An administrator can withdraw access to the snapshot
-   * while the create request is queued.
+   * Returns whether the restore is still authorized. An administrator can withdraw access while the create
+   * request is queued.
    */
   readonly isAuthorized: (view: View) => boolean;
 }
 
 /**
- * Reads the snapshot in `spec.restoreFrom`, if set, and checks that the resource may restore it. Either an
- * administrator granted access, or the snapshot's source database belonged to this cluster, namespace and
- * class and was not a copy such as a replica.
+ * Reads what `spec.restoreFrom` names, if it is set, and checks that the resource may use it. The source of a
+ * copy is recorded in the status.
  *
- * @throws {OperationError} If the snapshot is missing, is not authorized or does not fit the spec or the
- * class.
+ * @throws {OperationError} If it is missing, is not authorized or does not fit the spec or the class.
  */
-export async function prepareRestore(run: OperationRun, namespaceUid: string): Promise<Restore | undefined> {
+export async function prepareRestore(
+  run: OperationRun,
+  namespace: NamespaceInfo,
+): Promise<Restore | undefined> {
+  const { restoreFrom } = run.ctx.object.spec;
+  if (restoreFrom === undefined) return undefined;
+  if (restoreFrom.snapshot !== undefined) return await prepareSnapshot(run, restoreFrom.snapshot, namespace);
+  const { database, record, isAuthorized } = await prepareCopy(run, namespace);
+  const { object } = requireUnchanged(run);
+  const copy = { source: record, attempt: object.status?.copy?.attempt };
+  precondition(await new StatusWriter(run).patch(object, { copy }));
+  const { id, identifier, engine, version, sizeGb, tags } = database;
+  const copyFrom = { id, identifier, engine, version, sizeGb, tags, time: restoreFrom.time };
+  return { request: { copyFrom }, isAuthorized };
+}
+
+/** Reads the source of a copy, and checks that the resource may copy it. Throws like {@linkcode prepareRestore}. */
+export async function prepareCopy(run: OperationRun, namespace: NamespaceInfo): Promise<CopySource> {
+  const source = await readSource(run, namespace);
+  const { usedBytes } = source.database;
+  const subject = `ExternalDatabase ${source.record.name}`;
+  // Where sizeGb is only a quota, the copy does not inherit the source's.
+  requireFit(run, subject, { ...source.database, ...(usedBytes !== undefined && { sizeGb: 0 }) });
+  if (usedBytes !== undefined && usedBytes > run.ctx.object.spec.sizeGb * GIB) {
+    const message = `${subject} uses ${
+      formatQuantity(usedBytes)
+    }, more than spec.sizeGb. Increase spec.sizeGb.`;
+    throw new OperationError("retryable", message, { code: "NotAllowed" });
+  }
+  return source;
+}
+
+/**
+ * Either an administrator granted access to the snapshot, or its source database belonged to this cluster,
+ * namespace and class and was not a copy such as a replica.
+ */
+async function prepareSnapshot(run: OperationRun, name: string, namespace: NamespaceInfo): Promise<Restore> {
   const { env, ctx: { object }, signal } = run;
-  const name = object.spec.restoreFrom?.snapshot;
-  if (name === undefined) return undefined;
   const snapshot = await env.client.snapshot(name, "create", signal);
   if (snapshot === undefined) throw refused(name);
-  const own = isLocal(env, object, namespaceUid, snapshot) && isOriginal(snapshot) === true;
+  const own = isLocal(env, object, namespace.uid, snapshot) && isOriginal(snapshot) === true;
   const isAuthorized = (view: View) => own || isGranted(object.metadata.namespace, snapshot, view);
-  const view = env.view(object.metadata.uid);
-  if (!isAuthorized(view)) throw refused(name);
+  if (!isAuthorized(env.view(object.metadata.uid))) throw refused(name);
+  requireFit(run, `Snapshot ${quote(name)}`, snapshot);
+  return { request: { restoreFrom: snapshot }, isAuthorized };
+}
 
-  const { engine, version, sizeGb } = snapshot;
+function requireFit({ env, ctx: { object } }: OperationRun, subject: string, origin: Snapshot): void {
+  const { engine, version, sizeGb } = origin;
   const newer = matchVersion(object.spec.version, version, majorVersionParts(engine)) === "newerMajor";
   if (newer || !isSameEngine(engine, object.spec.engine)) {
     throw new OperationError(
       "rejected",
-      `Snapshot ${quote(name)} holds ${engine} ${version}, which does not match spec.engine and spec.version`,
+      `${subject} holds ${engine} ${version}, which does not match spec.engine and spec.version`,
     );
   }
-  const max = view.class?.allowed?.sizeGb?.max ?? Infinity;
+  const max = env.view(object.metadata.uid).class?.allowed?.sizeGb?.max ?? Infinity;
   if (sizeGb > max) {
     throw new OperationError(
       "retryable",
-      `Snapshot ${
-        quote(name)
-      } has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to change the class.`,
+      `${subject} has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to change the class.`,
       { code: "NotAllowed" },
     );
   }
-  return { snapshot, isAuthorized };
 }
 
 /**

@@ -12,6 +12,7 @@ import { writeSecret } from "../connection_secret/write.ts";
 import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { adopt, recover } from "./adopt.ts";
+import { completeCopy, endCopy, resetCopy, startCopy, watchCopy } from "./copy.ts";
 import { create } from "./create.ts";
 import { clearId, recordId } from "./database_id.ts";
 import { deleteDatabase, discard, lock, purge, recordIntent } from "./delete.ts";
@@ -25,11 +26,13 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   addFinalizer,
   adopt,
   clearId,
+  completeCopy,
   confirm,
   create,
   delete: deleteDatabase,
   disableLogin,
   discard,
+  endCopy,
   lock,
   lookup,
   modify,
@@ -40,9 +43,12 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   recover,
   removeFinalizer,
   repoint,
+  resetCopy,
   retain,
   revokeUsers,
   setPassword,
+  startCopy,
+  watchCopy,
   writeSecret,
   writeStatus: (run) => new StatusWriter(run).publish(),
 };

@@ -150,7 +150,14 @@ function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: Exte
 }
 
 /** Condition reasons that mean normal progress and therefore cause no Warning Event. */
-const QUIET: ReadonlySet<string> = new Set(["Pending", "Creating", "Updating", "Deleting"]);
+const QUIET: ReadonlySet<string> = new Set([
+  "Pending",
+  "Creating",
+  "CopyQueued",
+  "Copying",
+  "Updating",
+  "Deleting",
+]);
 
 const RELEASED: Record<
   ReleaseCause,

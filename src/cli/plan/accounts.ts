@@ -13,6 +13,7 @@ import { noMetrics } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
+import type { ClassAccount } from "../../actor/env.ts";
 import { CircuitBreaker } from "../../account/circuit_breaker.ts";
 import { ProviderClient } from "../../account/client.ts";
 import { RateLimiter } from "../../account/rate_limiter.ts";
@@ -149,6 +150,18 @@ export class Accounts {
       account: opened,
       class: { name, missing: problem && unusable(problem), allowed, defaults, tags, adoption },
     };
+  }
+
+  /** Returns the account of the class of a copy's source, if it can be opened. */
+  async named(name: string): Promise<ClassAccount | undefined> {
+    const known = this.#classes.get(name);
+    const spec = known && checkClass(known.spec, PROVIDERS).spec;
+    const opened = name === ""
+      ? await this.flagAccount()
+      : spec && await this.#account(name, () => this.#providerOf(spec));
+    return typeof opened === "object"
+      ? { client: opened.client, id: opened.info?.account, spec: () => spec }
+      : undefined;
   }
 
   /** Returns the provider account that `--provider` and its related flags configure. */

@@ -73,6 +73,8 @@ const ACCOUNT_VERIFIED_MS = 60_000;
 const IN_PROGRESS: ReadonlySet<string> = new Set([
   "Pending",
   "Creating",
+  "CopyQueued",
+  "Copying",
   "Updating",
   "Deleting",
   "SecretPending",
@@ -165,6 +167,11 @@ export class Forecast {
       random,
       view: (object) => this.#view(object, resolved),
       operationEnv: () => {
+        // A plan runs no Job, so it ends where a copy that has begun would continue.
+        if (runner.operation?.endsWith("Copy")) {
+          resolve(runner.report!);
+          runner.stop();
+        }
         if (++operations > MAX_OPERATIONS) resolve(runner.report!);
         this.#explain = explainer(input, runner);
         return env;
@@ -191,6 +198,7 @@ export class Forecast {
       secrets: cluster.secrets,
       readNamespace: (name, options) => cluster.cluster.namespace(name, options),
       crd: new CrdStateCache(cluster.cluster, clock),
+      accountNamed: (name) => this.#options.accounts.named(name),
       entropy: systemEntropy,
       recorder: { record: () => {} },
       clock,

@@ -127,6 +127,7 @@ export class ForecastProvider implements DatabaseProvider {
       ...(Object.keys(parameters).length > 0 && { parameters }),
       ...(userTags && { tags: userTags }),
       ...(restoreFrom && { snapshot: restoreFrom.id }),
+      ...(request.copyFrom && { copyOf: tags[TAG.restoredFrom]! }),
     };
     this.#record({ action: "create", id: null, engine, version, sizeGb, ...optional, why: "" });
     return Promise.resolve(database);

@@ -88,6 +88,7 @@ function lineOf(action: PlannedAction): Line {
           action.instanceClass,
           action.parameters && `parameters ${formatValue(action.parameters)}`,
           action.snapshot && `from snapshot ${action.snapshot}`,
+          action.copyOf && `as a copy of ${action.copyOf}`,
           action.tags && `tags ${formatValue(action.tags)}`,
         ].filter(Boolean).join(", "),
         why,

@@ -31,6 +31,8 @@ export type PlannedAction =
     readonly parameters?: Readonly<Record<string, string>>;
     /** The name of the snapshot to restore. */
     readonly snapshot?: string;
+    /** The resource to copy, as `namespace/name`, followed by `@time` if the spec names one. */
+    readonly copyOf?: string;
     /** The tags of the resource and its class. */
     readonly tags?: Readonly<Record<string, string>>;
     readonly why: string;

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
+import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { CLASS_CRD_NAME, IS_DEFAULT_CLASS } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
@@ -178,6 +178,11 @@ export class ClassRegistry {
   /** Returns a class that this process serves. */
   get(name: string): ExternalDatabaseClass | undefined {
     return this.#runtimes.get(name)?.object;
+  }
+
+  /** Returns the validated spec of a class that this process serves. */
+  specOf(name: string): ClassSpec | undefined {
+    return this.#runtimes.get(name)?.spec;
   }
 
   /** Runs `start` once the resource's class, if it has one, has its finalizer. */

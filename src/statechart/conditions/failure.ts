@@ -16,6 +16,11 @@ const OPERATION_LABELS = {
   repoint: "Switching to the database in spec.providerId",
   create: "Creating the database",
   recordId: "Recording the database ID",
+  startCopy: "Starting the copy",
+  watchCopy: "Checking the copy's progress",
+  completeCopy: "Finishing the copy",
+  endCopy: "Removing the copy's Job and logins",
+  resetCopy: "Restarting the copy",
   observe: "Reading the database",
   confirm: "Checking whether the database exists",
   modify: "Updating the database",
@@ -65,6 +70,8 @@ export function failureReason(failure: Failure): Reason {
     case "recover":
     case "repoint":
       return busy || cluster ? "Pending" : "CreateFailed";
+    case "startCopy":
+      return busy || cluster ? "Copying" : "CopyFailed";
     case "recordId":
       return "Creating";
     case "modify":

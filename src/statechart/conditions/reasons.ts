@@ -145,6 +145,27 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Find the cause at the provider. To retry, edit the spec or set the `db.my.domain/reconcile` annotation.",
     commands: [RECONCILE],
   },
+  CopyQueued: {
+    actionBy: "operator",
+    means: "Other copies are using the source's server or the new database's server.",
+    operator: "Starts the copy when one of them ends.",
+    user: "Wait.",
+  },
+  Copying: {
+    actionBy: "operator",
+    means:
+      "A Job is filling the new database from `spec.restoreFrom.database`. The message shows its progress.",
+    operator: "Publishes the Secrets once the copy is complete.",
+    user: "Wait.",
+  },
+  CopyFailed: {
+    actionBy: "user",
+    means: "An attempt to copy the source failed. The message has the last error. The source is unchanged.",
+    operator: "Empties the new database and tries again, up to five times in all. Publishes no Secret.",
+    user:
+      "Fix the cause. After the last attempt, edit the spec or set the `db.my.domain/reconcile` annotation.",
+    commands: [RECONCILE],
+  },
   DatabaseFailed: {
     actionBy: "user",
     means: "A database that may hold data has failed.",

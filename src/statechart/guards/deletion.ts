@@ -139,9 +139,9 @@ export function isBeingDeleted(ctx: Context): boolean {
 
 /** The database is being provisioned or updated, during which providers refuse a delete. */
 export function isProvisioningOrUpdating(ctx: Context): boolean {
-  const { state, unknownState, obstacle } = databaseOf(ctx);
+  const { state, unknownState, obstacle, copy } = databaseOf(ctx);
   const stuck = unknownState && ctx.view.now - ctx.cache.phaseSince >= UNKNOWN_STATE_TIMEOUT_MS;
-  return (state === "Provisioning" && obstacle === undefined) || (state === "Modifying" && !stuck);
+  return (state === "Provisioning" && (obstacle ?? copy) === undefined) || (state === "Modifying" && !stuck);
 }
 
 /** The spec enables deletion protection, or requires a snapshot that the provider cannot take. */

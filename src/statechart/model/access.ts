@@ -1,11 +1,12 @@
 /**
  * Evaluates the access rules that an administrator sets: which namespaces may use a class, and which existing
- * databases they may adopt.
+ * databases they may adopt or copy.
  *
  * @module
  */
-import type { LabelSelector } from "../../api/class_schema.ts";
+import type { ClassSpec, LabelSelector } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { View } from "../view.ts";
 
@@ -25,6 +26,25 @@ export function isGranted(
     return grant.providerIds?.includes(id) ??
       (grant.fromCluster !== undefined && tags[TAG.namespace] === namespace);
   });
+}
+
+/**
+ * Returns whether the source's class lets `target`, whose namespace has these labels, copy `source`. The source's
+ * own namespace needs no grant, as long as it may use the class.
+ */
+export function mayCopy(
+  target: ExternalDatabase,
+  labels: Readonly<Record<string, string>>,
+  source: ObjectKey,
+  { allowed, copyGrants = [] }: Pick<ClassSpec, "allowed" | "copyGrants"> = {},
+): boolean {
+  if (source.namespace === target.metadata.namespace) {
+    return matchesSelector(allowed?.namespaceSelector ?? {}, labels);
+  }
+  return copyGrants.some(({ namespace, names, targetNamespaceSelector }) =>
+    namespace === source.namespace && (names?.includes(source.name) ?? true) &&
+    matchesSelector(targetNamespaceSelector, labels)
+  );
 }
 
 /** Returns whether the labels match a Kubernetes label selector. An empty selector matches everything. */

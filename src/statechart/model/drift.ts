@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { originOf, parseOrigin } from "../../api/copy.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { requestSettings, SETTING_FIELDS, settingsOf, type SpecSettings } from "../../api/settings.ts";
@@ -174,12 +175,12 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         : { change: { deletionProtection } },
   },
   restoreFrom: {
-    observed: ({ tags }) => tags?.[TAG.restoredFrom] && { snapshot: tags[TAG.restoredFrom] },
+    observed: ({ tags }) => tags?.[TAG.restoredFrom] && parseOrigin(tags[TAG.restoredFrom]!),
     compare: ({ restoreFrom }, { tags }) =>
-      restoreFrom === undefined || tags === undefined || tags[TAG.restoredFrom] === restoreFrom.snapshot
+      restoreFrom === undefined || tags === undefined || tags[TAG.restoredFrom] === originOf(restoreFrom)
         ? undefined
         : {
-          irreparable: `cannot apply restoreFrom ${quote(restoreFrom.snapshot)} to an existing database`,
+          irreparable: `cannot apply restoreFrom ${quote(originOf(restoreFrom))} to an existing database`,
           immutable: true,
         },
   },

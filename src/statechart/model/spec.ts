@@ -19,13 +19,15 @@ export function mayOverride(object: ExternalDatabase, [name, value]: readonly [s
 
 /**
  * Returns the spec without the parameters that the class does not allow, and with the class's tags merged in.
- * A class tag overrides a resource tag with the same key, ignoring case.
+ * A class tag overrides a resource tag with the same key, ignoring case. The source of a copy has its namespace.
  */
 export function desiredSpec(object: ExternalDatabase): ExternalDatabaseSpec {
-  if (isObserveOnly(object)) return object.spec;
-  const { parameters } = specOf(object);
+  const { parameters, restoreFrom } = specOf(object);
+  const database = restoreFrom?.database && { namespace: object.metadata.namespace, ...restoreFrom.database };
+  const stored = database ? { ...object.spec, restoreFrom: { ...restoreFrom, database } } : object.spec;
+  if (isObserveOnly(object)) return stored;
   const allowed = parameters && Object.entries(parameters).filter((entry) => mayOverride(object, entry));
-  const spec = allowed ? { ...object.spec, parameters: Object.fromEntries(allowed) } : object.spec;
+  const spec = allowed ? { ...stored, parameters: Object.fromEntries(allowed) } : stored;
   const tags = object.class?.tags;
   if (tags === undefined) return spec;
   const taken = Object.keys(tags).map((key) => key.toLowerCase());

@@ -13,6 +13,7 @@ import { secretName } from "../model/users.ts";
 import { discoveredDatabase } from "../queries/discovery.ts";
 import { databaseOf, quotedId } from "../queries/observation.ts";
 import { choice, classifying, operation, type StateConfig } from "../setup.ts";
+import { copying } from "./copying.ts";
 import {
   awaitingDeletion,
   changing,
@@ -78,6 +79,7 @@ export const Creating: StateConfig = {
       { guard: "hasNoId", target: "Pending" },
       { target: ".suspended" },
     ],
+    "resource.copying": ".copying",
     "resource.repointed": "Drifted",
     "database.unrecorded": [
       { guard: "foundOwned", target: ".recordingId" },
@@ -86,6 +88,7 @@ export const Creating: StateConfig = {
       { target: "Pending" },
     ],
     "database.provisioning": ".provisioning",
+    "database.awaitingCopy": ".copying",
     "database.provisioningFailed": ".failed",
     "database.inSync": "Available",
     "database.*": "Drifted",
@@ -125,6 +128,7 @@ export const Creating: StateConfig = {
         return database.unknownState ? unrecognizedState(ctx) : NO_ENDPOINT;
       },
     }),
+    copying,
     failed,
     refreshing,
     syncingSecret,

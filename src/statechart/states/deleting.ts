@@ -27,6 +27,7 @@ import {
 import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
 import { ACCOUNT_WAIT_MS } from "../view.ts";
+import { endingAttempt } from "./copying.ts";
 import { awaitingDeletion, changing, confirmingAbsence, held, removingLogins, renamed } from "./shared.ts";
 
 const resolve = [
@@ -46,7 +47,10 @@ export const Deleting: StateConfig = {
     "Deletes the database and confirms that it is gone, locks it for its recovery window, or retains it. Then removes the finalizer.",
   initial: "resolving",
   on: {
-    "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, ...resolve],
+    "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, {
+      guard: "mustEndAttempt",
+      target: ".endingAttempt",
+    }, ...resolve],
     "database.*": [retain, retained, { target: ".present" }],
     "database.notFound": [retain, { target: ".absent" }],
     "database.unrecorded": [
@@ -69,11 +73,13 @@ export const Deleting: StateConfig = {
     // These events apply only to a resource that is not being deleted.
     "resource.needsFinalizer": IGNORE,
     "resource.suspended": IGNORE,
+    "resource.copying": IGNORE,
     "resource.repointed": IGNORE,
     "secret.outdated": IGNORE,
   },
   states: {
     resolving: classifying(),
+    endingAttempt: endingAttempt(() => no("Deleting", "Stopping the copy.")),
     present: choice(
       "Selects the next step in deleting a database that exists and whose deletion policy is Delete or Snapshot.",
       [

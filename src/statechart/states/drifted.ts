@@ -172,6 +172,7 @@ export const Drifted: StateConfig = {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": "Pending",
     "resource.suspended": [{ guard: "hasNoId", target: "Pending" }, { target: ".suspended" }],
+    "resource.copying": "Creating",
     "resource.repointed": [
       { guard: "isSwitchingOver", target: ".renamed" },
       { guard: "isReadDue", target: ".refreshing" },
@@ -180,6 +181,7 @@ export const Drifted: StateConfig = {
     ],
     "database.unrecorded": "Pending",
     "database.provisioning": "Creating",
+    "database.awaitingCopy": "Creating",
     "database.provisioningFailed": "Creating",
     "database.inSync": "Available",
     "database.drifted": ".spec",

@@ -56,6 +56,7 @@ export const Pending: StateConfig = {
       ...resume,
       { target: ".suspended" },
     ],
+    "resource.copying": "Creating",
     "resource.repointed": "Drifted",
     "database.unrecorded": [
       { guard: "foundOwned", target: "Creating" },

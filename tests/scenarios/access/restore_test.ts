@@ -19,7 +19,7 @@ async function start(world: World) {
   const restored: string[] = [];
   const provider: DatabaseProvider = {
     ...cloud,
-    info: async (call) => ({ ...await cloud.info(call), fields: ["restoreFrom"] }),
+    info: async (call) => ({ ...await cloud.info(call), fields: ["restoreFrom.snapshot"] }),
     snapshot: (name) => Promise.resolve(snapshots.get(name)),
     create: ({ restoreFrom, ...request }, call) => {
       if (restoreFrom !== undefined) restored.push(restoreFrom.id);

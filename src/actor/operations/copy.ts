@@ -1,0 +1,249 @@
+/**
+ * The operations of a copy that runs in a Job.
+ *
+ * The status records an attempt before its logins and Job exist, and until they are gone, so any process can
+ * clean up. Whether the database is complete is recorded only on its server, together with the number of the
+ * attempt that last emptied it. A lost or restored status therefore cannot publish an incomplete copy.
+ *
+ * @module
+ */
+import type { ProviderClient } from "../../account/client.ts";
+import type { CopyStatus } from "../../api/copy.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Jobs } from "../../kube/jobs_port.ts";
+import { oneLine } from "../../statechart/conditions/condition.ts";
+import { hasCopySucceeded, isCopyUnwanted } from "../../statechart/guards/copy.ts";
+import { isAbandoned } from "../../statechart/guards/deletion.ts";
+import { attemptTime, COPY_DEADLINE_MS, COPY_PENDING_MS } from "../../statechart/model/copy.ts";
+import { ownership } from "../../statechart/model/ownership.ts";
+import { databaseOf } from "../../statechart/queries/observation.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { newPassword } from "../../util/passwords.ts";
+import { messageOf, quote, truncateText } from "../../util/text.ts";
+import {
+  keyOf,
+  type OperationRun,
+  precondition,
+  SupersededError,
+  timestamp,
+  toOperationError,
+} from "../env.ts";
+import { guardedMutation, requireUnchanged } from "../guarded_mutation.ts";
+import { priorityOf, readRecorded } from "../requests.ts";
+import { emit } from "../status/events.ts";
+import { StatusWriter } from "../status/status_writer.ts";
+import { authorizeNamespace } from "./authorize.ts";
+import type { CopySource } from "./copy_source.ts";
+import { prepareCopy } from "./restore.ts";
+
+/** `status.copy.copiedBytes` is rewritten when it has changed by this share of the database's size. */
+const PROGRESS_STEP = 0.05;
+
+/** Leaves room in a condition's message for the advice that follows the error. */
+const MAX_ERROR_LENGTH = 600;
+
+/** Starts an attempt. An error before the attempt is recorded, such as a refusal, does not count as a failure. */
+export async function startCopy(run: OperationRun): Promise<void> {
+  const { env, ctx, signal } = run;
+  const jobs = jobsOf(run);
+  const source = await prepareCopy(run, await authorizeNamespace(env, ctx.object, signal));
+  const { attempt: last = 0, failures } = ctx.object.status?.copy ?? {};
+  const attempt = Math.max(last, databaseOf(ctx).copy?.attempt ?? 0) + 1;
+  requireUnchanged(run);
+  await write(run, {
+    source: source.record,
+    phase: "Starting",
+    attempt,
+    failures,
+    time: timestamp(env.clock),
+  });
+  let started: Partial<CopyStatus>;
+  try {
+    started = await startJob(run, jobs, source, attempt);
+  } catch (error) {
+    if (signal.aborted || error instanceof SupersededError) throw error;
+    const { errorClass, message } = toOperationError(error);
+    if (errorClass === "bug") throw error;
+    if (errorClass === "unknown") {
+      const incarnation = ctx.object.status?.incarnation ?? 1;
+      ctx.log.append({ kind: "update", outcome: "unknown", at: env.clock.monotonic(), incarnation });
+    }
+    return await fail(run, message);
+  }
+  await update(run, { ...started, phase: "Running" });
+}
+
+async function startJob(
+  run: OperationRun,
+  jobs: Jobs,
+  source: CopySource,
+  attempt: number,
+): Promise<Partial<CopyStatus>> {
+  const { env, ctx: { object }, signal } = run;
+  const seconds = COPY_DEADLINE_MS / 1_000;
+  const loginOf = (owner: string) => ({
+    copy: object.metadata.uid,
+    attempt,
+    owner,
+    seconds,
+    password: newPassword(env.entropy),
+  });
+  // Outside `guardedMutation`, because waiting for one account while holding a slot of another could deadlock.
+  const { bytes, details } = await source.client.copy(
+    source.database.id,
+    (copier, options) => copier.openSource(source.database.id, loginOf(source.record.uid), options),
+    "create",
+    signal,
+    () => precondition(!isCopyUnwanted(requireUnchanged(run)) && source.isAuthorized()),
+  );
+  const { notices, ...program } = await guardedMutation(
+    run,
+    { priority: "create", isWanted: source.isAuthorized },
+    async (mutation) => {
+      const { id } = await mutation.readOwned();
+      const login = loginOf(object.metadata.uid);
+      return await mutation.copy(id, (copier, options) => copier.openTarget(id, login, details, options));
+    },
+  );
+  const job = {
+    ...program,
+    name: jobName(object, attempt),
+    resource: keyOf(object),
+    deadlineSeconds: seconds,
+  };
+  await jobs.start(job, { signal });
+  return { sourceBytes: bytes, ...(notices.length > 0 && { notices: notices.slice(0, 16).map(oneLine) }) };
+}
+
+/** Records the result of the attempt's Job, or its progress. */
+export async function watchCopy(run: OperationRun): Promise<void> {
+  const { env, ctx: { object }, signal } = run;
+  const { attempt, copiedBytes = 0, sourceBytes = 0 } = object.status!.copy!;
+  const job = await jobsOf(run).get(jobName(object, attempt), { signal });
+  if (job === undefined) return await fail(run, "its Job was deleted");
+  if (job.phase === "Failed") return await fail(run, job.message ?? "its Job failed without a message");
+  if (job.phase === "Succeeded") return await update(run, { phase: "Succeeded", message: undefined });
+  const message = job.phase === "Pending" && job.message ? shorten(job.message) : undefined;
+  if (job.phase === "Pending" && env.clock.now() - attemptTime(object) > COPY_PENDING_MS) {
+    return await fail(run, `its Job did not start (${message ?? "no cause was reported"})`);
+  }
+  const bytes = (await readRecorded(run))?.copy?.bytes ?? copiedBytes;
+  const hasMoved = Math.abs(bytes - copiedBytes) >= PROGRESS_STEP * Math.max(sourceBytes, bytes, 1);
+  await update(run, { message, ...(hasMoved && { copiedBytes: bytes }) });
+}
+
+/** Cleans up after a Job that succeeded, and makes the database usable. */
+export async function completeCopy(run: OperationRun): Promise<void> {
+  const { env, ctx } = run;
+  const { attempt = 0, source, notices = [] } = ctx.object.status!.copy!;
+  await cleanUp(run);
+  const isComplete = await guardedMutation(
+    run,
+    { priority: "followUp", isWanted: hasCopySucceeded },
+    async (mutation) => {
+      const database = await readRecorded(run);
+      if (database === undefined || ownership(ctx, database) !== "ours") return false;
+      if (database.copy === undefined) return true;
+      if (database.copy.attempt !== attempt) return false;
+      const request = { copy: ctx.object.metadata.uid, attempt };
+      await mutation.copy(database.id, (copier, options) => copier.complete(database.id, request, options));
+      await readRecorded(run);
+      return true;
+    },
+  );
+  if (!isComplete) return await fail(run, "the new database was changed or removed during the copy");
+  const time = timestamp(env.clock);
+  await update(run, { phase: "Complete", time, failures: undefined, copiedBytes: undefined });
+  emit(env, ctx.object, { type: "Normal", reason: "Copied", action: "Copy", note: `Copied ${source.name}.` });
+  if (notices.length === 0) return;
+  emit(env, ctx.object, { type: "Warning", reason: "CopyDiffers", action: "Copy", note: notices.join(" ") });
+}
+
+/** Cleans up after an attempt that failed, was interrupted or is no longer wanted. */
+export async function endCopy(run: OperationRun): Promise<void> {
+  await cleanUp(run);
+  await update(run, { phase: undefined, time: timestamp(run.env.clock), copiedBytes: undefined });
+}
+
+/** Allows new attempts after failures. */
+export function resetCopy(run: OperationRun): Promise<void> {
+  return update(run, { failures: undefined });
+}
+
+/**
+ * Removes the attempt's logins, Job and Secret. It removes only what the operator made for this resource, so it
+ * needs none of the checks that precede a change to a database.
+ */
+async function cleanUp(run: OperationRun): Promise<void> {
+  const { env, ctx, signal } = run;
+  const { object } = ctx;
+  const { attempt, source } = object.status!.copy!;
+  const warn = (what: string, why: string) =>
+    emit(env, object, {
+      type: "Warning",
+      reason: "CopyCleanupFailed",
+      action: "Copy",
+      note: `Cannot remove the copy's ${what}: ${why}. Ask an administrator to remove it.`,
+    });
+  // Once its password has expired, an unreachable login must not hold up the resource forever.
+  const mayGiveUp = isAbandoned(ctx) || env.clock.now() - attemptTime(object) > COPY_DEADLINE_MS;
+  const close = (client: ProviderClient, id: string) =>
+    client.copy(
+      id,
+      (copier, o) => copier.close(id, object.metadata.uid, o),
+      priorityOf(run),
+      signal,
+      () => {},
+    );
+  const sourceLogin = `login to database ${quote(source.providerId)}`;
+  const steps = {
+    // First, so that the dump stops holding locks in the source.
+    [sourceLogin]: async () => {
+      const account = await env.accountNamed(source.className ?? "");
+      if (account === undefined) return warn(sourceLogin, "its class no longer exists");
+      await close(account.client, source.providerId);
+    },
+    "Job": () => jobsOf(run).delete(jobName(object, attempt), { signal }),
+    "login to the new database": () => close(env.client, object.status!.providerId!),
+  };
+  const errors: unknown[] = [];
+  for (const [what, step] of Object.entries(steps)) {
+    await (async () => await step())().catch((error: unknown) =>
+      mayGiveUp && !signal.aborted ? warn(what, messageOf(error)) : errors.push(error)
+    );
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+function jobsOf({ env }: OperationRun): Jobs {
+  if (env.jobs !== undefined) return env.jobs;
+  throw new OperationError(
+    "retryable",
+    "The operator has no namespace for copy Jobs. Ask an administrator to start it with --copy-namespace.",
+    { code: "NotAllowed" },
+  );
+}
+
+function jobName({ metadata }: ExternalDatabase, attempt = 0): string {
+  return `copy-${metadata.uid}-${attempt}`;
+}
+
+function shorten(message: string): string {
+  return truncateText(oneLine(message).trim(), MAX_ERROR_LENGTH);
+}
+
+function fail(run: OperationRun, message: string): Promise<void> {
+  const failures = (run.ctx.object.status?.copy?.failures ?? 0) + 1;
+  return update(run, { phase: "Failed", failures, message: shorten(message) });
+}
+
+function update(run: OperationRun, change: Partial<CopyStatus>): Promise<void> {
+  const [before, copy] = [run.ctx.object, run.stores.resource.object].map(({ status }) => status?.copy);
+  // A start writes twice. Any other change since the operation began makes its result outdated.
+  precondition(copy && (copy.attempt === before?.attempt || copy.phase === "Starting"));
+  return write(run, { ...copy, ...change });
+}
+
+async function write(run: OperationRun, copy: CopyStatus): Promise<void> {
+  precondition(await new StatusWriter(run).patch(run.stores.resource.object, { copy }));
+}

@@ -1,0 +1,98 @@
+/**
+ * Finds the database in `spec.restoreFrom.database`, and checks that the resource may copy it.
+ *
+ * @module
+ */
+import type { ProviderClient } from "../../account/client.ts";
+import { TAG } from "../../api/constants.ts";
+import type { CopyStatus } from "../../api/copy.ts";
+import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
+import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
+import { type Database, ProviderError } from "../../providers/provider.ts";
+import { mayCopy } from "../../statechart/model/access.ts";
+import { isTerminating } from "../../statechart/model/resource.ts";
+import { desiredSpec, isObserveOnly } from "../../statechart/model/spec.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { quote } from "../../util/text.ts";
+import type { OperationRun } from "../env.ts";
+
+/** A database that the resource may copy. */
+export interface CopySource {
+  readonly database: Database;
+  /** The client of the provider account that holds it. */
+  readonly client: ProviderClient;
+  /** What the status records about it. */
+  readonly record: CopyStatus["source"];
+  /** Returns whether the source's class still allows the copy. */
+  readonly isAuthorized: () => boolean;
+}
+
+/**
+ * Reads the source's resource and database.
+ *
+ * @throws {OperationError} `NotAllowed` if the source is missing, refused or no longer the recorded one, and `busy`
+ * while it is not available.
+ */
+export async function readSource(run: OperationRun, namespace: NamespaceInfo): Promise<CopySource> {
+  const { env, ctx: { object, view }, signal } = run;
+  const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
+  const name = keyText(key);
+  const source = await readResource(run, key);
+  const className = source?.status?.className;
+  const account = source && await env.accountNamed(className ?? "");
+  const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
+  if (source === undefined || isTerminating(source) || isObserveOnly(source) || !isAuthorized()) {
+    // The same text for every cause, so that it reveals nothing about another namespace.
+    throw notAllowed(
+      `ExternalDatabase ${name} does not exist, does not own a database, or may not be copied to this namespace. ` +
+        "Check spec.restoreFrom.database, or ask an administrator to allow the copy in spec.copyGrants of its class.",
+    );
+  }
+  const { uid } = source.metadata;
+  const providerId = source.status?.providerId;
+  const unavailable = new OperationError("busy", `The database of ${name} is not available yet`);
+  if (providerId === undefined) throw unavailable;
+  const earlier = object.status?.copy?.source;
+  const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
+  if (isRecorded && (earlier.uid !== uid || earlier.providerId !== providerId)) {
+    throw notAllowed(
+      `The copy began with database ${
+        quote(earlier.providerId)
+      } of ${earlier.name}, which is no longer the source. ` +
+        "To copy the current source, delete this resource and apply it again.",
+    );
+  }
+  if (account?.client.name !== env.client.name || account.id !== view.provider?.account) {
+    throw notAllowed(
+      `The class of ${name} uses another provider, provider account or shard. Set spec.className to a class that shares them.`,
+    );
+  }
+
+  const { client } = account;
+  client.shares.assign(signal, object.metadata.namespace);
+  const { value: database } = await client.get(providerId, "create", signal).catch((error: unknown) => {
+    throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable : error;
+  });
+  const { tags, state, conflict, offline } = database;
+  const isOwned = tags[TAG.uid] === uid && tags[TAG.cluster] === env.clusterId() && conflict === undefined;
+  if (!isOwned || offline || (state !== "Available" && state !== "Modifying")) throw unavailable;
+  return {
+    database,
+    client,
+    isAuthorized,
+    record: { name, uid, providerId, ...(className && { className }) },
+  };
+}
+
+/** Returns `undefined` if the resource does not exist, or is in a namespace that the operator cannot read. */
+function readResource({ env, signal }: OperationRun, key: ObjectKey): Promise<ExternalDatabase | undefined> {
+  return env.cluster.get(key, { signal }).catch((error: unknown) => {
+    if (error instanceof KubeError && ["notFound", "forbidden"].includes(error.kind)) return undefined;
+    throw error;
+  });
+}
+
+/** The error is retried, because the operator watches neither the source nor the namespace's labels for it. */
+function notAllowed(message: string): OperationError {
+  return new OperationError("retryable", message, { code: "NotAllowed" });
+}

@@ -1,0 +1,80 @@
+/**
+ * The schemas of `spec.restoreFrom` and `status.copy`.
+ *
+ * @module
+ */
+import { z } from "zod";
+
+/** Schema of `spec.restoreFrom`. */
+export const restoreFromSchema = z.object({
+  database: z.object({
+    name: z.string().max(253).regex(/^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/)
+      .describe("Name of the ExternalDatabase."),
+    namespace: z.string().max(63).regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/).optional().describe(
+      "Its namespace. For another namespace, an administrator must allow the copy in spec.copyGrants of the source's class. Default: this resource's namespace.",
+    ),
+  }).optional().describe("The resource whose database is copied, on PostgreSQL and RDS."),
+  time: z.string().max(40).meta({ format: "date-time" }).optional().describe(
+    "Copies the database as it was at this time, such as 2026-03-01T09:30:00Z, on RDS only. Default: the latest restorable time.",
+  ),
+  snapshot: z.string().max(253).regex(/^[A-Za-z][A-Za-z0-9:-]*$/).optional().describe(
+    "Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
+  ),
+});
+
+/** The value of `spec.restoreFrom`. */
+export type RestoreFrom = z.infer<typeof restoreFromSchema>;
+
+/** Returns the problem with a combination of fields that the schema accepts. */
+export function restoreFromProblem({ database, snapshot, time }: RestoreFrom): string | undefined {
+  if ((database === undefined) === (snapshot === undefined)) {
+    return "spec.restoreFrom must have either database or snapshot";
+  }
+  if (time === undefined) return undefined;
+  if (database === undefined) return "spec.restoreFrom.time requires spec.restoreFrom.database";
+  return z.iso.datetime({ offset: true }).safeParse(time).success
+    ? undefined
+    : "spec.restoreFrom.time must be a time such as 2026-03-01T09:30:00Z";
+}
+
+/**
+ * Returns the value of the tag that records where a database came from. It is cut to the 256 characters that
+ * RDS allows.
+ */
+export function originOf({ database, snapshot = "", time }: RestoreFrom): string {
+  if (database === undefined) return snapshot;
+  return `${database.namespace}/${database.name}${time ? `@${time}` : ""}`.slice(0, 256);
+}
+
+/** The inverse of {@linkcode originOf}. */
+export function parseOrigin(origin: string): RestoreFrom {
+  const [namespace, name, time] = origin.split(/[/@]/);
+  return name === undefined ? { snapshot: origin } : { database: { name, namespace }, ...(time && { time }) };
+}
+
+/** Schema of `status.copy`. */
+export const copyStatusSchema = z.object({
+  source: z.object({
+    name: z.string().max(317).describe("The source resource, as namespace/name."),
+    uid: z.string().max(253).describe("UID of the source resource."),
+    providerId: z.string().max(253).describe("ID of the source database."),
+    className: z.string().max(253).optional().describe("Class of the source resource."),
+  }).describe("The source at the first attempt. Later attempts copy no other database."),
+  phase: z.enum(["Starting", "Running", "Succeeded", "Failed", "Complete"]).optional().describe(
+    "Phase of the current attempt. Succeeded and Failed last until its Job and logins are removed. Unset before and between attempts, and on RDS.",
+  ),
+  attempt: z.int32().min(1).optional().describe("Number of the last attempt."),
+  time: z.string().meta({ format: "date-time" }).optional()
+    .describe("When the current attempt started, or the last one ended."),
+  failures: z.int32().min(0).optional().describe("Number of consecutive attempts that failed."),
+  message: z.string().max(1024).optional()
+    .describe("Why the attempt's Job is pending, or why the last attempt failed."),
+  sourceBytes: z.int().min(0).optional().describe("Size of the source."),
+  copiedBytes: z.int().min(0).optional()
+    .describe("Size of the new database so far. It can end below sourceBytes, which includes unused space."),
+  notices: z.array(z.string().max(1024)).max(16).optional()
+    .describe("What the copy lacks or has differently."),
+});
+
+/** The value of `status.copy`. */
+export type CopyStatus = z.infer<typeof copyStatusSchema>;

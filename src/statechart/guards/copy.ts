@@ -1,0 +1,54 @@
+/**
+ * The guards of a copy.
+ *
+ * @module
+ */
+import type { Context } from "../context.ts";
+import { COPIES_PER_SERVER, copyServers, hasOpenAttempt, MAX_COPY_FAILURES } from "../model/copy.ts";
+import { isEdited, reconcileDue } from "../model/resource.ts";
+import { isObserveOnly, specOf } from "../model/spec.ts";
+import { isAbandoned, isCleanupSuspended } from "./deletion.ts";
+
+/** The attempt has a Job whose result is not known yet. */
+export function isCopyRunning({ object }: Context): boolean {
+  return object.status?.copy?.phase === "Running" && !isObserveOnly(object);
+}
+
+/** The attempt's Job succeeded. */
+export function hasCopySucceeded({ object }: Context): boolean {
+  return object.status?.copy?.phase === "Succeeded" && !isObserveOnly(object);
+}
+
+/** An attempt's Job or logins may still exist. */
+export function isAttemptOpen({ object }: Context): boolean {
+  return hasOpenAttempt(object);
+}
+
+/** The resource is being deleted during an attempt, whose Job and logins must be removed first. */
+export function mustEndAttempt(ctx: Context): boolean {
+  return isAttemptOpen(ctx) && (isAbandoned(ctx) || !isCleanupSuspended(ctx));
+}
+
+/** The spec no longer asks for a copy, or the resource only observes its database. */
+export function isCopyUnwanted({ object }: Context): boolean {
+  return isObserveOnly(object) || specOf(object).restoreFrom?.database === undefined;
+}
+
+/** Attempts have failed, and a user has since edited the spec or requested a reconcile. */
+export function isRetryRequested({ object }: Context): boolean {
+  return (object.status?.copy?.failures ?? 0) > 0 && (isEdited(object) || reconcileDue(object));
+}
+
+/** Too many attempts failed in a row. */
+export function hasExhaustedCopies({ object }: Context): boolean {
+  return (object.status?.copy?.failures ?? 0) >= MAX_COPY_FAILURES;
+}
+
+/** The source's or the new database's server has reached its limit of copies, in total or for this namespace. */
+export function isCopyQueued({ object, view: { activeCopies = [] } }: Context): boolean {
+  return copyServers(object).some((server) => {
+    const others = activeCopies.filter((other) => copyServers(other).includes(server));
+    const own = others.filter(({ metadata }) => metadata.namespace === object.metadata.namespace);
+    return others.length >= COPIES_PER_SERVER.total || own.length >= COPIES_PER_SERVER.perNamespace;
+  });
+}

@@ -1,0 +1,125 @@
+/**
+ * The nested states of Creating that fill a new database from `spec.restoreFrom.database`.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { formatQuantity } from "../../api/quantity.ts";
+import { type ConditionValue, no } from "../conditions/condition.ts";
+import type { Context } from "../context.ts";
+import { attemptTime, COPY_RETRY_MS, MAX_COPY_FAILURES } from "../model/copy.ts";
+import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../queries/deadlines.ts";
+import { quotedId } from "../queries/observation.ts";
+import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
+
+/** How often a queued copy checks whether it can start, in milliseconds. This uses only cached data. */
+const QUEUE_CHECK_MS = 2_000;
+
+/** Bounds of the interval between checks of a Job, in milliseconds. It is a tenth of the time so far. */
+const JOB_CHECK_MS = { min: 500, max: 15_000 } as const;
+
+/** Returns the state that removes an attempt's Job and logins. */
+export function endingAttempt(synced: StateMeta["synced"]): StateConfig {
+  return operation("endCopy", {
+    description: "Ends the attempt's sessions, drops both of its logins, and deletes its Job and Secret.",
+    // An interrupted request could otherwise create a login after its removal.
+    dueAt: (ctx) =>
+      Math.max(updateSettlesAt(ctx), ctx.object.status?.copy?.phase === "Starting" ? consistentAt(ctx) : 0),
+    synced,
+  });
+}
+
+/** The state that copies a database. */
+export const copying: StateConfig = {
+  description:
+    "Fills the new database from spec.restoreFrom.database with a Job. No Secret is published until the copy is complete.",
+  initial: "checking",
+  on: { "secret.outdated": IGNORE },
+  states: {
+    checking: choice("Selects the next step of the copy.", [
+      { guard: "isCopyRunning", target: "running" },
+      { guard: "hasCopySucceeded", target: "completing" },
+      { guard: "isAttemptOpen", target: "endingAttempt" },
+      { guard: "isCopyUnwanted", target: "incomplete" },
+      { guard: "isRetryRequested", target: "resetting" },
+      { guard: "hasExhaustedCopies", target: "exhausted" },
+      { guard: "isCopyQueued", target: "queued" },
+      { target: "starting" },
+    ]),
+    queued: waiting({
+      description: "Waits until fewer copies use the source's server and the new database's server.",
+      wakeAt: ({ view }) => view.now + QUEUE_CHECK_MS,
+      synced: (ctx) =>
+        no("CopyQueued", `Other copies are using the server. The copy of ${source(ctx)} starts after them.`),
+    }),
+    starting: operation("startCopy", {
+      description:
+        "Checks access to the source again, empties the new database, creates two temporary logins and starts the Job.",
+      dueAt: (ctx) => {
+        const { failures = 0 } = ctx.object.status?.copy ?? {};
+        if (failures === 0) return -Infinity;
+        return fromWallTime(ctx, attemptTime(ctx.object)) + COPY_RETRY_MS * 3 ** (failures - 1);
+      },
+      synced: retrying,
+    }),
+    running: operation("watchCopy", {
+      description: "Polls the Job and the size of the new database until the Job succeeds, fails or is lost.",
+      dueAt: (ctx) => {
+        const elapsedMs = ctx.cache.readAt - fromWallTime(ctx, attemptTime(ctx.object));
+        return ctx.cache.readAt + clamp(elapsedMs / 10, JOB_CHECK_MS.min, JOB_CHECK_MS.max);
+      },
+      synced: progress,
+    }),
+    completing: operation("completeCopy", {
+      description: "Removes the Job and its logins, and then marks the database as complete on its server.",
+      synced: (ctx) => no("Copying", `Finishing the copy of ${source(ctx)}.`),
+    }),
+    endingAttempt: endingAttempt(retrying),
+    resetting: operation("resetCopy", {
+      description: "Forgets the failed attempts, because a user edited the spec or requested a reconcile.",
+      synced: retrying,
+    }),
+    exhausted: waiting({
+      description:
+        `${MAX_COPY_FAILURES} attempts failed in a row. Waits for a spec edit or a reconcile request.`,
+      synced: (ctx) =>
+        failure(ctx, `Fix the cause, then set the ${ANNOTATION.reconcile} annotation to try again.`),
+    }),
+    incomplete: waiting({
+      description: "The database is an unfinished copy, and the spec does not ask to finish it.",
+      synced: (ctx) =>
+        no(
+          "CopyFailed",
+          `Database ${quotedId(ctx)} is an unfinished copy and cannot be used. ` +
+            "To finish it, set spec.restoreFrom.database and managementPolicy Full. Otherwise, delete this resource.",
+        ),
+    }),
+  },
+};
+
+function source({ object }: Context): string {
+  return object.status?.copy?.source.name ?? "the source";
+}
+
+function progress(ctx: Context): ConditionValue {
+  const { message, copiedBytes = 0, sourceBytes = 0 } = ctx.object.status?.copy ?? {};
+  return no(
+    "Copying",
+    message === undefined
+      ? `Copying ${source(ctx)}: ${formatQuantity(copiedBytes)} of about ${formatQuantity(sourceBytes)}.`
+      : `The Job that copies ${source(ctx)} has not started yet: ${message}`,
+  );
+}
+
+function retrying(ctx: Context): ConditionValue {
+  const { failures = 0, message } = ctx.object.status?.copy ?? {};
+  return failures === 0 || message === undefined
+    ? no("Copying", `Starting to copy ${source(ctx)}.`)
+    : { ...failure(ctx, "The operator tries again."), retrying: true };
+}
+
+function failure(ctx: Context, advice: string): ConditionValue {
+  const { failures, message = "" } = ctx.object.status?.copy ?? {};
+  const count = `${failures} of ${MAX_COPY_FAILURES} attempts`;
+  return no("CopyFailed", `Cannot copy ${source(ctx)} (${count}): ${message.replace(/\.$/, "")}. ${advice}`);
+}
