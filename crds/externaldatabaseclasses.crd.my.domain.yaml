@@ -274,6 +274,70 @@ spec:
                     x-kubernetes-validations:
                       - rule: has(self.providerIds) || has(self.fromCluster)
                         message: a grant needs providerIds, fromCluster or both
+                copyGrants:
+                  description: Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Namespace of the resources that may be copied.
+                      names:
+                        description: "Names of the resources that may be copied. Default: all in the namespace."
+                        maxItems: 256
+                        type: array
+                        items:
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                      targetNamespaceSelector:
+                        type: object
+                        properties:
+                          matchLabels:
+                            description: Labels that the namespace must have.
+                            type: object
+                            additionalProperties:
+                              type: string
+                              maxLength: 63
+                            maxProperties: 64
+                          matchExpressions:
+                            description: Requirements that the namespace's labels must all meet.
+                            maxItems: 64
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                key:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                                  description: Label key.
+                                operator:
+                                  type: string
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
+                                  description: How to test the label. In and NotIn compare it with the values list. Exists and DoesNotExist check only whether it is set.
+                                values:
+                                  description: Label values, for In and NotIn.
+                                  maxItems: 256
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 63
+                              required:
+                                - key
+                                - operator
+                        description: Selects the namespaces that may receive a copy, and so read all of its data. An empty selector matches every namespace.
+                    required:
+                      - namespace
+                      - targetNamespaceSelector
                 defaults:
                   description: Defaults for fields that a resource does not set.
                   type: object

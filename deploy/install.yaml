@@ -307,6 +307,70 @@ spec:
                     x-kubernetes-validations:
                       - rule: has(self.providerIds) || has(self.fromCluster)
                         message: a grant needs providerIds, fromCluster or both
+                copyGrants:
+                  description: Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Namespace of the resources that may be copied.
+                      names:
+                        description: "Names of the resources that may be copied. Default: all in the namespace."
+                        maxItems: 256
+                        type: array
+                        items:
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                      targetNamespaceSelector:
+                        type: object
+                        properties:
+                          matchLabels:
+                            description: Labels that the namespace must have.
+                            type: object
+                            additionalProperties:
+                              type: string
+                              maxLength: 63
+                            maxProperties: 64
+                          matchExpressions:
+                            description: Requirements that the namespace's labels must all meet.
+                            maxItems: 64
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                key:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                                  description: Label key.
+                                operator:
+                                  type: string
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
+                                  description: How to test the label. In and NotIn compare it with the values list. Exists and DoesNotExist check only whether it is set.
+                                values:
+                                  description: Label values, for In and NotIn.
+                                  maxItems: 256
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 63
+                              required:
+                                - key
+                                - operator
+                        description: Selects the namespaces that may receive a copy, and so read all of its data. An empty selector matches every namespace.
+                    required:
+                      - namespace
+                      - targetNamespaceSelector
                 defaults:
                   description: Defaults for fields that a resource does not set.
                   type: object
@@ -589,16 +653,35 @@ spec:
                   additionalProperties:
                     type: string
                 restoreFrom:
-                  description: Creates the database from a snapshot, on RDS only. If you change it after the database exists, the operator reports the change but does not apply it.
+                  description: Creates the database as a copy of another resource's database, or from a snapshot. If you change it after the database exists, the operator reports the change but does not apply it.
                   type: object
                   properties:
+                    database:
+                      description: The resource whose database is copied, on PostgreSQL and RDS.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          description: Name of the ExternalDatabase.
+                        namespace:
+                          description: "Its namespace. For another namespace, an administrator must allow the copy in spec.copyGrants of the source's class. Default: this resource's namespace."
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      required:
+                        - name
+                    time:
+                      description: "Copies the database as it was at this time, such as 2026-03-01T09:30:00Z, on RDS only. Default: the latest restorable time."
+                      type: string
+                      maxLength: 40
+                      format: date-time
                     snapshot:
+                      description: Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
                       type: string
                       maxLength: 253
                       pattern: ^[A-Za-z][A-Za-z0-9:-]*$
-                      description: Name of the snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
-                  required:
-                    - snapshot
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it, on the postgres and mysql providers after recoveryWindow. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -847,6 +930,78 @@ spec:
                   description: ID of the database that the resource is switching to after a change to spec.providerId.
                   type: string
                   maxLength: 253
+                copy:
+                  description: The source and progress of the copy in spec.restoreFrom.database.
+                  type: object
+                  properties:
+                    source:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 317
+                          description: The source resource, as namespace/name.
+                        uid:
+                          type: string
+                          maxLength: 253
+                          description: UID of the source resource.
+                        providerId:
+                          type: string
+                          maxLength: 253
+                          description: ID of the source database.
+                        className:
+                          description: Class of the source resource.
+                          type: string
+                          maxLength: 253
+                      required:
+                        - name
+                        - uid
+                        - providerId
+                      description: The source at the first attempt. Later attempts copy no other database.
+                    phase:
+                      description: Phase of the current attempt. Succeeded and Failed last until its Job and logins are removed. Unset before and between attempts, and on RDS.
+                      type: string
+                      enum:
+                        - Starting
+                        - Running
+                        - Succeeded
+                        - Failed
+                        - Complete
+                    attempt:
+                      description: Number of the last attempt.
+                      type: integer
+                      minimum: 1
+                      format: int32
+                    time:
+                      description: When the current attempt started, or the last one ended.
+                      type: string
+                      format: date-time
+                    failures:
+                      description: Number of consecutive attempts that failed.
+                      type: integer
+                      minimum: 0
+                      format: int32
+                    message:
+                      description: Why the attempt's Job is pending, or why the last attempt failed.
+                      type: string
+                      maxLength: 1024
+                    sourceBytes:
+                      description: Size of the source.
+                      type: integer
+                      minimum: 0
+                    copiedBytes:
+                      description: Size of the new database so far. It can end below sourceBytes, which includes unused space.
+                      type: integer
+                      minimum: 0
+                    notices:
+                      description: What the copy lacks or has differently.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                  required:
+                    - source
                 copies:
                   description: IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.
                   maxItems: 10

@@ -85,12 +85,14 @@ export class World implements Observed {
     this.cloud = new SimulatedCloud({ clock, random: seededRandom(7), jitter: 0, ...cloud });
     this.clouds = [this.cloud];
     this.plan = parts.plan ?? { ...EMPTY_PLAN, pollMs: 300_000 };
-    const fail = (oracle: string, what: string) => {
-      if (this.#waived.has(oracle)) return;
-      this.#violation ??= new Error(`Oracle ${oracle}: ${what}\n${this.describe()}`);
-    };
-    this.oracles = new Oracles(this, parts.fail ?? fail, parts.coverage);
+    this.oracles = new Oracles(this, parts.fail ?? this.fail, parts.coverage);
   }
+
+  /** Records a violation, which the next `run` throws. */
+  readonly fail = (oracle: string, what: string): void => {
+    if (this.#waived.has(oracle)) return;
+    this.#violation ??= new Error(`Oracle ${oracle}: ${what}\n${this.describe()}`);
+  };
 
   get crd(): CrdState {
     return this.cluster.crd === "established" ? this.store.crd : this.cluster.crd;

@@ -30,8 +30,8 @@ import {
 } from "../env.ts";
 import { guardedMutation, requireUnchanged } from "../guarded_mutation.ts";
 import { priorityOf, readRecorded } from "../requests.ts";
+import { writeCopyStatus } from "../status/copy_status.ts";
 import { emit } from "../status/events.ts";
-import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
 import type { CopySource } from "./copy_source.ts";
 import { prepareCopy } from "./restore.ts";
@@ -50,7 +50,7 @@ export async function startCopy(run: OperationRun): Promise<void> {
   const { attempt: last = 0, failures } = ctx.object.status?.copy ?? {};
   const attempt = Math.max(last, databaseOf(ctx).copy?.attempt ?? 0) + 1;
   requireUnchanged(run);
-  await write(run, {
+  await writeCopyStatus(run, {
     source: source.record,
     phase: "Starting",
     attempt,
@@ -178,6 +178,7 @@ async function cleanUp(run: OperationRun): Promise<void> {
   const { env, ctx, signal } = run;
   const { object } = ctx;
   const { attempt, source } = object.status!.copy!;
+  const { providerId } = object.status!;
   const warn = (what: string, why: string) =>
     emit(env, object, {
       type: "Warning",
@@ -204,7 +205,7 @@ async function cleanUp(run: OperationRun): Promise<void> {
       await close(account.client, source.providerId);
     },
     "Job": () => jobsOf(run).delete(jobName(object, attempt), { signal }),
-    "login to the new database": () => close(env.client, object.status!.providerId!),
+    "login to the new database": () => providerId && close(env.client, providerId),
   };
   const errors: unknown[] = [];
   for (const [what, step] of Object.entries(steps)) {
@@ -241,9 +242,5 @@ function update(run: OperationRun, change: Partial<CopyStatus>): Promise<void> {
   const [before, copy] = [run.ctx.object, run.stores.resource.object].map(({ status }) => status?.copy);
   // A start writes twice. Any other change since the operation began makes its result outdated.
   precondition(copy && (copy.attempt === before?.attempt || copy.phase === "Starting"));
-  return write(run, { ...copy, ...change });
-}
-
-async function write(run: OperationRun, copy: CopyStatus): Promise<void> {
-  precondition(await new StatusWriter(run).patch(run.stores.resource.object, { copy }));
+  return writeCopyStatus(run, { ...copy, ...change });
 }

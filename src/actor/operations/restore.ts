@@ -13,9 +13,9 @@ import { matchVersion } from "../../statechart/model/versions.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { View } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
-import { type OperationRun, precondition } from "../env.ts";
+import type { OperationRun } from "../env.ts";
 import { requireUnchanged } from "../guarded_mutation.ts";
-import { StatusWriter } from "../status/status_writer.ts";
+import { writeCopyStatus } from "../status/copy_status.ts";
 import { isLocal } from "./authorize.ts";
 import { type CopySource, readSource } from "./copy_source.ts";
 
@@ -44,8 +44,7 @@ export async function prepareRestore(
   if (restoreFrom.snapshot !== undefined) return await prepareSnapshot(run, restoreFrom.snapshot, namespace);
   const { database, record, isAuthorized } = await prepareCopy(run, namespace);
   const { object } = requireUnchanged(run);
-  const copy = { source: record, attempt: object.status?.copy?.attempt };
-  precondition(await new StatusWriter(run).patch(object, { copy }));
+  await writeCopyStatus(run, { source: record, attempt: object.status?.copy?.attempt });
   const { id, identifier, engine, version, sizeGb, tags } = database;
   const copyFrom = { id, identifier, engine, version, sizeGb, tags, time: restoreFrom.time };
   return { request: { copyFrom }, isAuthorized };

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Context } from "../context.ts";
 import { COPIES_PER_SERVER, copyServers, hasOpenAttempt, MAX_COPY_FAILURES } from "../model/copy.ts";
 import { isEdited, reconcileDue } from "../model/resource.ts";
@@ -11,12 +12,12 @@ import { isAbandoned, isCleanupSuspended } from "./deletion.ts";
 
 /** The attempt has a Job whose result is not known yet. */
 export function isCopyRunning({ object }: Context): boolean {
-  return object.status?.copy?.phase === "Running" && !isObserveOnly(object);
+  return phaseOf(object) === "Running";
 }
 
 /** The attempt's Job succeeded. */
 export function hasCopySucceeded({ object }: Context): boolean {
-  return object.status?.copy?.phase === "Succeeded" && !isObserveOnly(object);
+  return phaseOf(object) === "Succeeded";
 }
 
 /** An attempt's Job or logins may still exist. */
@@ -51,4 +52,10 @@ export function isCopyQueued({ object, view: { activeCopies = [] } }: Context): 
     const own = others.filter(({ metadata }) => metadata.namespace === object.metadata.namespace);
     return others.length >= COPIES_PER_SERVER.total || own.length >= COPIES_PER_SERVER.perNamespace;
   });
+}
+
+/** Returns the attempt's phase, unless the resource no longer manages the database that the attempt fills. */
+function phaseOf(object: ExternalDatabase): string | undefined {
+  const { providerId, copy } = object.status ?? {};
+  return providerId === undefined || isObserveOnly(object) ? undefined : copy?.phase;
 }

@@ -7,6 +7,9 @@ type Kind = (typeof KINDS)[number];
 /** Condition reasons that should each occur at least once in a thousand simulation runs. */
 const COMMON_REASONS: readonly Reason[] = [
   "Conflict",
+  "CopyFailed",
+  "CopyQueued",
+  "Copying",
   "CreateFailed",
   "DatabaseExists",
   "DatabaseFailed",

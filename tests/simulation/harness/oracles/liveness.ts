@@ -9,9 +9,15 @@ import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
+import {
+  COPIES_PER_SERVER,
+  hasOpenAttempt,
+  MAX_COPY_FAILURES,
+} from "../../../../src/statechart/model/copy.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import { isManaged } from "../../../support/kube/secrets.ts";
+import { keyOf } from "../plans/plan.ts";
 import type { Subject } from "../world/subject.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
@@ -40,6 +46,7 @@ export function convergenceProblems(world: PlannedWorld, safety: SafetyOracle): 
       : deletionProblem(world, object);
     if (problem !== undefined) problems.push(`${object.metadata.name}: ${problem}`);
   }
+  problems.push(...copyLeftovers(world, safety));
   for (const record of world.cloud.databases(ACCOUNT)) {
     const uid = record.tags[TAG.uid];
     if (uid === undefined || uids.has(uid) || record.tags[TAG.retained] !== undefined) continue;
@@ -54,6 +61,48 @@ export function convergenceProblems(world: PlannedWorld, safety: SafetyOracle): 
     problems.push(`${record.id} (${record.state}) outlives its resource ${record.tags[TAG.crName]}`);
   }
   return problems;
+}
+
+/**
+ * Lists the Jobs and logins of copies that have ended. Only the status names them, so they expire by themselves if
+ * it is lost. A suspended resource keeps them.
+ */
+function copyLeftovers(world: PlannedWorld, { ledger }: SafetyOracle): string[] {
+  return [...ledger.seen].flatMap(([uid, { metadata, spec, status }]) => {
+    const isStripped = world.plan.actions.some((a) =>
+      a.do === "stripStatus" && keyOf(a.name).name === metadata.name
+    );
+    const isSuspended = spec.paused || (status?.account ?? ACCOUNT) !== ACCOUNT;
+    if (isStripped || isSuspended || ledger.isTainted(uid, "restored", "forced")) return [];
+    return world.copying?.leftovers(uid).map((what) => `${metadata.name} left ${what} behind`) ?? [];
+  });
+}
+
+/** Returns whether a resource rightly reports that it cannot copy its source. */
+function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
+  const { metadata, spec, status } = object;
+  const key = spec.restoreFrom?.database;
+  const id = status?.providerId;
+  if (key === undefined || (id !== undefined && !world.copying?.isIncomplete(id))) return false;
+  const synced = condition(object, "Synced");
+  if ((status?.copy?.failures ?? 0) >= MAX_COPY_FAILURES) return synced === "False/CopyFailed";
+  const source = world.store.find({ namespace: metadata.namespace, ...key });
+  const sourceId = source?.status?.providerId;
+  if (
+    source?.metadata.namespace !== metadata.namespace || source.metadata.deletionTimestamp !== undefined ||
+    (sourceId !== undefined && (status?.copy?.source.providerId ?? sourceId) !== sourceId)
+  ) return synced === "False/NotAllowed";
+  const record = world.cloud.get(sourceId ?? "");
+  if (
+    record?.state !== "Available" || record.account !== ACCOUNT ||
+    record.tags[TAG.uid] !== source.metadata.uid
+  ) {
+    return ["False/Pending", "False/Copying"].includes(synced);
+  }
+  // Paused copies keep their turns.
+  const paused = world.store.all().filter((other) => other.spec.paused && hasOpenAttempt(other));
+  if (paused.length >= COPIES_PER_SERVER.perNamespace && synced === "False/CopyQueued") return true;
+  return compare(spec.version, record) === "beyond" && /Failed$/.test(synced);
 }
 
 function switchesAccount({ plan }: PlannedWorld): boolean {
@@ -221,6 +270,7 @@ function liveProblem(
     return expectReason(object, "Conflict");
   }
   if (observes) return observedProblem(world, safety, object);
+  if (cannotCopy(world, object)) return undefined;
   if (status.providerId === undefined) {
     if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
     if (isAmbiguous(world, object)) return undefined;

@@ -21,6 +21,7 @@ import {
   type Plan,
   type TimedAction,
 } from "./plan.ts";
+import { drawCopies } from "./copies.ts";
 import { drawPolicies } from "./policies.ts";
 import { drawRareFaults } from "./rare_faults.ts";
 import { drawRecovery } from "./recovery.ts";
@@ -31,7 +32,7 @@ import { drawTenants } from "./tenants.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return drawRecovery(drawPlanWithoutRecovery(seed));
+  return drawCopies(drawRecovery(drawPlanWithoutRecovery(seed)));
 }
 
 /** Generates a plan whose provider deletes databases at once, as a cloud does. */

@@ -182,6 +182,8 @@ export interface Plan {
    * @default "none"
    */
   readonly adoption?: "none" | "flag" | "class";
+  /** Whether the provider can copy databases with Jobs. */
+  readonly copies?: boolean;
   readonly missingGraceMs?: number;
   readonly pollMs: number;
   readonly hibernateAfterMs: number;

@@ -2,6 +2,7 @@
 import { TAG } from "../../../../src/api/constants.ts";
 import type { ClassesDeps } from "../../../../src/controller/classes/registry.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
+import type { Jobs } from "../../../../src/kube/jobs_port.ts";
 import type {
   JsonPatchOperation,
   Source,
@@ -10,7 +11,7 @@ import type {
   WatchRequest,
 } from "../../../../src/kube/port.ts";
 import type { Secrets } from "../../../../src/kube/secrets_port.ts";
-import type { CallOptions, DatabaseProvider } from "../../../../src/providers/provider.ts";
+import type { CallOptions, Copier, DatabaseProvider } from "../../../../src/providers/provider.ts";
 
 /** A mutating cloud call. */
 export interface Mutation {
@@ -59,6 +60,23 @@ export function gatedSecrets(inner: Secrets, gate: Gate): Secrets {
         () => inner.patch(key, operations, o),
       ),
     delete: (key, uid, o) => gate.call(`kube delete Secret ${key.name}`, () => inner.delete(key, uid, o)),
+  };
+}
+
+export function gatedJobs(inner: Jobs, gate: Gate): Jobs {
+  return {
+    start: (request, o) => gate.call(`kube create Job ${request.name}`, () => inner.start(request, o)),
+    get: (name, o) => gate.call(`kube get Job ${name}`, () => inner.get(name, o)),
+    delete: (name, o) => gate.call(`kube delete Job ${name}`, () => inner.delete(name, o)),
+  };
+}
+
+function gatedCopier(inner: Copier, gate: Gate): Copier {
+  return {
+    openSource: (id, ...rest) => gate.call(`cloud openSource ${id}`, () => inner.openSource(id, ...rest)),
+    openTarget: (id, ...rest) => gate.call(`cloud openTarget ${id}`, () => inner.openTarget(id, ...rest)),
+    close: (id, ...rest) => gate.call(`cloud close ${id}`, () => inner.close(id, ...rest)),
+    complete: (id, ...rest) => gate.call(`cloud complete ${id}`, () => inner.complete(id, ...rest)),
   };
 }
 
@@ -155,6 +173,7 @@ export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProv
         o,
         (b) => inner.delete(id, { ...o, ...b }),
       ),
+    copier: inner.copier && gatedCopier(inner.copier, gate),
     ...inner.lock && {
       lock: (id, request, o) =>
         mutate(

@@ -3,6 +3,7 @@ import type { OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
 import { DEFAULT_SETTINGS } from "../../../../src/providers/simulated/settings.ts";
 import { sleep } from "../../../../src/util/wait.ts";
+import { SimulatedCopies } from "../../../support/copies.ts";
 import { FakeClasses } from "../../../support/kube/classes.ts";
 import { HEALTHY_CLUSTER, SimulatedKube } from "../../../support/kube/faults.ts";
 import { SimulatedLease } from "../../../support/kube/lease.ts";
@@ -36,6 +37,7 @@ export class PlannedWorld extends World {
   declare readonly kube: SimulatedKube;
   declare readonly plan: Plan;
   readonly origin = this.clock.monotonic();
+  readonly copying: SimulatedCopies | undefined;
   readonly #grants: { namespace: string; providerIds: string[] }[] = [];
   readonly #classes: FakeClasses | undefined;
   readonly #lease: SimulatedLease | undefined;
@@ -59,6 +61,16 @@ export class PlannedWorld extends World {
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
     this.#classes = plan.adoption === "class" ? new FakeClasses(clock) : undefined;
     this.#applyClass();
+    if (plan.copies) {
+      const rng = new Rng(plan.seed, "jobs");
+      const faults = ["fails", "lost", "vanishes", "pending"] as const;
+      this.copying = new SimulatedCopies(this, rng, fail!);
+      this.copying.faultRate = rng.pick([0, 0.05, 0.2]);
+      this.copying.fate = () => [
+        this.#faultsEnded || rng.chance(0.6) ? "succeeds" : rng.pick(faults),
+        rng.int(500, 60_000),
+      ];
+    }
     for (const action of plan.actions) {
       clock.setTimeout(() => perform(this, action), action.at);
     }
@@ -134,6 +146,7 @@ export class PlannedWorld extends World {
         deps: {
           cluster: this.kube.port(name),
           secrets: this.kube.secretsPort(name),
+          jobs: this.copying?.jobs,
           random: rng,
           allowAdoption: this.plan.adoption === "flag",
           missingGraceMs: this.plan.missingGraceMs,
@@ -146,7 +159,10 @@ export class PlannedWorld extends World {
           ...this.options.deps,
         },
         subject: this.options.subject,
-        wrapProvider: this.options.wrapProvider,
+        wrapProvider: (provider) => {
+          const wrapped = this.options.wrapProvider?.(provider) ?? provider;
+          return this.copying?.wrap(wrapped) ?? wrapped;
+        },
         observers: [this.observer, {
           exited: (_, why) => {
             if (why === END_OF_RUN) return;
@@ -172,6 +188,7 @@ export class PlannedWorld extends World {
     this.kube.breakWatches();
     this.store.installCrd();
     this.cloud.faults.clear();
+    if (this.copying) this.copying.faultRate = 0;
     this.cloud.configure({
       account: ACCOUNT,
       loseAnswers: 0,

@@ -18,7 +18,15 @@ import { noMetrics } from "../../../../src/telemetry/metrics.ts";
 import type { SimulatedLease } from "../../../support/kube/lease.ts";
 import type { ManualClock } from "../../../support/manual_clock.ts";
 import type { CrashPoint } from "../plans/plan.ts";
-import { type Gate, gatedClasses, gatedLease, gatedProvider, gatedSecrets, type Mutation } from "./gates.ts";
+import {
+  type Gate,
+  gatedClasses,
+  gatedJobs,
+  gatedLease,
+  gatedProvider,
+  gatedSecrets,
+  type Mutation,
+} from "./gates.ts";
 import { ProcessClock } from "./process_clock.ts";
 import { ProcessView } from "./process_view.ts";
 import { operatorSubject, type Subject, type SubjectFactory } from "./subject.ts";
@@ -120,6 +128,7 @@ export class SimulatedProcess {
         ...deps,
         cluster: this.view.cluster(deps.cluster, gate),
         secrets: deps.secrets && gatedSecrets(deps.secrets, gate),
+        jobs: deps.jobs && gatedJobs(deps.jobs, gate),
         provider: gatedProvider(wrapProvider(provider), gate),
         classes: classes && gatedClasses(classes, gate),
       });

@@ -1,0 +1,260 @@
+/**
+ * `spec.restoreFrom.database` gives one complete copy or none, and only of a database that the resource may read.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import type { ClassSpec } from "../../../src/api/class_schema.ts";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { CRASH_MOMENTS, type CrashPoint } from "../../simulation/harness/plans/plan.ts";
+import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
+import { type JobFate, SimulatedCopies, SOURCE_BYTES } from "../../support/copies.ts";
+import { assertQuiet, databaseOf, message, MINUTE } from "../../support/fleet.ts";
+import { FakeClasses } from "../../support/kube/classes.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+const FROM_SOURCE = { restoreFrom: { database: { name: "source", namespace: "default" } } };
+
+/** Starts an operator that can copy, and provisions the source. */
+async function setUp(world: World) {
+  const copies = new SimulatedCopies(world, seededRandom(1), world.fail);
+  const classes = new FakeClasses(world.clock);
+  classes.apply("gold", GOLD, { isDefault: true });
+  const start = (crashPoint?: CrashPoint, jobs = copies.jobs) => {
+    const createProvider = () => copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock }));
+    return world.start(
+      { jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
+      crashPoint,
+    );
+  };
+  const process = start();
+  world.cluster.create("default", "source");
+  await world.available("source");
+  const copy = (name = "copy", spec: Partial<ExternalDatabaseSpec> = {}, namespace = "default") =>
+    world.cluster.create(namespace, name, { connectionSecretRef: {}, ...FROM_SOURCE, ...spec });
+  const ready = (namespace: string, name: string) =>
+    world.cluster.read(namespace, name)?.status?.conditions?.find(({ type }) => type === "Ready");
+  const untilRunning = () => world.waitFor(() => world.get("copy")?.status?.copy?.phase === "Running");
+  return { copies, classes, start, process, copy, ready, untilRunning };
+}
+
+Deno.test("a copy shows its progress, gets its Secret when complete, and then needs no source", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy } = await setUp(world);
+    copy("copy", { restoreFrom: { database: { name: "source" } } });
+    await world.waitFor(() => world.get("copy")?.status?.copy?.copiedBytes === SOURCE_BYTES / 2);
+    assertEquals(world.condition("copy", "Ready"), "False/Copying");
+    assertStringIncludes(message(world, "copy"), "100Mi of about 200Mi");
+    assertEquals(world.secrets.read("copy-connection"), undefined);
+    await world.available("copy");
+    assert(
+      world.cloud.loginWorks(databaseOf(world, "copy").id, world.secrets.read("copy-connection")!.password!),
+    );
+    assertEquals([copies.started, copies.leftovers()], [1, []]);
+    assertEquals(world.events.filter(({ type }) => type === "Warning"), []);
+
+    await world.delete("source");
+    await assertQuiet(world, 2 * MINUTE);
+    world.cloud.remove(databaseOf(world, "copy").id);
+    await world.reaches("copy", "Ready", "False/ExternalMissing", 20 * MINUTE, 5_000);
+    await world.run(30 * MINUTE);
+    assertEquals([copies.started, world.cloud.databases()], [1, []]);
+  }));
+
+Deno.test("a crash at any call gives one complete copy and leaves no Job or login", async () => {
+  const run = async (crashPoint?: CrashPoint) => {
+    let calls = 0;
+    await inWorld({}, async (world) => {
+      const { copies, start, process, copy } = await setUp(world);
+      copies.fate = () => ["succeeds", 1_000];
+      await process.stop();
+      let current = start(crashPoint);
+      copy();
+      await world.waitFor(
+        () => {
+          if (current.dead) current = start();
+          return world.condition("copy", "Ready") === "True/Available";
+        },
+        10 * MINUTE,
+        1_000,
+      );
+      calls = current.calls.length;
+      assertEquals([copies.leftovers(), world.cloud.databases().length], [[], 2], JSON.stringify(crashPoint));
+    });
+    return calls;
+  };
+  const calls = await run();
+  // A crash after a call is sent leaves what a crash before the next call does, and more.
+  for (let call = 0; call < calls; call++) await run({ call, when: CRASH_MOMENTS[1] });
+});
+
+for (const fate of ["fails", "lost", "vanishes", "pending"] satisfies JobFate[]) {
+  Deno.test(`a copy is repeated after a Job that ${fate === "lost" || fate === "pending" ? "is " : ""}${fate}`, () =>
+    inWorld({}, async (world) => {
+      const { copies, copy } = await setUp(world);
+      copies.fate = () => [copies.started === 0 ? fate : "succeeds", 4_000];
+      copy();
+      await world.reaches("copy", "Ready", "False/CopyFailed", 15 * MINUTE, 1_000);
+      assertEquals([copies.leftovers(), world.condition("copy", "Stalled")], [[], "none"]);
+      await world.available("copy");
+      assertEquals([copies.started, copies.leftovers()], [2, []]);
+    }));
+}
+
+Deno.test("attempts stop after five failures, show the tool's error and resume on request", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy } = await setUp(world);
+    copies.fate = () => ["fails", 4_000];
+    copy();
+    await world.run(60 * MINUTE);
+    assertEquals([copies.started, copies.leftovers()], [5, []]);
+    assertEquals(world.condition("copy", "Stalled"), "True/CopyFailed");
+    assertStringIncludes(message(world, "copy"), "pg_dump: error: connection lost");
+    copies.fate = () => ["succeeds", 4_000];
+    world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
+    await world.available("copy");
+  }));
+
+Deno.test("deleting the new resource midway removes its Job, logins and database", () =>
+  inWorld({ recovery: true }, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    world.waive("purge-early", "The cloud does not know that this database never held a tenant's data");
+    copy();
+    await untilRunning();
+    await world.delete("copy", 15_000);
+    assertEquals([copies.leftovers(), world.cloud.databases().map(({ name }) => name)], [[], ["source"]]);
+  }));
+
+Deno.test("a source that is deleted midway is not replaced by a new one of the same name", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    copy();
+    await untilRunning();
+    await world.delete("source");
+    world.cluster.create("default", "source");
+    await world.available("source");
+    await world.run(10 * MINUTE);
+    assertEquals(world.condition("copy", "Ready"), "False/NotAllowed");
+    assertEquals([copies.started, copies.leftovers(), world.secrets.read("copy-connection")], [
+      1,
+      [],
+      undefined,
+    ]);
+  }));
+
+Deno.test("a restored status does not complete a database that a later attempt emptied", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning, process, start } = await setUp(world);
+    copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 20_000];
+    copy();
+    await untilRunning();
+    const first = world.get("copy")!.status!;
+    await world.waitFor(() => copies.started === 2);
+    process.crash();
+    world.cluster.setStatus("default", "copy", { ...first, copy: { ...first.copy!, phase: "Succeeded" } });
+    start();
+    await world.available("copy");
+    assertEquals(copies.started, 3);
+  }));
+
+Deno.test("copies wait for their turn on a server, and one namespace leaves room for another", () =>
+  inWorld({}, async (world) => {
+    const { copies, classes, copy, ready } = await setUp(world);
+    classes.apply("gold", { ...GOLD, copyGrants: [{ namespace: "default", targetNamespaceSelector: {} }] });
+    copies.granted.add("preview");
+    copies.fate = () => ["succeeds", 5 * MINUTE];
+    const reasons = (namespace: string) =>
+      ["a", "b", "c"].map((name) => ready(namespace, name)?.reason).sort();
+    for (const namespace of ["default", "preview"]) {
+      for (const name of ["a", "b", "c"]) copy(name, {}, namespace);
+      await world.run(MINUTE);
+    }
+    assertEquals(reasons("default"), ["CopyQueued", "Copying", "Copying"]);
+    assertEquals(reasons("preview"), ["CopyQueued", "CopyQueued", "Copying"]);
+    await world.run(20 * MINUTE);
+    assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
+  }));
+
+Deno.test("another namespace needs a grant, and cannot tell a refused source from a missing one", () =>
+  inWorld({}, async (world) => {
+    const { copies, classes, copy, ready } = await setUp(world);
+    const selecting = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": name } });
+    const grant = { namespace: "default", names: ["source"], targetNamespaceSelector: selecting("preview") };
+    copy("copy", {}, "preview");
+    const refusals: Partial<ClassSpec>[] = [
+      { adoption: [{ namespace: "preview", providerIds: [databaseOf(world, "source").id] }] },
+      { copyGrants: [{ ...grant, namespace: "preview" }] },
+      { copyGrants: [{ ...grant, names: ["other"] }] },
+      { copyGrants: [{ ...grant, targetNamespaceSelector: selecting("staging") }] },
+    ];
+    copy("probe", { restoreFrom: { database: { name: "absent", namespace: "default" } } }, "preview");
+    for (const spec of refusals) {
+      classes.apply("gold", { ...GOLD, ...spec });
+      await world.run(2 * MINUTE);
+      assertEquals(ready("preview", "copy")?.reason, "NotAllowed");
+      assertEquals(
+        ready("preview", "copy")?.message,
+        ready("preview", "probe")?.message.replace("absent", "source"),
+      );
+      assertEquals([world.cloud.databases().length, world.cluster.read("preview", "copy")?.status?.copy], [
+        1,
+        undefined,
+      ]);
+    }
+
+    copies.granted.add("preview");
+    copies.fate = () => ["fails", 4_000];
+    classes.apply("gold", { ...GOLD, copyGrants: [grant] });
+    await world.waitFor(() => copies.started === 1);
+    classes.apply("gold", GOLD);
+    await world.run(5 * MINUTE);
+    assertEquals([copies.started, ready("preview", "copy")?.reason], [1, "NotAllowed"]);
+    copies.fate = () => ["succeeds", 4_000];
+    classes.apply("gold", { ...GOLD, copyGrants: [grant] });
+    await world.waitFor(() => ready("preview", "copy")?.status === "True");
+  }));
+
+Deno.test("a copy into another class needs the grant of the source's class and must fit its own", () =>
+  inWorld({}, async (world) => {
+    const { copies, classes, copy, ready } = await setUp(world);
+    const copyGrants = [{ namespace: "default", targetNamespaceSelector: {} }];
+    classes.apply("silver", { ...GOLD, copyGrants });
+    copy("copy", { className: "silver", sizeGb: 10 }, "preview");
+    await world.run(2 * MINUTE);
+    assertEquals(ready("preview", "copy")?.reason, "NotAllowed");
+    classes.apply("silver", { ...GOLD, allowed: { sizeGb: { max: 10 } } });
+    classes.apply("gold", { ...GOLD, copyGrants });
+    copies.granted.add("preview");
+    await world.run(2 * MINUTE);
+    assertEquals([copies.started, ready("preview", "copy")?.reason], [0, "NotAllowed"]);
+    classes.apply("silver", GOLD);
+    await world.waitFor(() => ready("preview", "copy")?.status === "True");
+  }));
+
+Deno.test("an observed, newer or ambiguous source creates nothing", () =>
+  inWorld({}, async (world) => {
+    const { copy } = await setUp(world);
+    world.cluster.edit("default", "source", { managementPolicy: "ObserveOnly" });
+    copy("observed");
+    await world.reaches("observed", "Ready", "False/NotAllowed");
+    await world.delete("observed");
+    world.cluster.edit("default", "source", { managementPolicy: "Full" });
+    copy("older", { version: "13" });
+    copy("both", { restoreFrom: { ...FROM_SOURCE.restoreFrom, snapshot: "s" } });
+    copy("timed", { restoreFrom: { ...FROM_SOURCE.restoreFrom, time: "2026-03-01T09:30:00Z" } });
+    await world.run(MINUTE);
+    const reasons = ["older", "both", "timed"].map((name) => world.condition(name, "Ready"));
+    assertEquals(reasons, ["False/CreateFailed", "False/InvalidSpec", "False/InvalidSpec"]);
+    assertEquals(world.cloud.databases().length, 1);
+  }));
+
+Deno.test("a provider that cannot copy refuses the field", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.cluster.create("default", "copy", FROM_SOURCE);
+    await world.reaches("copy", "Ready", "False/InvalidSpec");
+    assertEquals(world.cloud.databases(), []);
+  }));
