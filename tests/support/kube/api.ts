@@ -104,7 +104,11 @@ export class FakeKube {
       crdState: ({ signal }) => this.send({ verb: "crdState" }, signal, () => store.crd),
       clusterId: ({ signal }) => this.send({ verb: "clusterId" }, signal, () => CLUSTER_ID),
       namespace: (name, { signal }) =>
-        this.send({ verb: "namespace" }, signal, () => ({ uid: this.namespaceUid(name), labels: {} })),
+        this.send(
+          { verb: "namespace" },
+          signal,
+          () => ({ uid: this.namespaceUid(name), labels: { "kubernetes.io/metadata.name": name } }),
+        ),
     };
   }
 
