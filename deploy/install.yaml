@@ -1,5 +1,20 @@
 # Generated from the Helm chart by `deno task generate`. Do not edit.
 ---
+# The Jobs that copy databases run here. Whoever can create a Job can use every Secret and ServiceAccount
+# of its namespace, so this one holds nothing else.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: externaldatabase-operator-copies
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app.kubernetes.io/component: copies
+    pod-security.kubernetes.io/enforce: restricted
+  annotations:
+    # A reinstallation would fail while the namespace is terminating.
+    helm.sh/resource-policy: keep
+---
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -7,6 +22,19 @@ metadata:
   labels:
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: deny-ingress
+  namespace: externaldatabase-operator-copies
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app.kubernetes.io/component: copies
+spec:
+  podSelector: {}
+  policyTypes: [Ingress]
 ---
 # Uses maxUnavailable, because minAvailable would block node drains when there is only one replica.
 apiVersion: policy/v1
@@ -22,6 +50,18 @@ spec:
   selector:
     matchLabels:
       app: externaldatabase-operator
+---
+# The identity of the Jobs' pods. It has no permissions.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: externaldatabase-copy
+  namespace: externaldatabase-operator-copies
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app.kubernetes.io/component: copies
+automountServiceAccountToken: false
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -1256,6 +1296,31 @@ subjects:
     name: externaldatabase-operator
     namespace: externaldatabase-system
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: externaldatabase-operator-copies
+  namespace: externaldatabase-operator-copies
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app.kubernetes.io/component: copies
+rules:
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, create, delete]
+  # The garbage collector deletes each Secret with its Job.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  # The pod and the Events tell why a Job is pending or has failed.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+---
 # Leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -1274,6 +1339,24 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: externaldatabase-operator-copies
+  namespace: externaldatabase-operator-copies
+  labels:
+    app.kubernetes.io/name: externaldatabase-operator
+    app.kubernetes.io/part-of: externaldatabase
+    app.kubernetes.io/component: copies
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: externaldatabase-operator-copies
+subjects:
+  - kind: ServiceAccount
+    name: externaldatabase-operator
+    namespace: externaldatabase-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -1381,6 +1464,8 @@ spec:
               value: "443"
             - name: EDB_PROVIDER
               value: none
+            - name: EDB_COPY_NAMESPACE
+              value: externaldatabase-operator-copies
             - name: POD_NAME
               valueFrom:
                 fieldRef:
@@ -1439,6 +1524,8 @@ spec:
       expression: request.userInfo.username.matches('^system:serviceaccount:.*externaldatabase-operator$')
   validations:
     - expression: >-
+        request.namespace == 'externaldatabase-operator-copies' && request.operation == 'CREATE' &&
+        object.type == 'db.my.domain/copy' ||
         object == null || object.type.startsWith('servicebinding.io/') &&
         'db.my.domain/uid' in object.metadata.?labels.orValue({})
       reason: Forbidden

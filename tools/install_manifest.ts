@@ -1,4 +1,4 @@
-/** Generates `deploy/install.yaml` from the Helm chart. */
+/** Generates `deploy/install.yaml` and `deploy/copies/namespace.yaml` from the Helm chart. */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
@@ -12,7 +12,7 @@ const OMITTED =
   /^\s*($|# Source:|# Generated|helm\.sh\/chart:|app\.kubernetes\.io\/(managed-by|instance|version):)/;
 
 /** Renders the manifest with the given Helm binary. */
-export function renderInstallManifest(helm: string, chart = CHART): string {
+export function renderInstallManifest(helm: string, chart = CHART, ...flags: string[]): string {
   const rendered = execFileSync(helm, [
     "template",
     "externaldatabase-operator",
@@ -20,6 +20,12 @@ export function renderInstallManifest(helm: string, chart = CHART): string {
     "--namespace=externaldatabase-system",
     "--kube-version=1.30.0",
     "--set=renderNamespace=true,admissionPolicies.relocatable=true,crds.keep=false",
+    ...flags,
   ], { encoding: "utf8" });
   return [HEADER, ...rendered.split("\n").filter((line) => !OMITTED.test(line)), ""].join("\n");
+}
+
+/** Renders only the namespace of the copy Jobs and its contents, for the kustomize component. */
+export function renderCopiesManifest(helm: string): string {
+  return renderInstallManifest(helm, CHART, "--show-only=templates/copies.yaml");
 }

@@ -48,6 +48,7 @@ const DERIVED_FLAGS = new Set([
     "leader-elect",
     "lease-name",
     "class-selector",
+    "copy-namespace",
     "default-shard",
     "http-auth",
     "tls-cert-file",

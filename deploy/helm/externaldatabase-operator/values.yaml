@@ -70,6 +70,12 @@ connectionSecrets:
   scope: all
   namespaces: []
 
+# The Jobs that copy PostgreSQL databases run in a dedicated namespace, which the chart creates.
+copies:
+  enabled: true
+  # Defaults to externaldatabase-operator-copies or, if namespaces is set, to the Deployment's name with -copies.
+  namespace: ""
+
 # Command-line flags (see docs/reference/flags.md). null selects the operator's default.
 operator:
   pollInterval: null
@@ -109,7 +115,7 @@ access:
   create: true
 
 admissionPolicies:
-  # Limits the operator's Secret writes to connection Secrets.
+  # Limits the operator's Secret writes to connection Secrets and the Secrets of copy Jobs.
   secrets: true
   # Limits the operator's changes to classes to its own finalizers.
   classes: true

@@ -32,6 +32,7 @@ export interface StartOptions extends ProviderSelection, LogOptions, HttpOptions
   /** The namespaces to watch. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
   readonly operatorNamespace?: string | undefined;
+  readonly copyNamespace?: string | undefined;
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
   readonly missingGraceMs: number;
@@ -100,6 +101,12 @@ export const START_FLAGS: readonly Flag[] = [
     parse: dnsLabel,
     description:
       "default namespace for the credentials Secrets of classes (default: the pod's namespace, or default outside a cluster)",
+  },
+  {
+    name: "copy-namespace",
+    value: "name",
+    parse: dnsLabel,
+    description: "dedicated namespace for the Jobs that copy PostgreSQL databases (default: no such copies)",
   },
   {
     name: "poll-interval",
@@ -248,6 +255,7 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     context: values["context"] as string | undefined,
     namespaces: [...new Set((values["namespace"] ?? []) as string[])],
     operatorNamespace: values["operator-namespace"] as string | undefined,
+    copyNamespace: values["copy-namespace"] as string | undefined,
     pollIntervalMs: values["poll-interval"] as number,
     cacheTtlMs: values["cache-ttl"] as number,
     missingGraceMs: values["missing-grace-period"] as number,

@@ -18,6 +18,7 @@ import { messageOf } from "../../util/text.ts";
 import type { ClusterConfig } from "../../kube/config/load.ts";
 import { createClasses } from "../../kube/client/classes.ts";
 import { createCluster } from "../../kube/client/cluster.ts";
+import { createJobs } from "../../kube/client/jobs.ts";
 import { createSecrets } from "../../kube/client/secrets.ts";
 import { createEventRecorder, createEventsPort } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
@@ -67,6 +68,8 @@ export interface HostOptions {
   readonly rate: number;
   readonly callTimeoutMs: number;
   readonly clusterId?: string | undefined;
+  /** The namespace of the Jobs that copy databases. Without it, no Job is run. */
+  readonly copyNamespace?: string | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
   /**
@@ -144,6 +147,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
       createOperator({
         cluster: createCluster(transport),
         secrets: createSecrets(transport),
+        jobs: options.copyNamespace === undefined ? undefined : createJobs(transport, options.copyNamespace),
         provider,
         classes: options.classes && { ...options.classes, port: createClasses(transport) },
         shard,

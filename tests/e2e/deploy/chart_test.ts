@@ -1,7 +1,7 @@
 /** Renders the Helm chart without a cluster. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { parse, stringify } from "yaml";
-import { renderInstallManifest } from "../../../tools/install_manifest.ts";
+import { renderCopiesManifest, renderInstallManifest } from "../../../tools/install_manifest.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import {
   CHART,
@@ -27,6 +27,7 @@ Deno.test("deploy/install.yaml is up to date", async () => {
     renderInstallManifest(await helmBinary()),
     "Run `deno task generate`.",
   );
+  assertEquals(read(`${ROOT}deploy/copies/namespace.yaml`), renderCopiesManifest(await helmBinary()));
 });
 
 Deno.test("helm lint passes with the defaults and with each example", async () => {
@@ -64,6 +65,7 @@ Deno.test("optional values appear in the rendered objects", () => {
       EDB_CALL_TIMEOUT: "45s",
       EDB_CLUSTER_ID: "production",
       EDB_CONCURRENCY: "16",
+      EDB_COPY_NAMESPACE: `${NAME}-copies`,
       EDB_HTTP_AUTH: "kubernetes",
       EDB_LOG_FORMAT: "text",
       EDB_LOG_LEVEL: "debug",
@@ -151,7 +153,9 @@ Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", (
 });
 
 Deno.test("disabled objects are not rendered", async () => {
-  const kinds = (await renderChart("--set=podDisruptionBudget.enabled=false")).map(({ kind }) => kind);
+  const objects = await renderChart("--set=podDisruptionBudget.enabled=false,copies.enabled=false");
+  assertNotMatch(JSON.stringify(objects), /EDB_COPY_NAMESPACE|db\.my\.domain\/copy'|"jobs"/);
+  const kinds = objects.map(({ kind }) => kind);
   assertNotMatch(
     kinds.join(),
     /PodDisruptionBudget|NetworkPolicy|ServiceMonitor|PrometheusRule|ConfigMap|Namespace/,
@@ -203,6 +207,8 @@ const INVALID_VALUES = {
   "shards[0].name=a": "classSelector",
   "shards[0].name=a,shards[0].classSelector=x": "default",
   "shards[0].name=a,shards[0].classSelector=x,shards[1].name=b,shards[1].classSelector=x": "classSelector",
+  "copies.namespace=kube-system": "copies.namespace",
+  "copies.namespace=team-a,namespaces={team-a}": "copies.namespace",
   "connectionSecrets.scope=named": "connectionSecrets.namespaces",
   "connectionSecrets.namespaces={team-a}": "connectionSecrets.scope",
   "namespaces={team-a},connectionSecrets.scope=named,connectionSecrets.namespaces={team-b}": "team-b",

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { leaseName } from "../../../src/controller/shards/shard.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
+import { eventually } from "../../support/eventually.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import {
   applyAll,
@@ -15,7 +16,7 @@ import {
   ROOT,
   succeeds,
 } from "../support/helm.ts";
-import { NAME, SYSTEM, withKube } from "../support/installed.ts";
+import { COPIES, NAME, SYSTEM, withKube } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { manifest, read } from "../support/operator.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -115,6 +116,28 @@ Deno.test("installing with kubectl", async (t) => {
         await admin.ok(`apply -k ${kube.dir}/overlay`);
         await assertDocumentedSettings(kube, "moved");
         await assertSecretWritesAreLimited(kube, "moved", `my-${NAME}`);
+        assertEquals(await admin.ok("get all,roles -A -l app.kubernetes.io/component=copies -o name"), "");
+        assert(!(await admin.ok("get deployments -n moved -o json")).includes("EDB_COPY_NAMESPACE"));
+      },
+    );
+    await t.step(
+      "the documented component lets the moved operator run Jobs in their own namespace",
+      async () => {
+        const [, example] = /```yaml\n([^`]*components:[^`]*)```/.exec(
+          await Deno.readTextFile(`${ROOT}docs/install.md`),
+        )!;
+        await Deno.mkdir(`${kube.dir}/outer`);
+        await Deno.writeTextFile(`${kube.dir}/outer/kustomization.yaml`, example!);
+        await admin.ok(`apply -k ${kube.dir}/outer`);
+        const { items } = JSON.parse(await admin.ok("get deployments -n moved -o json"));
+        assertEquals(items[0].spec.template.spec.containers[0].env.at(-1).value, COPIES);
+        const mayRunJobs = async (namespace: string) =>
+          (await admin.run(
+            `auth can-i create jobs -n ${namespace} --as=system:serviceaccount:moved:my-${NAME}`,
+          ))
+            .code === 0;
+        await eventually("the operator may create Jobs", () => mayRunJobs(COPIES));
+        assert(!await mayRunJobs("moved"));
       },
     );
   });

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { retry } from "@std/async";
 import { applyAll, exampleValues, renderRbac } from "../support/helm.ts";
-import { NAME, NAMESPACES, SYSTEM, withKube } from "../support/installed.ts";
+import { COPIES, NAME, NAMESPACES, SYSTEM, withKube } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { client, post } from "./support.ts";
 
@@ -24,6 +24,12 @@ const SECRETS = allow("/secrets", "get", "list", "watch", "create", "patch", "de
 const LEASE = [
   ...allow(`coordination.k8s.io/leases[${NAME}]`, "get", "update", "watch"),
   ...allow("coordination.k8s.io/leases", "create"),
+];
+const JOBS = [
+  ...allow("batch/jobs", "get", "create", "delete"),
+  ...allow("/secrets", "create"),
+  ...allow("/pods", "list"),
+  ...allow("/events", "list"),
 ];
 const CLASSES = ["class-standard", "class-production"].flatMap((name) =>
   allow(`/secrets[${name}]`, "get", "list", "watch")
@@ -80,9 +86,10 @@ Deno.test("the chart grants exactly the expected permissions", async (t) => {
       await t.step(name, async () => {
         const objects = await renderRbac(...flags);
         await applyAll(kube, objects, "--server-side");
-        for (const namespace of [SYSTEM, "kube-system", ...NAMESPACES]) {
+        for (const namespace of [SYSTEM, COPIES, "kube-system", ...NAMESPACES]) {
           const expected = [...baseline, ...CLUSTER, ...granted["*"] ?? [], ...granted[namespace] ?? []];
           if (namespace === SYSTEM) expected.push(...LEASE);
+          if (namespace === COPIES) expected.push(...JOBS);
           // The authorizer's cache can lag behind the write.
           await retry(async () =>
             assertEquals(await permissionsOf(kube, NAME, namespace), new Set(expected), namespace)

@@ -16,6 +16,7 @@ import {
 } from "../support/installed.ts";
 import { classManifest } from "../support/namespace.ts";
 import { apply, conditionOf, fastCloud, manifest, read } from "../support/operator.ts";
+import { copyJobSteps } from "./jobs.ts";
 import { assertSecretWritesAreLimited, client } from "./support.ts";
 
 Deno.test("default Helm installation", async (t) => {
@@ -32,6 +33,7 @@ Deno.test("default Helm installation", async (t) => {
       "the operator's token writes only connection Secrets",
       () => assertSecretWritesAreLimited(kube),
     );
+    await copyJobSteps(t, kube);
     await t.step("the operator's token changes only its own finalizers on a class", async () => {
       const operator = client(kube, await accountKubeconfig(kube, SYSTEM, NAME));
       const patch = (change: object) =>

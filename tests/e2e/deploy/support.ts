@@ -79,7 +79,8 @@ export async function assertSecretWritesAreLimited(
     async () =>
       /ValidatingAdmissionPolicy/.test((await operator.run("create --dry-run=server -f -", token)).stderr),
   );
-  for (const foreign of [token, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
+  const copy = secret("copy", "db.my.domain/copy", MARKER);
+  for (const foreign of [token, copy, secret("opaque", "Opaque", MARKER), secret("unmarked", BINDING)]) {
     await operator.denied("create -f -", foreign);
     await client(kube).ok("create -f -", foreign);
     await operator.denied("label --overwrite -f - db.my.domain/uid=5678", foreign);

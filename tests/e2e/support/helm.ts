@@ -63,9 +63,11 @@ export async function renderRbac(...flags: string[]): Promise<Manifest[]> {
   return objects.filter(({ kind }) => /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/.test(kind));
 }
 
-/** Returns the first object of a kind. */
+/** Returns the first object of a kind, apart from the namespace for copies and its contents. */
 export function findKind(objects: readonly Manifest[], kind: string): Manifest {
-  const object = objects.find((object) => object.kind === kind);
+  const object = objects.find((object) =>
+    object.kind === kind && object.metadata.labels?.["app.kubernetes.io/component"] !== "copies"
+  );
   if (!object) throw new Error(`The manifest has no ${kind}.`);
   return object;
 }

@@ -11,6 +11,8 @@ import { apply, conditionOf, manifest, read } from "./operator.ts";
 export const SYSTEM = "externaldatabase-system";
 /** The name of the release, its Deployment and its ServiceAccount. */
 export const NAME = "externaldatabase-operator";
+/** The namespace of the Jobs that copy databases. */
+export const COPIES = `${NAME}-copies`;
 /** Tenant namespaces. */
 export const NAMESPACES = ["team-a", "team-b", "elsewhere"];
 /** Matches the errors with which Kubernetes and Deno deny access. */

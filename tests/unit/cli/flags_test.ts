@@ -34,6 +34,7 @@ Deno.test("start has the documented defaults", async () => {
   assertEquals(await start(""), {
     provider: "none",
     operatorNamespace: undefined,
+    copyNamespace: undefined,
     providerFlags: {},
     kubeconfig: undefined,
     context: undefined,

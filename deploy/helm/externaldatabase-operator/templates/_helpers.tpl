@@ -14,6 +14,10 @@
 {{- if .Values.namespaces }}{{ include "edb.fullname" . }}{{ else }}{{ .Chart.Name }}{{ end -}}
 {{- end -}}
 
+{{- define "edb.copyNamespace" -}}
+{{- .Values.copies.namespace | default (printf "%s-copies" (include "edb.clusterName" . | replace "." "-" | trunc 56)) -}}
+{{- end -}}
+
 {{- define "edb.serviceAccountName" -}}
 {{- .Values.serviceAccount.name | default (include "edb.fullname" .) -}}
 {{- end -}}
@@ -114,6 +118,11 @@ matchConditions:
 {{- fail (printf "The operator does not watch %q. Add it to namespaces or remove it from connectionSecrets.namespaces." .) -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+{{- $copies := include "edb.copyNamespace" . -}}
+{{- $shared := concat (list .Release.Namespace "default") .Values.namespaces .Values.connectionSecrets.namespaces -}}
+{{- if and .Values.copies.enabled (or (has $copies $shared) (hasPrefix "kube-" .Values.copies.namespace)) -}}
+{{- fail (printf "Copy Jobs could read the Secrets in %q. Set copies.namespace to a namespace that nothing else uses." $copies) -}}
 {{- end -}}
 {{- with .Values.shards -}}
 {{- $names := dict -}}

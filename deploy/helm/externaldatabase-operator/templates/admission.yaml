@@ -19,6 +19,10 @@ spec:
   {{- include "edb.matchOperator" . | nindent 2 }}
   validations:
     - expression: >-
+        {{- if .Values.copies.enabled }}
+        request.namespace == '{{ include "edb.copyNamespace" . }}' && request.operation == 'CREATE' &&
+        object.type == 'db.my.domain/copy' ||
+        {{- end }}
         object == null || object.type.startsWith('servicebinding.io/') &&
         'db.my.domain/uid' in object.metadata.?labels.orValue({})
       reason: Forbidden

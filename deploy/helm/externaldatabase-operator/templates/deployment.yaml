@@ -129,6 +129,10 @@ spec:
               value: "443"
             - name: EDB_PROVIDER
               value: {{ .Values.provider }}
+            {{- if .Values.copies.enabled }}
+            - name: EDB_COPY_NAMESPACE
+              value: {{ include "edb.copyNamespace" . }}
+            {{- end }}
             {{- if eq .Values.provider "http" }}
             - name: EDB_CLOUD_URL
               value: {{ .Values.http.url | quote }}

@@ -1,0 +1,68 @@
+{{- if .Values.copies.enabled }}
+{{- $namespace := include "edb.copyNamespace" . }}
+{{- $labels := printf "%s\napp.kubernetes.io/component: copies" (include "edb.labels" .) | nindent 4 }}
+# The Jobs that copy databases run here. Whoever can create a Job can use every Secret and ServiceAccount
+# of its namespace, so this one holds nothing else.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: {{ $namespace }}
+  labels: {{- $labels }}
+    pod-security.kubernetes.io/enforce: restricted
+  annotations:
+    # A reinstallation would fail while the namespace is terminating.
+    helm.sh/resource-policy: keep
+---
+# The identity of the Jobs' pods. It has no permissions.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: externaldatabase-copy
+  namespace: {{ $namespace }}
+  labels: {{- $labels }}
+automountServiceAccountToken: false
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: deny-ingress
+  namespace: {{ $namespace }}
+  labels: {{- $labels }}
+spec:
+  podSelector: {}
+  policyTypes: [Ingress]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ include "edb.fullname" . }}-copies
+  namespace: {{ $namespace }}
+  labels: {{- $labels }}
+rules:
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, create, delete]
+  # The garbage collector deletes each Secret with its Job.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  # The pod and the Events tell why a Job is pending or has failed.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ include "edb.fullname" . }}-copies
+  namespace: {{ $namespace }}
+  labels: {{- $labels }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ include "edb.fullname" . }}-copies
+{{ include "edb.subjects" . }}
+{{- end }}

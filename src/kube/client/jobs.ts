@@ -1,0 +1,177 @@
+/**
+ * Implements {@linkcode Jobs} for a Kubernetes API server.
+ *
+ * @module
+ */
+import { BatchV1Api, CoreV1Api, type V1Job, type V1Pod, type V1Secret } from "@kubernetes/client-node";
+import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
+import type { JobRequest, Jobs, JobState } from "../jobs_port.ts";
+import { KubeError, type RequestOptions } from "../port.ts";
+import type { Transport } from "../transport/transport.ts";
+import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
+
+/** The name of the ServiceAccount that the Helm chart creates, and of the application in labels. */
+const APPLICATION = "externaldatabase-copy";
+/** The chart's admission policy admits this type only in the namespace of the Jobs. */
+const SECRET_TYPE = "db.my.domain/copy";
+const NOBODY = 65532;
+
+/** Creates a client for the Jobs in `namespace`. */
+export function createJobs(transport: Transport, namespace: string): Jobs {
+  const batch = new BatchV1Api(apiConfiguration(transport));
+  const core = new CoreV1Api(apiConfiguration(transport));
+  const sender =
+    (name: string, { signal }: RequestOptions) =>
+    <T>(verb: string, doing: string, work: (options: ReturnType<typeof perCall>) => Promise<T>) => {
+      const call = { verb, action: `${doing} the Job ${namespace}/${name}`, signal };
+      return withKubeErrors(transport, call, () => work(perCall(transport, call)));
+    };
+  return {
+    async start(request, options) {
+      const send = sender(request.name, options);
+      const target = { namespace, fieldManager: OPERATOR_NAME };
+      const job = await send(
+        "create",
+        "Creating",
+        (via) => batch.createNamespacedJob({ ...target, body: jobFor(request) }, via),
+      );
+      await send(
+        "create",
+        "Creating the Secret of",
+        (via) => core.createNamespacedSecret({ ...target, body: secretFor(request, uidOf(job)) }, via),
+      );
+    },
+    async get(name, options) {
+      const send = sender(name, options);
+      const job = await send("get", "Reading", (via) => batch.readNamespacedJob({ namespace, name }, via))
+        .catch(ignoreNotFound);
+      if (job === undefined) return undefined;
+      // Selecting by UID excludes the pod and the Events of an earlier Job with the same name.
+      const pods = await send("list", "Reading the pod of", (via) =>
+        core.listNamespacedPod(
+          { namespace, labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}` },
+          via,
+        ));
+      const state = stateOf(job, pods.items[0]);
+      if (state !== undefined) return state;
+      // Only an Event tells why a quota or an admission controller refused the pod.
+      const events = await send("list", "Reading the Events of", (via) =>
+        core.listNamespacedEvent(
+          { namespace, fieldSelector: `involvedObject.uid=${uidOf(job)},reason=FailedCreate` },
+          via,
+        ));
+      return { phase: "Pending", message: events.items.at(-1)?.message };
+    },
+    async delete(name, options) {
+      // By default, Kubernetes orphans the dependents of a Job.
+      const body = { propagationPolicy: "Background" };
+      await sender(name, options)(
+        "delete",
+        "Deleting",
+        (via) => batch.deleteNamespacedJob({ namespace, name, body }, via),
+      ).catch(ignoreNotFound);
+    },
+  };
+}
+
+function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof KubeError && error.kind === "notFound")) throw error;
+}
+
+function uidOf({ metadata }: V1Job): string {
+  if (!metadata?.uid) throw new KubeError("server", "The API server returned a Job without a UID");
+  return metadata.uid;
+}
+
+function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest): V1Job {
+  const labels = { "app.kubernetes.io/name": APPLICATION, [MANAGED_BY]: OPERATOR_NAME };
+  const annotations = { "db.my.domain/copy-for": `${resource.namespace}/${resource.name}` };
+  return {
+    metadata: { name, labels, annotations },
+    spec: {
+      // Without both settings, the Job controller can start a second pod while the first is terminating.
+      backoffLimit: 0,
+      podReplacementPolicy: "Failed",
+      activeDeadlineSeconds: deadlineSeconds,
+      ttlSecondsAfterFinished: 3600,
+      template: {
+        // A service mesh's sidecar would keep the pod running, and would bring credentials of its own.
+        metadata: {
+          labels: { ...labels, "sidecar.istio.io/inject": "false" },
+          annotations: { ...annotations, "linkerd.io/inject": "disabled" },
+        },
+        spec: {
+          restartPolicy: "Never",
+          terminationGracePeriodSeconds: 5,
+          serviceAccountName: APPLICATION,
+          automountServiceAccountToken: false,
+          enableServiceLinks: false,
+          securityContext: {
+            runAsNonRoot: true,
+            runAsUser: NOBODY,
+            runAsGroup: NOBODY,
+            seccompProfile: { type: "RuntimeDefault" },
+          },
+          volumes: [{ name: "tmp", emptyDir: { sizeLimit: "256Mi" } }],
+          containers: [{
+            name: "copy",
+            image,
+            // The kubelet expands $(NAME), and turns $$ into $. It does not expand the values of `envFrom`.
+            command: command.map((argument) => argument.split("$").join("$$")),
+            envFrom: [{ secretRef: { name } }],
+            volumeMounts: [{ name: "tmp", mountPath: "/tmp" }],
+            resources: { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } },
+            securityContext: {
+              allowPrivilegeEscalation: false,
+              readOnlyRootFilesystem: true,
+              capabilities: { drop: ["ALL"] },
+            },
+          }],
+        },
+      },
+    },
+  };
+}
+
+/** The Secret has no {@linkcode MANAGED_BY} label, because that label selects connection Secrets. */
+function secretFor({ name, env }: JobRequest, uid: string): V1Secret {
+  return {
+    metadata: { name, ownerReferences: [{ apiVersion: "batch/v1", kind: "Job", name, uid }] },
+    type: SECRET_TYPE,
+    immutable: true,
+    stringData: { ...env },
+  };
+}
+
+/** Returns `undefined` if the Job has not had a pod yet. The pod must have been read after the Job. */
+function stateOf({ status: job }: V1Job, pod: V1Pod | undefined): JobState | undefined {
+  const status = pod?.status;
+  const { terminated, running, waiting } =
+    status?.containerStatuses?.find(({ name }) => name === "copy")?.state ?? {};
+  if (terminated?.exitCode === 0 || job?.succeeded) return { phase: "Succeeded" };
+
+  const failure = job?.conditions?.find(({ type, status }) =>
+    (type === "Failed" || type === "FailureTarget") && status === "True"
+  );
+  const failed = (message: string | undefined) => ({ phase: "Failed", message } as const);
+  // If Kubernetes stopped the program, its reason explains more than the program's last words.
+  if (failure?.reason === "DeadlineExceeded") return failed(describe(failure));
+  if (status?.phase === "Failed" && status.reason) return failed(describe(status));
+  if (pod ? pod.metadata?.deletionTimestamp : job?.active || job?.failed || job?.terminating) {
+    return failed("The pod was deleted");
+  }
+  if (terminated) {
+    const { message, reason = "Error", exitCode } = terminated;
+    return failed(message?.trim() || `${reason}: the program exited with code ${exitCode}`);
+  }
+  if (failure || status?.phase === "Failed") return failed(describe(failure));
+  if (running) return { phase: "Running" };
+  const unscheduled = status?.conditions?.find(({ type, status }) =>
+    type === "PodScheduled" && status === "False"
+  );
+  return pod && { phase: "Pending", message: describe(waiting ?? unscheduled) };
+}
+
+function describe(cause: { reason?: string; message?: string } | undefined): string | undefined {
+  return [cause?.reason, cause?.message].filter(Boolean).join(": ") || undefined;
+}
