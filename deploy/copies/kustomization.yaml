@@ -9,3 +9,13 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: { name: EDB_COPY_NAMESPACE, value: externaldatabase-operator-copies }
+# kustomize does not follow a ServiceAccount that an inner overlay has moved.
+replacements:
+  - source: { kind: Deployment, name: externaldatabase-operator, fieldPath: metadata.namespace }
+    targets:
+      - select: { kind: RoleBinding, name: externaldatabase-operator-copies }
+        fieldPaths: [subjects.0.namespace]
+  - source: { kind: Deployment, name: externaldatabase-operator, fieldPath: spec.template.spec.serviceAccountName }
+    targets:
+      - select: { kind: RoleBinding, name: externaldatabase-operator-copies }
+        fieldPaths: [subjects.0.name]

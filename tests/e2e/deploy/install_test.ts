@@ -208,7 +208,7 @@ Deno.test("installing with Helm", async (t) => {
         "-n=elsewhere",
         "--set=crds.install=false,access.create=false",
       ];
-      const { code, stderr } = await helm(install, kube);
+      const { code, stderr } = await helm([...install, "--set=copies.namespace=second-copies"], kube);
       assert(code !== 0);
       assertMatch(stderr, /ClusterRole.*externaldatabase-operator.*ownership/s);
       await succeeds(helm([...install, "--set=namespaces={team-a}"], kube));
