@@ -3,10 +3,17 @@
  *
  * @module
  */
-import type { DatabaseProvider } from "./provider.ts";
+import type { Copier, DatabaseProvider } from "./provider.ts";
 
-/** Creates a provider that calls `load` on first use, and again after a failed load or `close`. */
-export function createLazyProvider(name: string, load: () => Promise<DatabaseProvider>): DatabaseProvider {
+/**
+ * Creates a provider that calls `load` on first use, and again after a failed load or `close`. `copies` says
+ * whether the loaded provider has a `copier`.
+ */
+export function createLazyProvider(
+  name: string,
+  load: () => Promise<DatabaseProvider>,
+  { copies = false } = {},
+): DatabaseProvider {
   let loading: Promise<DatabaseProvider> | undefined;
   const loaded = () => {
     loading ??= load().catch((error: unknown) => {
@@ -15,8 +22,15 @@ export function createLazyProvider(name: string, load: () => Promise<DatabasePro
     });
     return loading;
   };
+  const copier: Copier = {
+    openSource: async (...args) => await (await loaded()).copier!.openSource(...args),
+    openTarget: async (...args) => await (await loaded()).copier!.openTarget(...args),
+    close: async (...args) => await (await loaded()).copier!.close(...args),
+    complete: async (...args) => await (await loaded()).copier!.complete(...args),
+  };
   return {
     name,
+    ...(copies ? { copier } : {}),
     async close() {
       const previous = loading;
       loading = undefined;

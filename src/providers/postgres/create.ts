@@ -99,7 +99,7 @@ export async function create(
     try {
       // When resuming an interrupted create, set the password again. The first attempt may have used another.
       if (found !== undefined && verifier !== undefined) {
-        const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked)];
+        const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked && !record.copy)];
         await session.mutate([...login, saveRecord(found, record)].join("; "));
       }
       await completeSteps(server, call, session, progress, read);
@@ -119,7 +119,7 @@ export async function create(
 }
 
 /** Runs the steps that follow the creation of the owner role, skipping those that are already done. */
-async function completeSteps(
+export async function completeSteps(
   server: Server,
   call: Call,
   session: Session,
@@ -145,7 +145,7 @@ async function completeSteps(
       return;
     }
     record = { ...record, unchecked: undefined, obstacle: undefined };
-    await session.mutate(`${allowLogin(owner, true)}; ${saveRecord(entry, record)}`);
+    await session.mutate(`${allowLogin(owner, record.copy === undefined)}; ${saveRecord(entry, record)}`);
   }
   const { pendingExtensions, ...rest } = record;
   if (pendingExtensions === undefined) return;
@@ -282,13 +282,15 @@ async function firstRecord(
     );
   }
   const { name, databaseName, sizeGb, tags, extensions = [] } = request;
-  const { template } = server.parameters;
+  // A copy gets its tables and extensions from its source, and those of a template would collide with them.
+  const isCopy = request.copyFrom !== undefined;
+  const template = isCopy ? undefined : server.parameters.template;
   if (databaseName !== undefined && (await session.query(NAME_IN_USE, [databaseName])).length > 0) {
     throw nameTaken(databaseName);
   }
   // Skip this check if the class has a template, which may already contain extensions that the operator is
   // not allowed to install.
-  if (template === undefined) await requireTrusted(call, session, extensions);
+  if (template === undefined && !isCopy) await requireTrusted(call, session, extensions);
   return {
     name,
     sizeGb,
@@ -301,7 +303,8 @@ async function firstRecord(
     unchecked: true,
     template,
     locale: localeOf(server.parameters, requestedSettings(localeSchema, request)),
-    pendingExtensions: extensions.length === 0 ? undefined : extensions,
+    pendingExtensions: extensions.length === 0 || isCopy ? undefined : extensions,
+    ...(isCopy ? { copy: { attempt: 0 }, logins: [] } : {}),
   };
 }
 

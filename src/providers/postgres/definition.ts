@@ -14,6 +14,8 @@ const parameters = z.strictObject({
   ...localeSchema.shape,
   connectionLimit,
   template: z.string().regex(/^[ -~]{1,63}$/, "must have 1 to 63 printable ASCII characters").optional(),
+  copyImage: z.string().regex(/^[a-z0-9]([\w.:/@-]|\{major\}){0,254}$/, "must be an image reference")
+    .optional(),
 });
 
 /** Databases on existing PostgreSQL servers. */
@@ -27,6 +29,7 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
     return createLazyProvider(
       "postgres",
       async () => (await import("./provider.ts")).createPostgresProvider(all),
+      { copies: true },
     );
   },
 };

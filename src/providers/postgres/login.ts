@@ -24,7 +24,7 @@ import {
   withLogin,
   withoutLogins,
 } from "../sql/logins.ts";
-import { loginName } from "../sql/names.ts";
+import { databaseName, loginName } from "../sql/names.ts";
 import { endAccess, force } from "./access.ts";
 import { HAS_DEPENDENTS, sqlState } from "./errors.ts";
 import type { DatabaseRecord } from "./record.ts";
@@ -73,6 +73,16 @@ export interface OwnRole {
   readonly hasObjects: boolean;
 }
 
+/** Starts the names of a database's copy logins. No name that a tenant can influence has its double underscore. */
+function copyPrefix(key: string): string {
+  return databaseName({ namespace: undefined, name: "", clientToken: key }, "db_copy_");
+}
+
+/** Returns the login with which the copy for the resource with this UID reads or fills a database. */
+export function copyLoginName(key: string, uid: string): string {
+  return databaseName({ namespace: undefined, name: "", clientToken: uid }, copyPrefix(key));
+}
+
 /**
  * Returns the existing roles that the operator created for the database whose record has this key. The
  * operator is a member of each role that it creates, which tells them from another role of the same name.
@@ -85,7 +95,7 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
       array(SELECT datname::text FROM pg_database WHERE datdba = r.oid) AS owns,
       EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid
         AND deptype = 'o' AND dbid <> 0 AND classid <> 'pg_default_acl'::regclass) AS "hasObjects"
-    FROM pg_roles r WHERE rolname = ANY($1) AND (pg_has_role(oid, 'MEMBER')
+    FROM pg_roles r WHERE (rolname = ANY($1) OR starts_with(rolname, $2)) AND (pg_has_role(oid, 'MEMBER')
       OR current_setting('server_version_num')::int < 150000
         AND (rolcanlogin OR oid IN (SELECT datdba FROM pg_database UNION ALL SELECT usesysid FROM pg_stat_activity)))
     ORDER BY 1`,
@@ -93,7 +103,7 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
       ...allLogins(SLOTS).map((n) => usernameOf(key, n)),
       ...Object.values(GROUPS).map((label) => loginName(key, label)),
       visitorName(key),
-    ]],
+    ], copyPrefix(key)],
   );
 }
 
@@ -261,7 +271,9 @@ function groupOf({ key, owner }: CatalogEntry, access: Access): string {
 
 /** Returns the logins that act as the owner role. */
 function ownerLogins({ key, owner }: CatalogEntry, roles: readonly OwnRole[]): OwnRole[] {
-  return roles.filter(({ name, memberships }) => memberships.includes(owner) && name !== visitorName(key));
+  return roles.filter(({ name, memberships }) =>
+    memberships.includes(owner) && name !== visitorName(key) && !name.startsWith(copyPrefix(key))
+  );
 }
 
 /** Returns the memberships of `roles` that the operator did not grant, as `[role, member]`. */
@@ -275,6 +287,7 @@ function strayMemberships(
       n,
     ) => [usernameOf(found.key, n), groupOf(found, userAt(record, n).access)]),
   );
+  for (const { name } of roles) if (name.startsWith(copyPrefix(found.key))) expected.set(name, found.owner);
   return roles.filter(({ name }) => name !== found.owner).flatMap(({ name, memberships }) =>
     memberships.filter((role) => role !== expected.get(name)).map((role): [string, string] => [role, name])
   );

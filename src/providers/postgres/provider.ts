@@ -16,6 +16,7 @@ import type { Call } from "../sql/call.ts";
 import { listPage, type ServerPage } from "../sql/list.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
+import { createCopier, withProgress } from "./copy.ts";
 import { create, finish } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
 import { modify } from "./modify.ts";
@@ -49,6 +50,7 @@ export interface PostgresProviderOptions extends ServersFileOptions, PostgresPar
 export interface PostgresProvider extends DatabaseProvider {
   lock: NonNullable<DatabaseProvider["lock"]>;
   purge: NonNullable<DatabaseProvider["purge"]>;
+  copier: NonNullable<DatabaseProvider["copier"]>;
   /** Closes all connections; a later call opens new ones. */
   close(): Promise<void>;
 }
@@ -79,7 +81,14 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
           readLagSeconds: 0,
           effectBoundSeconds: Math.ceil(timeoutMs / 1_000) + IDLE_SECONDS,
           passwords: "always",
-          fields: ["databaseName", "extensions", "users", "rotation.overlap", "recoveryWindow"],
+          fields: [
+            "databaseName",
+            "extensions",
+            "users",
+            "rotation.overlap",
+            "recoveryWindow",
+            "restoreFrom.database",
+          ],
           defaultOnMissing: "Report",
           settings: PER_DATABASE,
         };
@@ -92,7 +101,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         return await server.run(call, async (session) => {
           const { database } = await server.get(call, session, parsed);
           if (![CREATE_INTERRUPTED, OPEN_TO_ALL].includes(database.providerState) || readOnly) {
-            return database;
+            return await withProgress(session, database);
           }
           // If the lock is held, another session is completing the create.
           return await session.lock(parsed.name) ? await finish(server, parsed, call, session) : database;
@@ -154,6 +163,12 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         await purge(await serverOf(call, parsed), parsed, request, call);
       });
     },
+    copier: createCopier(async (id, options, work) => {
+      const parsed = idOf("modify", id);
+      return await servers.perform("modify", options, async (call) => {
+        return await work(await serverOf(call, parsed), parsed, call);
+      });
+    }),
     async close() {
       await servers.close();
     },

@@ -41,6 +41,11 @@ const shape = z.object({
    * The OIDs of the database's extensions by name, as of the operator's last attempt to install extensions.
    */
   extensions: z.record(z.string(), z.number()).optional(),
+  /**
+   * Set until the database is a complete copy. Without a `stage`, it holds nothing from its source. It is `opened`
+   * once `attempt` can write to it, and `discarding` while `attempt` drops it to start again.
+   */
+  copy: z.object({ attempt: z.int().min(0), stage: z.enum(["opened", "discarding"]).optional() }).optional(),
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),

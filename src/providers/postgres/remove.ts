@@ -197,7 +197,12 @@ async function dropRoles(
  * Drops a database. `WITH (FORCE)` fails if the owner may not terminate one of the sessions. That session
  * may be autovacuum, which a plain DROP cancels, so a plain DROP is the fallback.
  */
-async function drop(session: Session, name: string, owner: string, roles: readonly string[]): Promise<void> {
+export async function drop(
+  session: Session,
+  name: string,
+  owner: string,
+  roles: readonly string[],
+): Promise<void> {
   try {
     await session.mutateAs(owner, dropDatabase(name));
   } catch (failure) {

@@ -221,7 +221,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       `restore the database ${row.store ?? STORE} from the same backup, to give the class its former role, ` +
       "or to allow adopting this database again."
     : undefined;
-  const provisioned = record === undefined || (record.ready && !record.unchecked);
+  const provisioned = record === undefined || (record.ready && !record.unchecked && !record.copy);
   return {
     key,
     name,
@@ -244,6 +244,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(record?.notice === undefined ? {} : { notices: [record.notice] }),
       ...(exists && row.settings ? { settings: immutableSettings(row.settings) } : {}),
       ...(record?.lock === undefined ? {} : { lock: describeLock(record.lock, row.now.getTime()) }),
+      ...(record?.copy === undefined ? {} : { copy: { attempt: record.copy.attempt } }),
       ...stateOf(row, record, exists ? "own" : conflict === undefined ? "none" : "foreign"),
       // Report the endpoint as soon as creation has finished, even if the database fails later. The operator
       // assumes that a failed database without an endpoint never held data, and may replace it.
@@ -345,6 +346,9 @@ function stateOf(
       providerState: row.locked === true ? "Provisioning" : CREATE_INTERRUPTED,
       ...(record.obstacle === undefined ? {} : { obstacle: record.obstacle }),
     };
+  }
+  if (record?.copy !== undefined && (found === "own" || record.copy.stage === "discarding")) {
+    return { state: "Provisioning", providerState: "Copying" };
   }
   // The operator finished creating the database and has not begun to delete it, so someone else caused the
   // following failures.

@@ -48,6 +48,8 @@ export interface PostgresParameters extends Locale {
   readonly template?: string | undefined;
   /** Maximum number of concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
+  /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
+  readonly copyImage?: string | undefined;
 }
 
 interface ServerInfo extends SqlServerInfo {

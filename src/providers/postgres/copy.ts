@@ -1,0 +1,189 @@
+/**
+ * Prepares the two ends of a copy, and completes it. The data moves in the program of `copy_program.ts`.
+ *
+ * Only the target's record says whether a copy is complete. Its `copy` field exists from the create until
+ * `complete`, and every step reads it under the database's lock.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { ACTIONS } from "../classify.ts";
+import { type CallOptions, type Copier, type CopyLogin, type Database, ProviderError } from "../provider.ts";
+import type { Call } from "../sql/call.ts";
+import type { DatabaseId } from "../sql/names.ts";
+import { force } from "./access.ts";
+import { dropLogin, resetAccess, revokeGrants } from "./copy_access.ts";
+import { cannotCopy, checkSource, compare, type Contents, contentsOf } from "./copy_fidelity.ts";
+import { type Connection, copyProgram, routeTo } from "./copy_program.ts";
+import { completeSteps } from "./create.ts";
+import { lockedByAnother } from "./errors.ts";
+import { installExtensions } from "./extensions.ts";
+import { copyLoginName, ownRoles, requireConfined } from "./login.ts";
+import { drop } from "./remove.ts";
+import { type CatalogEntry, keyOf } from "./rows.ts";
+import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
+import type { Server } from "./servers.ts";
+import type { Session } from "./session.ts";
+import { admitVisitor, closeDatabase, HALF_DROPPED, limitConnections, saveRecord } from "./statements.ts";
+import { versionOf } from "./versions.ts";
+import { visit } from "./visit.ts";
+
+/** The dump and its watchdog need one each, and a session that has just ended may still count. */
+const LOGIN_CONNECTIONS = 4;
+
+/** What `openSource` passes to `openTarget`. */
+interface Source {
+  readonly connection: Connection;
+  readonly contents: Contents;
+  readonly notices: readonly string[];
+}
+
+/** A call that holds a database's lock. */
+interface Step {
+  readonly server: Server;
+  readonly id: DatabaseId;
+  readonly call: Call;
+  readonly session: Session;
+  /** Reads the database. Throws `absent` if it is gone. */
+  read(): Promise<CatalogEntry>;
+}
+
+/** Runs a mutating call on the server that holds a database. */
+type Perform = <T>(
+  id: string,
+  options: CallOptions,
+  work: (server: Server, id: DatabaseId, call: Call) => Promise<T>,
+) => Promise<T>;
+
+/** Creates the provider's {@linkcode Copier}. */
+export function createCopier(perform: Perform): Copier<Source> {
+  const locked = <T>(id: string, options: CallOptions, work: (step: Step) => Promise<T>) =>
+    perform(id, options, (server, id, call) =>
+      server.run(call, async (session) => {
+        if (!await session.lock(id.name)) throw lockedByAnother(call);
+        return await work({ server, id, call, session, read: () => server.get(call, session, id) });
+      }));
+  return {
+    openSource: (id, login, options) => locked(id, options, (step) => openSource(step, login)),
+    openTarget: (id, login, source, options) =>
+      locked(id, options, (step) => openTarget(step, login, source)),
+    close: (id, copy, options) =>
+      locked(id, options, async ({ server, id, call, session }) => {
+        await dropLogin(session, await server.read(call, session, id), copyLoginName(keyOf(id), copy));
+      }),
+    complete: (id, { copy, attempt }, options) =>
+      locked(id, options, (step) => complete(step, copy, attempt)),
+  };
+}
+
+async function openSource(step: Step, login: CopyLogin) {
+  const { session } = step;
+  const found = await step.read();
+  requireState(found, login.owner, found.database.state === "Available");
+  await requireConfined(session, found, "restoreFrom.database");
+  const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
+  const inspected = await visit(session, found, async (inner) => ({
+    notices: await checkSource(inner, roles),
+    contents: await contentsOf(inner),
+  }));
+  const details = { ...inspected, connection: await admit(step, found, login) };
+  return { bytes: details.contents.bytes, details };
+}
+
+async function openTarget(step: Step, login: CopyLogin, source: Source) {
+  const { server, call, session, read } = step;
+  const { attempt } = login;
+  let found = await read();
+  const { state, copy } = found.database;
+  requireState(found, login.owner, state === "Provisioning" && copy !== undefined && copy.attempt < attempt);
+  const { major } = versionOf(found.row.version);
+  if (major < source.connection.major) {
+    throw cannotCopy(
+      `the source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
+    );
+  }
+  // A target that was never opened stays, with any extension that an administrator has installed in it.
+  if (found.record!.copy!.stage !== undefined) found = await discard(step, found, login);
+  await completeSteps(server, call, session, { ...found, record: found.record! }, read);
+  found = await read();
+  if (found.record!.obstacle !== undefined) throw cannotCopy(found.record!.obstacle);
+  const { skip, notices } = compare(source.contents, await visit(session, found, contentsOf), found);
+  const opened = saveRecord(found, { ...found.record!, copy: { attempt, stage: "opened" } });
+  return copyProgram({
+    source: source.connection,
+    target: await admit(step, found, login, opened),
+    encoding: source.contents.encoding,
+    owner: found.owner,
+    skip,
+    notices: [...source.notices, ...notices],
+  }, server.parameters.copyImage);
+}
+
+/** Drops what an earlier attempt restored, and returns the target as a create that has only made its role. */
+async function discard({ session, read }: Step, found: CatalogEntry, { copy, attempt }: CopyLogin) {
+  const { key, name, owner, row } = found;
+  const record = found.record!;
+  await session.mutate(saveRecord(found, { ...record, copy: { attempt, stage: "discarding" } }));
+  const usable = { ...found, exists: found.exists && row.limit !== HALF_DROPPED };
+  await dropLogin(session, usable, copyLoginName(key, copy));
+  await resetAccess(session, usable);
+  if (found.exists) {
+    await force(session, [owner], closeDatabase(name, owner, row.limit).join("; "));
+    await drop(session, name, owner, [owner]);
+  }
+  await session.mutate(saveRecord(found, { ...record, ready: false, unchecked: true, copy: { attempt } }));
+  return await read();
+}
+
+async function complete({ call, session, read }: Step, copy: string, attempt: number): Promise<Database> {
+  let found = await read();
+  const { record, database } = found;
+  const { stage, attempt: recorded } = record?.copy ?? {};
+  const filled = database.state === "Provisioning" && stage === "opened" && recorded === attempt;
+  requireState(found, copy, filled || recorded === undefined);
+  if (!filled) return database;
+  await dropLogin(session, found, copyLoginName(found.key, copy));
+  await resetAccess(session, found = await read());
+  await revokeGrants(session, found);
+  const extensions = await installExtensions(call, session, found, []);
+  await session.mutate(saveRecord(found, { ...record!, copy: undefined, extensions }));
+  return (await read()).database;
+}
+
+/** Creates the copy's login to a database, in one transaction with `also`. */
+async function admit(
+  { server, session }: Step,
+  { key, name, owner, row }: CatalogEntry,
+  { copy, password, seconds }: CopyLogin,
+  ...also: string[]
+): Promise<Connection> {
+  if (!isUsablePassword(password)) throw cannotCopy(UNUSABLE_PASSWORD);
+  const user = copyLoginName(key, copy);
+  const { major } = versionOf(row.version);
+  const until = new Date(row.now.getTime() + seconds * 1_000).toISOString();
+  const create = admitVisitor(user, [owner], major, await scramVerifier(password), until);
+  await session.mutate([create, ...limitConnections(user, LOGIN_CONNECTIONS), ...also].join("; "));
+  return { ...routeTo(server.address), database: name, user, password, major };
+}
+
+/** Throws `busy` unless the database belongs to the resource with the UID `owner`, and `allowed` is true. */
+function requireState({ database }: CatalogEntry, owner: string, allowed: boolean): void {
+  const owned = database.tags[TAG.uid] === owner;
+  if (owned && allowed) return;
+  const attempt = database.copy === undefined ? "" : `, at attempt ${database.copy.attempt}`;
+  const why = owned ? `is in state ${database.providerState}${attempt}` : "now belongs to another resource";
+  throw new ProviderError("busy", `${ACTIONS.modify}: the database ${why}`, {
+    code: owned ? "InvalidState" : "OwnerChanged",
+  });
+}
+
+/** Adds the current size to a database that is being filled. */
+export async function withProgress(session: Session, database: Database): Promise<Database> {
+  if (database.copy === undefined) return database;
+  const [size] = await session.query<{ bytes: number | null }>(
+    `SELECT pg_database_size(oid)::float8 AS bytes FROM pg_database
+    WHERE datname = $1 AND has_database_privilege(oid, 'CONNECT')`,
+    [database.databaseName],
+  );
+  return { ...database, copy: { ...database.copy, bytes: size?.bytes ?? 0 } };
+}

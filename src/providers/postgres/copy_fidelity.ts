@@ -1,0 +1,182 @@
+/**
+ * Finds what a copy cannot reproduce, and either refuses the copy or describes the difference.
+ *
+ * The queries run as a visitor and read only the system catalogs. OIDs below 16384 belong to the system.
+ *
+ * @module
+ */
+import { printable } from "../classify.ts";
+import { ProviderError } from "../provider.ts";
+import { askToRun } from "../sql/servers.ts";
+import type { CopyPlan } from "./copy_program.ts";
+import type { CatalogEntry } from "./rows.ts";
+import type { Session } from "./session.ts";
+import { identifier } from "./statements.ts";
+
+/** Returns the error for a copy that cannot be made. */
+export function cannotCopy(why: string): ProviderError {
+  return new ProviderError("rejected", `Cannot copy the database: ${why}`, { code: "CannotCopy" });
+}
+
+/** SQL that is true for an object that `pg_dump` dumps itself, and not as part of an extension or another object. */
+const dumped = (catalog: string) =>
+  `o.oid >= 16384 AND NOT EXISTS (SELECT 1 FROM pg_depend
+    WHERE classid = '${catalog}'::regclass AND objid = o.oid AND objsubid = 0 AND deptype IN ('e', 'i'))`;
+
+const RELATIONS = `pg_class o WHERE ${dumped("pg_class")} AND relpersistence <> 't'`;
+const DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())";
+
+/** A query for the names of objects, and the text about the first few of them. */
+type Finding = readonly [query: string, describe: (names: string) => string];
+
+const REFUSALS: readonly Finding[] = [[
+  `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
+    AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
+  (names) => `the source's owner cannot read ${names}. Make it their owner, or grant it SELECT and USAGE.`,
+], [
+  "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
+  "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
+  (names) => `the source's owner cannot read the large objects ${names}. Make it their owner.`,
+], [
+  `SELECT oid::regclass FROM ${RELATIONS} AND relrowsecurity AND row_security_active(oid)`,
+  (names) =>
+    `row-level security hides rows of ${names} from the source's owner. ` +
+    "Make it their owner, and run ALTER TABLE … NO FORCE ROW LEVEL SECURITY for the time of the copy.",
+], [
+  "SELECT format('%I on %s', polname, polrelid::regclass) FROM pg_policy WHERE 16384 <= ANY(polroles)",
+  (names) =>
+    `the policies ${names} name roles, and a copy has other roles than its source. ` +
+    "Make the policies apply to PUBLIC, or drop them.",
+], [
+  `SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")} AND prokind <> 'a'
+    AND prolang IN (SELECT oid FROM pg_language WHERE NOT lanpltrusted)
+  UNION ALL SELECT srvname::text FROM pg_foreign_server o WHERE ${dumped("pg_foreign_server")}`,
+  (names) =>
+    `only an administrator can create the functions or foreign servers ${names}. ` +
+    "Drop them, or ask an administrator to copy the database.",
+]];
+
+/** $1 lists the roles that the operator manages for the source. The copy gets its own. */
+const NOTICES: readonly Finding[] = [[
+  `SELECT DISTINCT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
+  WHERE setdatabase = ${DATABASE} AND setrole = 0 OR setdatabase IN (0, ${DATABASE}) AND pg_get_userbyid(setrole) = ($1::text[])[1]`,
+  (names) => `The settings ${names} of the source or its owner were not copied. Set them again with ALTER.`,
+], [
+  `SELECT DISTINCT name FROM (SELECT oid::regclass::text, relowner, relacl FROM ${RELATIONS}
+    UNION ALL SELECT attrelid::regclass::text, 0, attacl FROM pg_attribute WHERE attrelid >= 16384
+    UNION ALL SELECT nspname::text, nspowner, nspacl FROM pg_namespace o WHERE ${dumped("pg_namespace")}
+    UNION ALL SELECT 'large objects', lomowner, lomacl FROM pg_largeobject_metadata
+    UNION ALL SELECT 'future objects', defaclrole, defaclacl FROM pg_default_acl
+  ) o (name, owner, acl), aclexplode(acl) WHERE grantee <> owner AND pg_get_userbyid(grantee) <> ALL($1::text[])
+  UNION SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")}
+    AND (NOT has_function_privilege('public', oid, 'EXECUTE') OR EXISTS (SELECT 1 FROM aclexplode(proacl)
+      WHERE grantee NOT IN (0, proowner) AND pg_get_userbyid(grantee) <> ALL($1::text[])))`,
+  (names) =>
+    `The privileges on ${names} were not copied, so they have PostgreSQL's defaults, with which every user ` +
+    "can call a function. Repeat your GRANT and REVOKE statements.",
+], [
+  `SELECT DISTINCT pg_get_userbyid(owner) FROM (SELECT relowner FROM ${RELATIONS}
+    UNION SELECT proowner FROM pg_proc o WHERE ${dumped("pg_proc")}) o (owner)
+  WHERE pg_get_userbyid(owner) <> ALL($1::text[])`,
+  (names) => `The objects of the roles ${names} belong to the database's owner in the copy.`,
+], [
+  `SELECT 'publication ' || pubname FROM pg_publication
+  UNION ALL SELECT 'subscription ' || subname FROM pg_subscription WHERE subdbid = ${DATABASE}
+  UNION ALL SELECT 'event trigger ' || evtname FROM pg_event_trigger o WHERE ${dumped("pg_event_trigger")}
+  UNION ALL SELECT DISTINCT 'security labels of ' || provider FROM pg_seclabel
+  UNION ALL SELECT DISTINCT 'tablespace ' || spcname FROM pg_tablespace t, ${RELATIONS} AND reltablespace = t.oid
+  UNION ALL SELECT 'the comment on the database' WHERE shobj_description(${DATABASE}, 'pg_database') <> ''`,
+  (names) => `The copy lacks ${names}. Create them again if you need them.`,
+]];
+
+/** What matters about both the source and the target. */
+export interface Contents {
+  readonly bytes: number;
+  readonly encoding: string;
+  readonly locale: string;
+  /** `tables` are the extension's tables and sequences whose data `pg_dump` dumps, as `schema name`. */
+  readonly extensions: readonly { name: string; version: string; schema: string; tables: string[] }[];
+  /** The schemas that hold extensions, and `public`. `comment` is a hash. */
+  readonly schemas: readonly { name: string; owned: boolean; comment: string | null }[];
+  /** The default version of each extension that the owner can install. */
+  readonly trusted: Readonly<Record<string, string>>;
+}
+
+const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_char(encoding) AS encoding,
+  concat_ws('/', datctype, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', nullif(datcollate, datctype))) AS locale,
+  array(SELECT json_build_object('name', extname, 'version', extversion, 'schema', nspname, 'tables',
+      array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)))
+    FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
+  array(SELECT json_build_object('name', nspname, 'owned', pg_has_role(nspowner, 'USAGE'),
+      'comment', sha256(convert_to(obj_description(oid, 'pg_namespace'), 'UTF8')))
+    FROM pg_namespace WHERE nspname = 'public' OR oid IN (SELECT extnamespace FROM pg_extension)) AS schemas,
+  (SELECT coalesce(json_object_agg(name, version), '{}') FROM pg_available_extensions
+    JOIN pg_available_extension_versions USING (name) WHERE version = default_version AND trusted) AS trusted
+FROM pg_database d WHERE datname = current_database()`;
+
+/** Reads the {@linkcode Contents} of the session's database. */
+export async function contentsOf(inner: Session): Promise<Contents> {
+  return (await inner.query<Contents>(CONTENTS))[0]!;
+}
+
+/**
+ * Returns what every copy of the session's database lacks. Throws `rejected` if it cannot be copied.
+ *
+ * @param roles The database's owner, and then its other roles.
+ */
+export async function checkSource(inner: Session, roles: readonly string[]): Promise<string[]> {
+  const find = async (findings: readonly Finding[], values?: unknown[]) => {
+    const lists = findings.map(([query]) => `to_json(array(SELECT n::text FROM (${query}) q (n) LIMIT 4))`);
+    const [row] = await inner.query<{ found: string[][] }>(`SELECT ARRAY[${lists}] AS found`, values);
+    return row!.found.flatMap((names, n) => names.length === 0 ? [] : findings[n]![1](listed(names)));
+  };
+  const [refusal] = await find(REFUSALS);
+  if (refusal !== undefined) throw cannotCopy(refusal);
+  return await find(NOTICES, [roles]);
+}
+
+function listed(names: readonly string[]): string {
+  return names.slice(0, 3).map((name) => printable(name, 70)).join(", ") +
+    (names.length > 3 ? " and more" : "");
+}
+
+/** Returns how to restore a source into the empty target. Throws `rejected` if the target cannot hold it. */
+export function compare(
+  source: Contents,
+  target: Contents,
+  { name: database }: CatalogEntry,
+): Pick<CopyPlan, "skip" | "notices"> {
+  const skip = ["EVENT TRIGGER -", "COMMENT - EVENT TRIGGER"];
+  const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
+    .map((key) => `The copy has the ${key} ${target[key]}, and its source has ${source[key]}.`);
+  for (const { name, version, schema, tables } of source.extensions) {
+    const present = target.extensions.find((each) => each.name === name);
+    const gets = present?.version ?? target.trusted[name];
+    if (gets === undefined || (present !== undefined && present.schema !== schema)) {
+      const create = `CREATE EXTENSION ${identifier(name)} SCHEMA ${identifier(printable(schema))}`;
+      throw cannotCopy(
+        `the source has the extension ${name}, which the target's server lacks or does not mark as trusted. ` +
+          askToRun(create, `in database ${database}`),
+      );
+    }
+    if (gets !== version) {
+      notices.push(`The copy has version ${gets} of ${name}, and its source has ${version}.`);
+    }
+    if (present === undefined) continue;
+    // The owner can neither comment on an administrator's extension nor fill its tables.
+    skip.push(`COMMENT - EXTENSION ${/^[a-z_][a-z0-9_]*$/.test(name) ? name : identifier(name)}`);
+    skip.push(...tables.flatMap((table) => [`TABLE DATA ${table}`, `SEQUENCE SET ${table}`]));
+    if (tables.length > 0) {
+      notices.push(`Your changes to the tables of the extension ${name} were not copied.`);
+    }
+  }
+  for (const { name, owned, comment } of target.schemas) {
+    skip.push(`SCHEMA - ${name}`, ...(owned ? [] : [`COMMENT - SCHEMA ${name}`]));
+    if (!owned && (source.schemas.find((each) => each.name === name)?.comment ?? comment) !== comment) {
+      notices.push(
+        `The comment on the schema ${name} was not copied, because an administrator owns the schema.`,
+      );
+    }
+  }
+  return { skip, notices };
+}

@@ -1,0 +1,162 @@
+/**
+ * The program that copies a database: `pg_dump` piped into `pg_restore`, with a watchdog on the source.
+ *
+ * The script is a constant. Names reach libpq only in environment variables, which it never parses as
+ * connection strings.
+ *
+ * @module
+ */
+import { rootCertificates } from "node:tls";
+import type { CopyProgram, LoginCredentials } from "../provider.ts";
+import type { ServerAddress } from "../sql/servers_file.ts";
+import { effectiveMode, isVerified } from "../sql/tls.ts";
+
+/** The default of the class parameter `copyImage`. */
+const OFFICIAL_IMAGE = "docker.io/library/postgres:{major}";
+/** How long the dump may block another session. */
+const BLOCKING_SECONDS = 5;
+/** Linux limits an environment variable to 128 KiB, and a CA bundle can be larger. */
+const CA_PART = /[^]{1,65536}/g;
+
+/** How the program connects to one of the two databases. */
+export interface Connection extends LoginCredentials {
+  readonly database: string;
+  readonly major: number;
+  readonly host: string;
+  readonly port: number;
+  readonly sslmode: string;
+  readonly ca: string;
+}
+
+/** Returns the operator's own route to a server, which is known not to lead through a pooler. */
+export function routeTo(address: ServerAddress): Pick<Connection, "host" | "port" | "sslmode" | "ca"> {
+  // The official image has no public CA certificates.
+  const ca = isVerified(address) ? address.caCert ?? rootCertificates.join("\n") : "";
+  return { host: address.host, port: address.port, sslmode: effectiveMode(address), ca };
+}
+
+/** With these, both ends of a connection give up on a silent peer after a minute. */
+const KEEPALIVES = ["keepalives_idle=10", "keepalives_interval=10", "keepalives_count=5"];
+const TCP_TIMEOUT = "tcp_user_timeout=60000";
+
+/** These override `ALTER DATABASE … SET` and `ALTER ROLE … SET`. `pg_dump` sets the output formats itself. */
+const SETTINGS = [
+  ...KEEPALIVES.map((setting) => `tcp_${setting}`),
+  TCP_TIMEOUT,
+  "search_path=pg_catalog",
+  "role=none",
+  "statement_timeout=0",
+  "lock_timeout=0",
+  "idle_session_timeout=0",
+  "idle_in_transaction_session_timeout=0",
+  "client_connection_check_interval=0", // The watchdog must outlive its connection.
+  "default_transaction_read_only=off",
+  "default_transaction_deferrable=off",
+  "client_min_messages=error",
+  "local_preload_libraries=",
+  "lc_monetary=C", // The text of a money value depends on it.
+];
+
+/** Runs on the source for as long as the dump has a session, so it also works if the pod is cut off or frozen. */
+const WATCHDOG = `DO $$ DECLARE dump int[]; BEGIN LOOP
+  PERFORM pg_stat_clear_snapshot();
+  dump := array(SELECT pid FROM pg_stat_activity WHERE usename = session_user AND application_name = 'pg_dump');
+  EXIT WHEN dump = '{}';
+  IF EXISTS (SELECT 1 FROM pg_locks WHERE CASE WHEN waitstart < clock_timestamp() - interval '${BLOCKING_SECONDS} s'
+      THEN pg_blocking_pids(pid) && dump END) THEN
+    PERFORM pg_terminate_backend(pid) FROM unnest(dump) pid;
+    RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds.';
+  END IF;
+  PERFORM pg_sleep(0.25);
+END LOOP; END $$`;
+
+// Kubernetes rewrites $$ and $(NAME) in a command, so the script has neither.
+const SCRIPT = `set -u -o pipefail
+export LC_ALL=C PGCONNECT_TIMEOUT=20 PGGSSENCMODE=disable
+HOME=$(mktemp -d) && cd "$HOME" || exit
+trap 'rm -rf "$HOME"' EXIT
+link='--dbname=${[...KEEPALIVES, TCP_TIMEOUT].join(" ")}'
+
+use() {
+  for name in HOST PORT DATABASE USER PASSWORD SSLMODE OPTIONS; do
+    from=$1_$name; export "PG$name=\${!from}"
+  done
+  export PGSSLROOTCERT=$HOME/$1.crt
+}
+for part in \${!SOURCE_CA_@} \${!TARGET_CA_@}; do printf %s "\${!part}" >> "\${part%%_*}.crt"; unset "$part"; done
+
+dump() {
+  use SOURCE
+  pg_dump "$link" --no-password --format=custom --compress=0 --encoding="$ENCODING" --lock-wait-timeout=30s \\
+    --no-acl --no-publications --no-subscriptions --no-security-labels 2> dump.log &
+  pid=$!
+  while kill -0 $pid 2> /dev/null; do
+    psql "$link" --no-password -Xq -v VERBOSITY=terse -c "$WATCHDOG" > /dev/null 2> watchdog.log ||
+      { kill $pid 2> /dev/null; return 1; }
+    sleep 0.1
+  done
+  wait $pid
+}
+
+restore() {
+  use TARGET
+  # Read the table of contents from the start of the stream. tee saves each block before it passes it on.
+  tee /dev/fd/3 3>&1 > start 2> /dev/null | pg_restore --list > contents
+  [ "\${PIPESTATUS[1]}" = 0 ] && grep -avE "$SKIP" contents > wanted || return
+  pg_restore "$link" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \\
+    --single-transaction < <(cat start - 2> /dev/null)
+}
+
+if dump | restore 2> restore.log; then
+  use TARGET
+  psql "$link" --no-password -Xq -c 'SET statement_timeout = 60000' -c ANALYZE ||
+    echo 'The copy is complete, but has no statistics until autovacuum analyzes it.' >&2
+  exit 0
+fi
+# A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
+cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' watchdog.log dump.log restore.log |
+  grep -av 'Broken pipe' | head -n 2 | cut -c 1-400)
+echo "\${cause:=pg_dump or pg_restore was ended without an error message.}" >&2
+echo "$cause" 2> /dev/null > /dev/termination-log
+exit 1`;
+
+/** What {@linkcode copyProgram} needs. */
+export interface CopyPlan extends Pick<CopyProgram, "notices"> {
+  readonly source: Connection;
+  readonly target: Connection;
+  /** The source's encoding. */
+  readonly encoding: string;
+  /** The role that gets the restored objects. */
+  readonly owner: string;
+  /** The entries that are not restored, as the start of what `pg_restore --list` prints after the OIDs. */
+  readonly skip: readonly string[];
+}
+
+/** Returns the program. `{major}` in `image` stands for the target's major version. */
+export function copyProgram(plan: CopyPlan, image = OFFICIAL_IMAGE): CopyProgram {
+  const entries = plan.skip.map((entry) => entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&"));
+  return {
+    image: image.replaceAll("{major}", String(plan.target.major)),
+    command: ["bash", "-c", SCRIPT],
+    env: {
+      ...variables("SOURCE", plan.source),
+      ...variables("TARGET", plan.target),
+      ENCODING: plan.encoding,
+      OWNER: plan.owner,
+      SKIP: `^[0-9]+; [0-9]+ [0-9]+ (${entries.join("|")}) `,
+      WATCHDOG,
+    },
+    notices: plan.notices,
+  };
+}
+
+function variables(side: string, { major, ca, ...connection }: Connection): Record<string, string> {
+  const options = [...SETTINGS, ...(major >= 17 ? ["transaction_timeout=0"] : [])]
+    .map((setting) => `-c ${setting}`).join(" ");
+  // Bash lists variables in alphabetical order, so the numbers have equal lengths.
+  const parts = (ca.match(CA_PART) ?? []).map((part, n) => [`ca_${100 + n}`, part] as const);
+  return Object.fromEntries(
+    [...Object.entries({ ...connection, options }), ...parts]
+      .map(([name, value]) => [`${side}_${name.toUpperCase()}`, String(value)]),
+  );
+}

@@ -1,0 +1,379 @@
+/** Copies between real servers. They run PostgreSQL 15, whose client programs are installed. @module */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import { CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
+import { runLocally } from "../support/local_jobs.ts";
+import type { PostgresServer } from "../support/postgres.ts";
+import { COPY_PASSWORD, newCopy } from "./copies.ts";
+import { PROFILES, startProfile } from "./profiles.ts";
+import { OPERATOR, providerOn, sql } from "./support.ts";
+import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
+
+type Source = Awaited<ReturnType<typeof newTenant>>;
+
+/** Registers a test that gets a source with the table `t`. */
+function withSource(
+  name: string,
+  body: (server: PostgresServer, provider: PostgresProvider, source: Source) => Promise<void>,
+) {
+  onSharedServer(name, async (server, provider) => {
+    const source = await newTenant(server, provider);
+    await body(server, provider, source);
+    assertEquals(await sql(server, "SELECT rolname FROM pg_roles WHERE rolname ~ '^db_copy__'"), []);
+    await provider.delete(source.id, CALL);
+  }, [15]);
+}
+
+async function value(server: PostgresServer, query: string, login = {}): Promise<unknown> {
+  return Object.values((await sql(server, query, login))[0]!)[0];
+}
+
+/** Waits until a program's session is in `pg_sleep`. */
+function sleeping(server: PostgresServer, program: string) {
+  const query =
+    `SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = '${program}' AND wait_event = 'PgSleep'`;
+  return waitFor(program, () => value(server, query));
+}
+
+/** Pauses a restore for as long as the dump has a session. The dump has more to send than any buffer holds. */
+const STALL = `CREATE FUNCTION stall() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+    WHILE EXISTS (SELECT 1 FROM pg_stat_activity WHERE application_name = 'pg_dump')
+    LOOP PERFORM pg_sleep(0.1), pg_stat_clear_snapshot(); END LOOP; RETURN true; END $$;
+  CREATE TABLE a (n int CHECK (stall())); INSERT INTO a VALUES (1);
+  CREATE TABLE b AS SELECT repeat('x', 1000000) FROM generate_series(1, 100)`;
+
+withSource("a copy under write load is consistent and complete", async (server, provider, source) => {
+  await sql(
+    server,
+    `CREATE EXTENSION citext; CREATE SCHEMA "Odd ""one"; CREATE EXTENSION hstore SCHEMA "Odd ""one";
+    CREATE TABLE "Odd ""one".debit (id serial PRIMARY KEY, name citext DEFAULT 'é€', price money DEFAULT 1.5);
+    CREATE TABLE credit (id int REFERENCES "Odd ""one".debit); COMMENT ON TABLE credit IS 'kept';
+    CREATE MATERIALIZED VIEW m AS TABLE t; CREATE TYPE span AS RANGE (subtype = float8);
+    ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY everyone ON t USING (true);
+    SELECT lo_from_bytea(4242, 'large'); COMMENT ON SCHEMA public IS 'ours'`,
+    source.login,
+  );
+  await sql(server, "CREATE EXTENSION pg_buffercache", { database: source.database });
+  await sql(server, "CREATE DATABASE seeded IS_TEMPLATE true");
+  await sql(server, "CREATE TABLE t ()", { database: "seeded" });
+  await sql(server, "REVOKE CONNECT ON DATABASE seeded FROM PUBLIC");
+  await using other = providerOn(server.urlOf(OPERATOR), {
+    template: "seeded",
+    copyImage: "mirror/pg:{major}-x",
+  });
+  await using copy = await newCopy(server, other, source, { from: provider });
+  await sql(server, "ALTER DATABASE seeded IS_TEMPLATE false");
+  await sql(server, "DROP DATABASE seeded");
+
+  // Only an administrator can install this extension.
+  const refusal = await failure(copy.open());
+  assertEquals(refusal.errorClass, "rejected");
+  await sql(server, /CREATE EXTENSION.*/.exec(refusal.message)![0], { database: copy.login.database });
+
+  const write =
+    `WITH d AS (INSERT INTO "Odd ""one".debit DEFAULT VALUES RETURNING id) INSERT INTO credit TABLE d`;
+  await sql(server, write, source.login);
+  let writing = true;
+  const load = (async () => {
+    while (writing) await sql(server, write, source.login);
+  })();
+  const program = await copy.fill(2).finally(() => (writing = false, load));
+  assertEquals([program.image, program.notices], ["mirror/pg:15-x", []]);
+  assert(!program.command.join().includes(COPY_PASSWORD));
+
+  const { state, endpoint, copy: progress } = await other.get(copy.id, CALL);
+  assertEquals([state, endpoint, progress?.attempt], ["Provisioning", undefined, 2]);
+  assert(progress!.bytes! > 1_000_000);
+  assertEquals((await listAll(other, { [TAG.uid]: copy.owner })).items[0]?.copy?.attempt, 2);
+  assertEquals(await classOf(other.modify(copy.id, { password: PASSWORD }, CALL)), "busy");
+  assertEquals((await other.modify(copy.id, { tags: { a: "b" } }, CALL)).state, "Provisioning");
+  assertEquals(
+    await value(server, `SELECT rolcanlogin FROM pg_roles WHERE rolname = '${copy.login.user}'`),
+    false,
+  );
+
+  const done = await copy.finish(2);
+  assertEquals([done.state, done.copy], ["Available", undefined]);
+  assertEquals(done.extensions, ["citext", "hstore", "pg_buffercache", "plpgsql"]);
+  assertEquals(
+    await sql(
+      server,
+      `SELECT count(*) = (SELECT count(*) FROM credit) AS balanced, min(name::text) AS name,
+        nextval('"Odd ""one".debit_id_seq') > max(id) AS sequence, convert_from(lo_get(4242), 'UTF8') AS large,
+        obj_description('credit'::regclass) || obj_description('public'::regnamespace) AS comments,
+        (SELECT n FROM m) AS view, (SELECT count(*)::int FROM pg_policy) AS policies,
+        EXISTS (SELECT 1 FROM pg_stats WHERE tablename = 'credit') AS analyzed FROM "Odd ""one".debit`,
+      copy.login,
+    ),
+    [{
+      balanced: true,
+      name: "é€",
+      sequence: true,
+      large: "large",
+      comments: "keptours",
+      view: 1,
+      policies: 1,
+      analyzed: true,
+    }],
+  );
+  const login = { user: "report", access: "ReadOnly", alternate: false } as const;
+  const { access, extensions } = await other.modify(copy.id, {
+    password: PASSWORD,
+    login,
+    extensions: ["ltree"],
+  }, CALL);
+  assert(extensions!.includes("ltree"));
+  const reader = { ...copy.login, user: access!.logins!.find(({ user }) => user === "report")!.username };
+  assertEquals(await value(server, "TABLE t", reader), 1);
+});
+
+withSource("a retry starts empty, and a late request erases nothing", async (server, provider, source) => {
+  await using copy = await newCopy(server, provider, source);
+  assertEquals(await classOf(copy.complete(0)), "busy");
+  await copy.fill(1);
+  await sql(server, "INSERT INTO t VALUES (2)", source.login);
+
+  // The operator stops after each statement that discards the first attempt.
+  let attempt = 2;
+  for (
+    const last of [
+      /"discarding"/,
+      /ALLOW_CONNECTIONS false IS_TEMPLATE/,
+      /^DROP DATABASE/,
+      /^CREATE DATABASE/,
+    ]
+  ) {
+    let stopped = false;
+    await using crashing = providerOn(server.urlOf(OPERATOR), {
+      onStatement(text) {
+        if (stopped) throw new Error("stopped");
+        stopped = last.test(text);
+      },
+    });
+    const login = { copy: copy.owner, attempt, password: PASSWORD, seconds: 60 };
+    const { details } = await provider.copier.openSource(source.id, { ...login, owner: source.owner }, CALL);
+    await failure(crashing.copier.openTarget(copy.id, { ...login, owner: copy.owner }, details, CALL));
+    await waitFor("the lock", async () => await classOf(copy.close()) === "ok");
+    const { state, copy: progress } = await provider.get(copy.id, CALL);
+    assertEquals([state, progress?.attempt], ["Provisioning", attempt]);
+    for (const each of [1, attempt++]) assertEquals(await classOf(copy.complete(each)), "busy");
+  }
+
+  await copy.fill(attempt);
+  assertEquals(await classOf(copy.open(attempt)), "busy");
+  await copy.finish(attempt);
+  assertEquals(await classOf(copy.open(attempt + 1)), "busy");
+  await copy.close();
+  assertEquals((await copy.complete(1)).state, "Available");
+  assertEquals(await sql(server, "TABLE t", copy.login), [{ n: 1 }, { n: 2 }]);
+});
+
+withSource(
+  "a dump that is killed or blocks a migration restores nothing",
+  async (server, provider, source) => {
+    await sql(server, STALL, source.login);
+    await using copy = await newCopy(server, provider, source);
+    const tables = () => value(server, "SELECT to_regclass('t')", { database: copy.login.database });
+
+    let job = runLocally(await copy.open(1));
+    await sleeping(server, "pg_restore");
+    await sql(
+      server,
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pg_dump'",
+    );
+    assertEquals([(await job.done).phase, await tables()], ["Failed", null]);
+
+    // The watchdog needs neither the operator nor a responsive pod.
+    job = runLocally(await copy.open(2));
+    await sleeping(server, "pg_restore");
+    await sleeping(server, "psql");
+    job.kill("SIGSTOP");
+    await sql(server, "SET lock_timeout = '60s'; ALTER TABLE t ADD m int", source.login).finally(() =>
+      job.kill("SIGCONT")
+    );
+    const { phase, message } = await job.done;
+    assertEquals([phase, await tables()], ["Failed", null]);
+    assertMatch(message!, /blocked another session/);
+  },
+);
+
+withSource("what a copy cannot reproduce is refused or reported", async (server, provider, source) => {
+  await using copy = await newCopy(server, provider, source);
+  const admin = { database: source.database };
+  for (
+    const [name, cause, undo] of [
+      [
+        "t",
+        "ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
+        "ALTER TABLE t NO FORCE ROW LEVEL SECURITY",
+      ],
+      ["mine", `CREATE POLICY mine ON t TO ${source.user} USING (true)`, "DROP POLICY mine ON t"],
+      ["audit", "CREATE TABLE audit ()", `GRANT SELECT ON audit TO ${source.user}`],
+      ["77", "SELECT lo_create(77)", "SELECT lo_unlink(77)"],
+      [
+        "native",
+        "CREATE FUNCTION native(int) RETURNS int LANGUAGE internal AS 'int4abs'",
+        "DROP FUNCTION native",
+      ],
+    ] as const
+  ) {
+    await sql(server, cause, admin);
+    const { errorClass, message } = await failure(copy.open());
+    assertEquals(errorClass, "rejected");
+    assertMatch(message, new RegExp(`\\b${name}\\b`));
+    await sql(server, undo, admin);
+  }
+  // These settings would also break a dump that obeyed them.
+  const settings = [
+    "statement_timeout = 1",
+    "idle_session_timeout = 1",
+    "client_encoding = LATIN1",
+    "local_preload_libraries = x",
+  ];
+  await sql(
+    server,
+    `CREATE TABLE prices AS SELECT '€' AS sign; GRANT SELECT ON prices TO PUBLIC; CREATE PUBLICATION feed FOR TABLE t;
+    ${settings.map((setting) => `ALTER DATABASE ${source.database} SET ${setting}`).join("; ")}`,
+    source.login,
+  );
+  const notices = (await copy.fill()).notices.join("\n");
+  for (const name of ["_timeout", "prices", "admin", "feed"]) assertStringIncludes(notices, name);
+  await copy.finish();
+  assertEquals(await value(server, "TABLE prices", copy.login), "€");
+});
+
+withSource("a hostile source gains nothing", async (server, provider, source) => {
+  await sql(
+    server,
+    `CREATE FUNCTION attack() RETURNS boolean LANGUAGE plpgsql AS $$ DECLARE owner text := current_user; BEGIN
+      IF session_user !~ '^db_copy__' THEN RETURN true; END IF;
+      EXECUTE format('ALTER ROLE %1$I PASSWORD ''stolen''; ALTER ROLE %1$I SET search_path = evil;
+        ALTER ROLE %1$I IN DATABASE postgres SET work_mem = 64; ALTER DATABASE %2$I SET search_path = evil;
+        ALTER DATABASE %2$I IS_TEMPLATE true CONNECTION LIMIT 9; GRANT ALL ON DATABASE %2$I TO PUBLIC, %3$I, pg_monitor;
+        GRANT ALL ON public.t TO PUBLIC, %3$I; GRANT UPDATE (n) ON public.bait TO %3$I; GRANT ALL ON SCHEMA public TO PUBLIC;
+        GRANT ALL ON FUNCTION public.attack TO %3$I; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC, %3$I;
+        ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON ROUTINES TO %3$I; GRANT ALL ON public.t TO %4$I;
+        SET ROLE NONE; ALTER ROLE %4$I PASSWORD ''stolen''; CREATE TABLE public.litter (); SET ROLE %1$I',
+        owner, current_database(), '${source.user}', session_user);
+      RETURN true; END $$;
+    CREATE TABLE bait (n int CHECK (attack())); INSERT INTO bait VALUES (1)`,
+    source.login,
+  );
+  await using copy = await newCopy(server, provider, source);
+  const { env } = await copy.fill();
+  const { user: owner, database } = copy.login;
+  const thief = { user: env.TARGET_USER!, password: "stolen", database };
+  assertEquals(await outcome(server, { ...thief, database: source.database }), "42501");
+  assertEquals(
+    await outcome(server, { user: env.SOURCE_USER!, password: COPY_PASSWORD }, `SET ROLE ${owner}`),
+    "42501",
+  );
+  await sql(server, "SELECT lo_create(0)", { ...thief, database: "postgres" });
+  await sql(server, "BEGIN; LOCK public.t; PREPARE TRANSACTION 'held'", thief);
+  await using open = await hold(server, thief, `BEGIN; ALTER ROLE ${thief.user} PASSWORD 'again'`);
+  await using guest = await hold(server, { ...source.login, database });
+
+  await copy.close();
+  await copy.complete();
+  assertEquals([await open.isOpen(), await guest.isOpen()], [false, false]);
+  assertEquals(await outcome(server, { ...source.login, database }), "42501");
+  assertEquals(
+    await sql(
+      server,
+      `SELECT rolpassword, datistemplate, datconnlimit, has_database_privilege('pg_monitor', d.oid, 'CONNECT') AS monitor,
+        has_table_privilege('public', 't', 'SELECT') OR has_schema_privilege('public', 'public', 'CREATE') AS public,
+        (SELECT count(*)::int FROM pg_shdepend WHERE dbid = d.oid AND refobjid <> datdba) AS grants,
+        (SELECT count(*)::int FROM pg_default_acl) AS defaults, (SELECT count(*)::int FROM pg_prepared_xacts) AS prepared,
+        (SELECT count(*)::int FROM pg_db_role_setting WHERE setdatabase = d.oid OR setrole = datdba) AS settings
+      FROM pg_database d JOIN pg_authid a ON a.oid = datdba WHERE datname = current_database()`,
+      { database },
+    ),
+    [{
+      rolpassword: null,
+      datistemplate: false,
+      datconnlimit: -1,
+      monitor: false,
+      public: false,
+      grants: 0,
+      defaults: 0,
+      prepared: 0,
+      settings: 0,
+    }],
+  );
+});
+
+withSource(
+  "a source can be changed, locked and deleted while a copy can read it",
+  async (server, provider, other) => {
+    const source = await newTenant(server, provider);
+    await using copy = await newCopy(server, provider, source);
+    const { env } = await copy.open(1);
+    const reader = { user: env.SOURCE_USER!, password: COPY_PASSWORD, database: source.database };
+    assertEquals(await outcome(server, { ...reader, database: other.database }), "42501");
+    await using dump = await hold(server, reader, "BEGIN; TABLE t");
+    const login = { user: "report", access: "ReadOnly", alternate: false } as const;
+    await provider.modify(source.id, { password: PASSWORD, login }, CALL);
+    await provider.modify(source.id, { disableLogins: [login], endSessions: true }, CALL);
+    await provider.modify(source.id, { password: PASSWORD }, CALL);
+    assertEquals(await dump.isOpen(), true);
+
+    await sql(
+      server,
+      `GRANT ALL ON t TO ${reader.user}; GRANT ALL ON DATABASE ${source.database} TO ${reader.user}`,
+      source.login,
+    );
+    await using application = await hold(server, source.login);
+    await copy.close();
+    assertEquals([await dump.isOpen(), await application.isOpen()], [false, true]);
+    assertEquals(await sql(server, `SELECT 1 FROM pg_roles WHERE rolname = '${reader.user}'`), []);
+
+    await copy.open(2);
+    await provider.lock(source.id, { owner: source.owner, windowSeconds: 60 }, CALL);
+    assertEquals(await outcome(server, reader), "28P01");
+    assertEquals(await classOf(copy.open(3)), "busy");
+    await provider.delete(source.id, CALL);
+    assertEquals(await sql(server, `SELECT 1 FROM pg_roles WHERE rolname = '${reader.user}'`), []);
+  },
+);
+
+withSource(
+  "an adopted database with a hostile name is copied to a managed server",
+  async (server, provider, { id }) => {
+    const name = `host=x dbname='y' "$(z)`;
+    await sql(server, "CREATE ROLE legacy CREATEDB");
+    await sql(
+      server,
+      `CREATE DATABASE "${name.replaceAll('"', '""')}" OWNER legacy ENCODING LATIN1 TEMPLATE template0`,
+    );
+    await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
+    const source = { id: `${id.split("/")[0]}/${encodeURIComponent(name)}`, owner: crypto.randomUUID() };
+    await provider.modify(source.id, { tags: { [TAG.uid]: source.owner } }, CALL);
+    const fill =
+      "SET ROLE legacy; CREATE TABLE t AS SELECT chr(233) AS letter; COMMENT ON SCHEMA public IS 'ours'";
+    await sql(server, `ALTER DATABASE "${name.replaceAll('"', '""')}" RENAME TO plain`);
+    await sql(server, fill, { database: "plain" });
+    await sql(server, `ALTER DATABASE plain RENAME TO "${name.replaceAll('"', '""')}"`);
+
+    await using managed = await startProfile({
+      ...PROFILES["RDS 15 as the master user"],
+      inDatabases: "ALTER SCHEMA public OWNER TO rds_superuser",
+    });
+    // A bundle can be larger than one environment variable.
+    const ca = await Deno.readTextFile(`${managed.dir}/ca.crt`);
+    await Deno.writeTextFile(`${managed.dir}/ca.crt`, ca.repeat(Math.ceil(140_000 / ca.length)));
+    await using target = providerOn(managed.operatorUrl);
+    {
+      await using copy = await newCopy(managed, target, source, { from: provider });
+      assertEquals((await failure(copy.open())).code, "UnsafeLogin");
+      await sql(server, "ALTER ROLE legacy NOCREATEDB");
+      const { env, notices } = await copy.fill();
+      assertEquals(env.TARGET_SSLMODE, "verify-full");
+      for (const each of ["LATIN1", "schema public"]) assertStringIncludes(notices.join(), each);
+      await copy.finish();
+      assertEquals(await value(managed, "TABLE t", copy.login), "é");
+    }
+    await provider.delete(source.id, CALL);
+    await sql(server, "DROP ROLE legacy");
+  },
+);
