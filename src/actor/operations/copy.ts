@@ -11,6 +11,7 @@ import type { ProviderClient } from "../../account/client.ts";
 import type { CopyStatus } from "../../api/copy.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
+import { ProviderError } from "../../providers/provider.ts";
 import { oneLine } from "../../statechart/conditions/condition.ts";
 import { hasCopySucceeded, isCopyUnwanted } from "../../statechart/guards/copy.ts";
 import { isAbandoned } from "../../statechart/guards/deletion.ts";
@@ -137,21 +138,21 @@ export async function completeCopy(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
   const { attempt = 0, source, notices = [] } = ctx.object.status!.copy!;
   await cleanUp(run);
-  const isComplete = await guardedMutation(
-    run,
-    { priority: "followUp", isWanted: hasCopySucceeded },
-    async (mutation) => {
-      const database = await readRecorded(run);
-      if (database === undefined || ownership(ctx, database) !== "ours") return false;
-      if (database.copy === undefined) return true;
-      if (database.copy.attempt !== attempt) return false;
-      const request = { copy: ctx.object.metadata.uid, attempt };
-      await mutation.copy(database.id, (copier, options) => copier.complete(database.id, request, options));
-      await readRecorded(run);
-      return true;
-    },
+  const changed = "the new database was changed or removed during the copy";
+  const options = { priority: "followUp", isWanted: hasCopySucceeded } as const;
+  const problem = await guardedMutation(run, options, async (mutation) => {
+    const database = await readRecorded(run);
+    if (database === undefined || ownership(ctx, database) !== "ours") return changed;
+    if (database.copy === undefined) return undefined;
+    if (database.copy.attempt !== attempt) return changed;
+    const request = { copy: ctx.object.metadata.uid, attempt };
+    await mutation.copy(database.id, (copier, options) => copier.complete(database.id, request, options));
+    await readRecorded(run);
+    return undefined;
+  }).catch((error: unknown) =>
+    error instanceof ProviderError && error.errorClass === "rejected" ? error.message : Promise.reject(error)
   );
-  if (!isComplete) return await fail(run, "the new database was changed or removed during the copy");
+  if (problem !== undefined) return await fail(run, problem);
   const time = timestamp(env.clock);
   await update(run, { phase: "Complete", time, failures: undefined, copiedBytes: undefined });
   emit(env, ctx.object, { type: "Normal", reason: "Copied", action: "Copy", note: `Copied ${source.name}.` });

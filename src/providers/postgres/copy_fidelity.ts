@@ -15,7 +15,7 @@ import { identifier } from "./statements.ts";
 
 /** Returns the error for a copy that cannot be made. */
 export function cannotCopy(why: string): ProviderError {
-  return new ProviderError("rejected", `Cannot copy the database: ${why}`, { code: "CannotCopy" });
+  return new ProviderError("rejected", why, { code: "CannotCopy" });
 }
 
 /** SQL that is true for an object that `pg_dump` dumps itself, and not as part of an extension or another object. */

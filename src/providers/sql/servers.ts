@@ -418,7 +418,9 @@ export class ServerSet<S extends SqlServer> {
     for (const server of fit.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1)) {
       const { problem, identity } = server;
       if (problem !== undefined && !tokenUnused) throw during(call, problem);
-      const refusal = server.status.closed ?? placement?.refusal(identity!);
+      const refusal = server.address.cordoned
+        ? `Server ${server.label} is cordoned. Choose another version, or ask an administrator to add a server`
+        : server.status.closed ?? placement?.refusal(identity!);
       if (problem === undefined && refusal === undefined) {
         await call.place(identity!);
         return await this.use(call, server);

@@ -43,6 +43,8 @@ export interface ServerAddress {
    * replaces the ID that the server reports, so that database IDs survive `pg_upgrade` or a move to a new server.
    */
   readonly identity: string | undefined;
+  /** Set if the server keeps its databases but gets no new ones, for example while they are moved away. */
+  readonly cordoned?: true;
 }
 
 const PARAMETERS = [
@@ -52,6 +54,7 @@ const PARAMETERS = [
   "identity",
   "clientEndpoint",
   "clientSslmode",
+  "cordoned",
 ];
 const CONNECT_SECONDS = 10;
 /** The form of a server's identity. */
@@ -148,6 +151,8 @@ function parseLine(text: string, line: number, format: UrlFormat): ServerAddress
   if (identity !== undefined && !IDENTITY.test(identity)) {
     throw wrong("identity must be a system identifier of 15 to 20 digits");
   }
+  const { cordoned = "false" } = parameters;
+  if (cordoned !== "true" && cordoned !== "false") throw wrong("cordoned must be true or false");
   const decode = (part: string, what: string) => {
     try {
       return decodeURIComponent(part);
@@ -168,6 +173,7 @@ function parseLine(text: string, line: number, format: UrlFormat): ServerAddress
     clientEndpoint,
     clientSslmode: modeOf("clientSslmode"),
     identity,
+    ...(cordoned === "true" && { cordoned: true }),
   };
 }
 
