@@ -9,7 +9,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import { CRASH_MOMENTS, type CrashPoint } from "../../simulation/harness/plans/plan.ts";
+import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
 import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
 import { type JobFate, SimulatedCopies, SOURCE_BYTES } from "../../support/copies.ts";
 import { assertQuiet, databaseOf, message, MINUTE } from "../../support/fleet.ts";
@@ -87,8 +87,7 @@ Deno.test("a crash at any call gives one complete copy and leaves no Job or logi
     return calls;
   };
   const calls = await run();
-  // A crash after a call is sent leaves what a crash before the next call does, and more.
-  for (let call = 0; call < calls; call++) await run({ call, when: CRASH_MOMENTS[1] });
+  for (let call = 0; call < calls; call++) await run({ call, when: "sent" });
 });
 
 for (const fate of ["fails", "lost", "vanishes", "pending"] satisfies JobFate[]) {
