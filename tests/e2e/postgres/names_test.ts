@@ -157,6 +157,12 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
   const { providerId } = await cluster.ready("orders");
   const secret = await cluster.secret("orders");
   assertEquals(secret["database"], "orders");
+  const file = `${cluster.dir}/copy.json`;
+  const copy = { ...database!.spec, version: "18", restoreFrom: { database: { name: "orders" } } };
+  await Deno.writeTextFile(file, JSON.stringify({ ...database, metadata: { name: "preview" }, spec: copy }));
+  await using preview = new Child(["plan", `--file=${file}`, `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
+  await preview.code();
+  assertMatch(preview.out + preview.err, /\+ create .*as a copy of default\/orders/);
   const asTenant = (text: string) =>
     sql(server, text, { user: secret["username"]!, password: secret["password"]!, database: "orders" });
   await asTenant("CREATE TABLE kept AS SELECT similarity('a', 'b') FROM seeded");

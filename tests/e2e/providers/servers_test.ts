@@ -211,6 +211,18 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     },
   );
 
+  await step("a cordoned server serves its databases and gets no new ones", async () => {
+    await list(`${a.url}&cordoned=true`, `${b.url}&cordoned=true`);
+    await rotates("on-a");
+    await cluster.apply("placed", { ...spec, recoveryWindow: "0s" });
+    await cluster.reports("placed", ["CreateFailed", "ProviderUnavailable", "Pending"], "is cordoned");
+    await list(`${a.url}&cordoned=true`, b.url);
+    assertEquals((await cluster.ready("placed")).providerId!.split("/")[0], (await listed(b))!.identity);
+    await classIs("True");
+    await cluster.delete("placed");
+    await list(a.url, b.url);
+  });
+
   await step("plan shows a lock and a recovery, and sends neither", async () => {
     const plan = async () => {
       await using child = new Child(["plan", `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
