@@ -1335,6 +1335,8 @@ spec:
     spec:
       serviceAccountName: externaldatabase-operator
       automountServiceAccountToken: true
+      # Makes the pause container process 1. As process 1, Deno would lose a SIGTERM that arrives while it boots.
+      shareProcessNamespace: true
       # On shutdown, the operator waits up to 50 seconds for provider calls to finish.
       terminationGracePeriodSeconds: 60
       securityContext:

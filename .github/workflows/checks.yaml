@@ -10,10 +10,12 @@ jobs:
   checks:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    # .ci/run installs Debian packages, and the image tests create namespaces and mounts.
+    # .ci/run installs Debian packages, and the test node creates namespaces, mounts and cgroups.
     container:
       image: node:22-bookworm
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host
+      # The test node's overlay mounts cannot be stored on the container's own overlay.
+      volumes: [/tmp]
     steps:
       - uses: actions/checkout@v4
         with:

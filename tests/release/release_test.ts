@@ -1,4 +1,4 @@
-/** The version check, the SBOM and the lock files. tests/e2e/image compares the SBOM with a built image. */
+/** The version check, the SBOM and the lock files. tests/e2e/node compares the SBOM with a built image. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { Ajv } from "ajv";
 import { Buffer } from "node:buffer";

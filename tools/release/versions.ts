@@ -11,6 +11,7 @@ const LOCATIONS = [
   ["deploy/install.yaml", IMAGE_TAG, OPERATOR_VERSION],
   ["docs/install.md", IMAGE_TAG, OPERATOR_VERSION],
   ["docs/quickstart.md", IMAGE_TAG, OPERATOR_VERSION],
+  ["CONTRIBUTING.md", IMAGE_TAG, OPERATOR_VERSION],
   [".ci/run", /^deno_version=(\S+)$/gm, DENO_VERSION],
   [".github/workflows/release.yaml", /deno-version: (\S+)/g, DENO_VERSION],
   ["README.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],

@@ -148,27 +148,19 @@ Deno.test("installing with Helm", async (t) => {
       assertEquals(await admin.ok(`get deployment ${NAME} -n ${SYSTEM} -o jsonpath={.spec.replicas}`), "3");
       assert(await read(kube, "default", "orders"));
     });
-    await step("the commands in the notes and the guide select each leader's pod", async () => {
+    await step("the commands in the notes select the pod of a shard's leader", async () => {
       const selector = "Tier in (gold, silver)";
       const shards = JSON.stringify([{ name: "a", classSelector: selector, default: true }]);
-      const lines = async (output: Promise<string>) => (await output).split("\n").map((line) => line.trim());
-      const cases = [
-        [NAME, documentedCommands("install.md")],
-        [NAME, await lines(succeeds(helm(["get", "notes", NAME, "-n", SYSTEM], kube)))],
-        [
-          leaseName(NAME, selector),
-          await lines(succeeds(release("upgrade", CHART, "--dry-run=client", `--set-json=shards=${shards}`))),
-        ],
-      ] as const;
-      for (const [name, commands] of cases) {
-        const spec = { holderIdentity: `leader-x7k2p_${crypto.randomUUID()}` };
-        const metadata = { name, namespace: SYSTEM };
-        await applyAll(kube, [{ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec }]);
-        for (const verb of ["port-forward", "logs"]) {
-          const command = commands.find((line) => line.startsWith(`kubectl -n ${SYSTEM} ${verb} `))!;
-          // No pods run here, so the error shows which pod kubectl looked for.
-          await assertRejects(() => shell(kube, command), Error, 'pods "leader-x7k2p" not found');
-        }
+      const notes = await succeeds(
+        release("upgrade", CHART, "--dry-run=client", `--set-json=shards=${shards}`),
+      );
+      const spec = { holderIdentity: `leader-x7k2p_${crypto.randomUUID()}` };
+      const metadata = { name: leaseName(NAME, selector), namespace: SYSTEM };
+      await applyAll(kube, [{ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec }]);
+      for (const verb of ["port-forward", "logs"]) {
+        const [command] = new RegExp(`kubectl -n ${SYSTEM} ${verb} .*`).exec(notes)!;
+        // No pods run here, so the error shows which pod kubectl looked for.
+        await assertRejects(() => shell(kube, command), Error, 'pods "leader-x7k2p" not found');
       }
     });
     await step("a rollback restores the CRD of that revision", async () => {

@@ -6,7 +6,7 @@ import type { Manifest } from "./helm.ts";
 import { freePorts } from "./process.ts";
 
 /** Resolves a container's variables as a kubelet would, and replaces cluster addresses with local addresses. */
-export function resolveContainer(deployment: Manifest, addresses: Readonly<Record<string, string>>) {
+function resolveContainer(deployment: Manifest, addresses: Readonly<Record<string, string>>) {
   const [container] = deployment.spec.template.spec.containers;
   const localize = (text: string) =>
     Object.entries(addresses).reduce((result, [from, to]) => result.replaceAll(from, to), text);

@@ -6,7 +6,15 @@ import { delay } from "@std/async";
 import { resolve } from "node:path";
 import { eventually } from "../../support/eventually.ts";
 import { makeCertificates } from "./certificates.ts";
-import { cleanUpOnExit, freePorts, type Output, run, startBackground, stopBackground } from "./process.ts";
+import {
+  cleanUpOnExit,
+  freePorts,
+  type Output,
+  run,
+  runOrThrow,
+  startBackground,
+  stopBackground,
+} from "./process.ts";
 
 export interface KubeOptions {
   /** More flags for the API server, such as `--audit-log-path=…`. */
@@ -16,6 +24,7 @@ export interface KubeOptions {
 /** Saved to disk so that other test files of the same process can attach to the cluster. */
 interface KubeState {
   readonly dir: string;
+  readonly url: string;
   readonly ports: { readonly api: number; readonly etcd: number; readonly etcdPeer: number };
   readonly bin: Readonly<Record<string, string>>;
   readonly apiServerArgs: readonly string[];
@@ -60,7 +69,7 @@ export class Kube {
   }
   /** The URL of the API server, which does not change on restart. */
   get url(): string {
-    return `https://127.0.0.1:${this.#state.ports.api}`;
+    return this.#state.url;
   }
   /** The path of the administrator's kubeconfig. */
   get kubeconfig(): string {
@@ -88,6 +97,7 @@ export class Kube {
     const kube = new Kube({
       dir,
       bin,
+      url: `https://127.0.0.1:${api}`,
       ports: { api, etcd, etcdPeer },
       apiServerArgs: options.apiServerArgs ?? [],
     });
@@ -108,6 +118,31 @@ export class Kube {
   /** Attaches to a cluster that is already running in `dir`. */
   static attach(dir: string): Kube {
     return new Kube(JSON.parse(Deno.readTextFileSync(`${dir}/state.json`)));
+  }
+
+  /**
+   * Connects to the current context of a kubeconfig, which must use a client certificate. It works on a copy of
+   * the file. Stopping the result removes only that copy.
+   */
+  static async connect(kubeconfig: string): Promise<Kube> {
+    const kubectl = await findBinary("kubectl");
+    const view = ["config", "view", `--kubeconfig=${kubeconfig}`, "--minify", "--flatten", "--output=json"];
+    const config = await runOrThrow(kubectl, view);
+    const { clusters: [{ cluster }], users: [{ user }] } = JSON.parse(config);
+    if (!user["client-key-data"]) {
+      throw new Error(`${kubeconfig} has no client certificate. Use a kind cluster.`);
+    }
+    const dir = await Deno.makeTempDir({ prefix: "externaldatabase-kube-" });
+    await cleanUpOnExit(dir);
+    const files = {
+      "kubeconfig": config,
+      "ca.crt": atob(cluster["certificate-authority-data"]),
+      "admin.crt": atob(user["client-certificate-data"]),
+      "admin.key": atob(user["client-key-data"]),
+    };
+    for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(`${dir}/${name}`, text);
+    const ports = { api: 0, etcd: 0, etcdPeer: 0 };
+    return new Kube({ dir, url: cluster.server, bin: { kubectl }, ports, apiServerArgs: [] });
   }
 
   /** Runs kubectl as the administrator. Does not throw if kubectl fails. */

@@ -59,9 +59,14 @@ export interface RdsServer {
   stop(): Promise<void>;
 }
 
+/** Installs moto unless it is installed, and returns the path of its Python interpreter. */
+export function installMoto(): Promise<string> {
+  return pythonWith(`moto[server]==${MOTO}`);
+}
+
 /** Starts a server. */
 export async function startRds(timing: Readonly<Record<string, number>> = {}): Promise<RdsServer> {
-  const python = await pythonWith(`moto[server]==${MOTO}`);
+  const python = await installMoto();
   const dir = await Deno.makeTempDir({ prefix: "rds-" });
   await cleanUpOnExit(dir);
   try {

@@ -46,6 +46,8 @@ spec:
     spec:
       serviceAccountName: {{ include "edb.serviceAccountName" . }}
       automountServiceAccountToken: true
+      # Makes the pause container process 1. As process 1, Deno would lose a SIGTERM that arrives while it boots.
+      shareProcessNamespace: true
       # On shutdown, the operator waits up to 50 seconds for provider calls to finish.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       {{- with .Values.image.pullSecrets }}

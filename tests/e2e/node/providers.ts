@@ -1,13 +1,11 @@
-/** A backend and a class for each provider that loads code or opens connections, to test them in the image. */
+/** Backends on this machine for the providers that have no server image. */
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { objectsOn } from "../mysql/support.ts";
-import { leftovers, newServer, OPERATOR } from "../postgres/support.ts";
 import { DEFAULT_TIMING, KEYS, REGION } from "../rds/support.ts";
 import { applyAll } from "../support/helm.ts";
 import { SYSTEM } from "../support/installed.ts";
-import type { Kube } from "../support/kube.ts";
 import { startMysql } from "../support/mysql.ts";
-import { classManifest, Namespace } from "../support/namespace.ts";
+import { classManifest, type Namespace } from "../support/namespace.ts";
 import { fastCloud } from "../support/operator.ts";
 import { startRds } from "../support/rds.ts";
 
@@ -25,7 +23,6 @@ interface Provider {
 export async function startProviders(stack: AsyncDisposableStack): Promise<Provider[]> {
   const cloud = fastCloud();
   const { url } = stack.adopt(serveCloud(cloud, { tokens: () => ["token"] }), (server) => server.close());
-  const postgres = stack.use(await newServer(18));
   const mariadb = stack.use(await startMysql("mariadb"));
   const rds = stack.adopt(await startRds(DEFAULT_TIMING), (server) => server.stop());
   return [{
@@ -35,12 +32,6 @@ export async function startProviders(stack: AsyncDisposableStack): Promise<Provi
     credentials: { token: "token" },
     spec: {},
     leftovers: () => cloud.databases(),
-  }, {
-    name: "postgres",
-    port: postgres.port,
-    credentials: { servers: postgres.urlOf(OPERATOR) },
-    spec: { version: "18", recoveryWindow: "0s" },
-    leftovers: () => leftovers(postgres),
   }, {
     name: "mysql",
     port: mariadb.port,
@@ -63,11 +54,10 @@ export async function startProviders(stack: AsyncDisposableStack): Promise<Provi
 }
 
 /** Creates the provider's class and a resource of that class, and waits until the resource is Ready. */
-export async function provisionOn(kube: Kube, { name, parameters, credentials, spec }: Provider) {
-  await applyAll(kube, [
+export async function provisionOn(namespace: Namespace, { name, parameters, credentials, spec }: Provider) {
+  await applyAll(namespace.kube, [
     { apiVersion: "v1", kind: "Secret", metadata: { name, namespace: SYSTEM }, stringData: credentials },
     classManifest(name, { provider: name, parameters, credentialsSecretRef: { name } }),
   ]);
-  const namespace = new Namespace(kube, "default");
   await namespace.provision(name, { ...spec, className: name, connectionSecretRef: {} });
 }
