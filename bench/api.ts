@@ -1,15 +1,33 @@
 /**
- * A minimal client for the ExternalDatabases of one namespace, built on plain `fetch`.
+ * A minimal client for one collection of Kubernetes objects, built on plain `fetch`.
  *
  * @module
  */
 import { API_VERSION, PLURAL } from "../src/api/constants.ts";
 import type { ExternalDatabase } from "../src/api/schema.ts";
 import { lines } from "../src/kube/transport/watch_stream.ts";
+import type { Kube } from "../tests/e2e/support/kube.ts";
 
-/** Reads and writes the resources in the `default` namespace. */
-export class Api {
-  constructor(private readonly fetch: (path: string, init: RequestInit) => Promise<Response>) {}
+const RESOURCES = `/apis/${API_VERSION}/namespaces/default/${PLURAL}`;
+
+/** Reads and writes a collection, by default the resources in the `default` namespace. */
+export class Api<T = ExternalDatabase> {
+  readonly #client: Deno.HttpClient;
+
+  /** `url` is that of the API server. Requests use HTTP/1.1, for the same reason as in the operator. */
+  constructor(
+    private readonly url: string,
+    tls: Parameters<typeof Deno.createHttpClient>[0],
+    private readonly headers: Record<string, string> = {},
+    private readonly collection = RESOURCES,
+  ) {
+    this.#client = Deno.createHttpClient({ ...tls, http2: false });
+  }
+
+  /** Returns a client with the administrator's certificate. */
+  static asAdministrator<T = ExternalDatabase>({ url, ca, admin }: Kube, collection?: string): Api<T> {
+    return new Api(url, { caCerts: [ca], ...admin }, {}, collection);
+  }
 
   /** Sends a request for a path below the collection. A PATCH is a merge patch. Throws if it fails. */
   async send(method: string, path: string, body?: unknown): Promise<void> {
@@ -19,7 +37,7 @@ export class Api {
   }
 
   /** Reports the existing resources and then every change, until the signal aborts. */
-  async watch(onEvent: (type: string, object: ExternalDatabase) => void, signal: AbortSignal): Promise<void> {
+  async watch(onEvent: (type: string, object: T) => void, signal: AbortSignal): Promise<void> {
     try {
       const list = await (await this.#request("", { signal })).json();
       for (const object of list.items) onEvent("ADDED", object);
@@ -40,7 +58,8 @@ export class Api {
   }
 
   async #request(path: string, init: RequestInit): Promise<Response> {
-    const response = await this.fetch(`/apis/${API_VERSION}/namespaces/default/${PLURAL}${path}`, init);
+    const options = { ...init, headers: { ...init.headers, ...this.headers }, client: this.#client };
+    const response = await fetch(this.url + this.collection + path, options as RequestInit);
     if (!response.ok) throw new Error(`${init.method ?? "GET"} ${path} failed: ${await response.text()}`);
     return response;
   }

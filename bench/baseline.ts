@@ -10,13 +10,8 @@ import { Semaphore } from "../src/util/semaphore.ts";
 import { Api } from "./api.ts";
 
 const [kubeUrl, caFile, token, cloudUrl, pollMs] = Deno.args;
-const client = Deno.createHttpClient({ caCerts: [Deno.readTextFileSync(caFile!)] });
-const api = new Api((path, init) =>
-  fetch(
-    kubeUrl + path,
-    { ...init, headers: { ...init.headers, authorization: `Bearer ${token}` }, client } as RequestInit,
-  )
-);
+const caCerts = [Deno.readTextFileSync(caFile!)];
+const api = new Api(kubeUrl!, { caCerts }, { authorization: `Bearer ${token}` });
 const workers = new Semaphore(64);
 const resources = new Map<string, ExternalDatabase>();
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,26 +1,61 @@
 /**
- * Compares the operator with a minimal controller: `deno task bench [RESOURCES] [operator|baseline]`.
+ * Compares the operator with a minimal controller on a mock cloud, or with the bare SQL on PostgreSQL. See
+ * docs/performance.md.
  *
  * @module
  */
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { printLine } from "../tools/output.ts";
-import { phaseTable, summaryTable } from "./report.ts";
+import { ROOT } from "../tools/release/packages.ts";
+import { MEASUREMENTS, type Row } from "./postgres/measurements.ts";
+import { PostgresRig } from "./postgres/rig.ts";
+import { phaseTable, summaryTable, table } from "./report.ts";
 import { SUBJECTS } from "./rig.ts";
 import { type Run, runWorkload } from "./workload.ts";
 
-const [countText = "1000", only] = Deno.args;
+const USAGE = `Usage: deno task bench [RESOURCES] [${SUBJECTS.join("|")}] [OPTIONS]
+       deno task bench postgres [RESOURCES] [${Object.keys(MEASUREMENTS).join("|")}]... [OPTIONS]
+
+  --checkout=FOLDER  measure the operator of another checkout
+  --unbundled        run the sources, as "deno task start" does, instead of the image's bundle`;
+
+const { values, positionals } = parseArgs({
+  args: Deno.args,
+  allowPositionals: true,
+  options: { checkout: { type: "string" }, unbundled: { type: "boolean" } },
+});
+const build = { checkout: resolve(values.checkout ?? ROOT), unbundled: values.unbundled ?? false };
+const onPostgres = positionals[0] === "postgres";
+const [countText = onPostgres ? "200" : "1000", ...only] = positionals.slice(onPostgres ? 1 : 0);
 const count = Number(countText);
-const subjects = SUBJECTS.filter((subject) => only === undefined || subject === only);
-if (!Number.isInteger(count) || count < 1 || subjects.length === 0) {
-  printLine(`Usage: deno task bench [RESOURCES] [${SUBJECTS.join("|")}]`);
+const parts: readonly string[] = onPostgres ? Object.keys(MEASUREMENTS) : SUBJECTS;
+if (!Number.isInteger(count) || count < 1 || only.some((part) => !parts.includes(part))) {
+  printLine(USAGE);
   Deno.exit(2);
 }
+const isSelected = (part: string) => only.length === 0 || only.includes(part);
 
-const runs: Run[] = [];
-for (const subject of subjects) {
-  printLine(`Running the ${subject} on a new API server...\n`);
-  const run = await runWorkload(subject, count);
-  printLine(phaseTable(run, count));
-  runs.push(run);
+async function compareOnCloud(): Promise<void> {
+  const runs: Run[] = [];
+  for (const subject of SUBJECTS.filter(isSelected)) {
+    printLine(`Running the ${subject} on a new API server...\n`);
+    const run = await runWorkload(subject, build, count);
+    printLine(phaseTable(run, count));
+    runs.push(run);
+  }
+  printLine(summaryTable(runs, count));
 }
-printLine(summaryTable(runs, count));
+
+async function compareOnPostgres(): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const rig = await PostgresRig.start(stack, build);
+  const rows: Row[] = [];
+  for (const [name, measure] of Object.entries(MEASUREMENTS).filter(([name]) => isSelected(name))) {
+    printLine(`Measuring "${name}"...`);
+    rows.push(...await measure(rig, count));
+  }
+  printLine(`\n${table([["On PostgreSQL", "Operator", "Compared with", "Ratio"], ...rows])}`);
+}
+
+await (onPostgres ? compareOnPostgres() : compareOnCloud());

@@ -51,7 +51,8 @@ function p99(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.ceil(0.99 * values.length) - 1] ?? NaN;
 }
 
-function table([header = [], ...body]: readonly string[][]): string {
+/** Returns a Markdown table whose first row is the header. */
+export function table([header = [], ...body]: readonly (readonly string[])[]): string {
   const widths = header.map((_, i) => Math.max(...[header, ...body].map((row) => row[i]!.length)));
   const pad = (cell: string, i: number) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!);
   return [header, widths.map((width) => "-".repeat(width)), ...body]

@@ -1,6 +1,5 @@
 /**
  * Runs one controller as a process against a fresh API server and a mock cloud, and measures it.
- * The operator runs as it does in the image: bundled, and with the image's V8 flags. The baseline gets the same flags.
  *
  * @module
  */
@@ -14,7 +13,7 @@ import { startBackground, stopBackground } from "../tests/e2e/support/process.ts
 import { usageOf } from "../tests/soak/process_usage.ts";
 import { denoFlags } from "../tests/unit/cli/support.ts";
 import { Progress } from "../tools/progress.ts";
-import { buildBundle, imageCommand } from "../tools/release/bundle.ts";
+import { type Build, startCommand, V8_FLAGS } from "./operator.ts";
 
 /** The controllers that the benchmark compares. */
 export const SUBJECTS = ["operator", "baseline"] as const;
@@ -61,7 +60,12 @@ export class Rig {
   ) {}
 
   /** Starts the API server and the cloud. Disposing `stack` stops them and the controller. */
-  static async start(stack: AsyncDisposableStack, subject: Subject, pollMs: number): Promise<Rig> {
+  static async start(
+    stack: AsyncDisposableStack,
+    subject: Subject,
+    build: Build,
+    pollMs: number,
+  ): Promise<Rig> {
     const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
     const token = crypto.randomUUID();
     await Deno.writeTextFile(`${dir}/tokens.csv`, `${token},${USER},${USER},system:masters\n`);
@@ -76,7 +80,7 @@ export class Rig {
         ],
       }),
     );
-    await installCrd(kube);
+    await installCrd(kube, `${build.checkout}/crds`);
     const kubeconfig = await Deno.readTextFile(kube.kubeconfig);
     await Deno.writeTextFile(
       `${dir}/kubeconfig`,
@@ -86,22 +90,19 @@ export class Rig {
     const times = { latencyMs: 20, provisionMs: 2_000, deleteMs: 500, effectBoundMs: 5_000 };
     const cloud = fastCloud({ ...times, jitter: 0 });
     const { url } = stack.adopt(serveCloud(cloud), (server) => server.close());
-    const image = imageCommand(`${dir}/app`, { read: [dir, kube.dir], net: ["127.0.0.1"] });
-    if (subject === "operator") await buildBundle(`${dir}/app`);
+    const operator = subject === "operator" ? await startCommand(build, dir, kube.dir) : undefined;
     const permissions = ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"];
-    const v8Flags = image.args.filter((arg) => arg.startsWith("--v8-flags="));
-    const args = subject === "operator"
+    const args = operator
       ? [
-        ...image.args,
-        ...["start", "--provider=http", `--cloud-url=${url}`, `--kubeconfig=${dir}/kubeconfig`],
-        ...["--listen=127.0.0.1:0", `--poll-interval=${pollMs}ms`],
+        ...[...operator.args, "--provider=http", `--cloud-url=${url}`],
+        ...[`--kubeconfig=${dir}/kubeconfig`, `--poll-interval=${pollMs}ms`],
       ]
       : [
-        ...[...denoFlags([...v8Flags, ...permissions]), `${import.meta.dirname}/baseline.ts`],
+        ...[...denoFlags([...V8_FLAGS, ...permissions]), `${import.meta.dirname}/baseline.ts`],
         ...[kube.url, `${kube.dir}/ca.crt`, token, url, `${pollMs}`],
       ];
     stack.defer(() => stopBackground(kube.dir, subject));
-    return new Rig(subject, kube, cloud, dir, args, subject === "operator" ? image.env : {});
+    return new Rig(subject, kube, cloud, dir, args, operator?.env ?? {});
   }
 
   /** Starts the controller, after stopping it if it is running. */

@@ -6,6 +6,7 @@
 import { pooledMap } from "@std/async";
 import { manifest } from "../tests/e2e/support/operator.ts";
 import { Api } from "./api.ts";
+import type { Build } from "./operator.ts";
 import { type Measurement, Rig, type Subject } from "./rig.ts";
 
 /** The result of one controller's run. */
@@ -23,13 +24,13 @@ const EDIT_EVERY = 50;
 const PAGE_SIZE = 100;
 
 /** Runs all phases with `count` resources. Throws if a phase stalls, or a database is duplicated or leaked. */
-export async function runWorkload(subject: Subject, count: number): Promise<Run> {
+export async function runWorkload(subject: Subject, build: Build, count: number): Promise<Run> {
   // Keep the share of time that is spent polling the same for large counts.
   const pollMs = Math.max(10_000, 3 * count);
   await using stack = new AsyncDisposableStack();
-  const rig = await Rig.start(stack, subject, pollMs);
+  const rig = await Rig.start(stack, subject, build, pollMs);
   const { cloud, kube } = rig;
-  const api = new Api((path, init) => kube.fetch(path, init));
+  const api = Api.asAdministrator(kube);
   const names = Array.from({ length: count }, (_, i) => `db-${i}`);
   const forEach = (action: (name: string) => Promise<void>) => () =>
     Array.fromAsync(pooledMap(CONCURRENCY, names, action));

@@ -157,7 +157,7 @@ export class ProviderAccount {
       tracing: options.tracing,
       callTimeoutMs,
       effectBoundMs: () => (this.identity.info?.effectBoundSeconds ?? 0) * 1_000,
-      isShared: () => this.identity.info?.sharedConnections === true,
+      poolSize: () => this.identity.info?.sharedConnections,
       serverCount: () => this.#servers?.length ?? 1,
       fence: options.fence,
       assertMutable: (readAt = Infinity) => {

@@ -81,8 +81,8 @@ export interface ProviderClientOptions {
    * @default 0
    */
   readonly effectBoundMs?: (() => number) | undefined;
-  /** Returns whether tenants share the provider's connections, so that each namespace has a limit. @default false */
-  readonly isShared?: (() => boolean) | undefined;
+  /** Returns the provider's `sharedConnections`. If it is set, each namespace has a limit. */
+  readonly poolSize?: (() => number | undefined) | undefined;
   /** Returns the number of SQL servers, each of which has its own connection pool. @default 1 */
   readonly serverCount?: (() => number) | undefined;
   /** Throws if this process is not the leader or is shutting down. */
@@ -155,8 +155,8 @@ export class ProviderClient {
   constructor(options: ProviderClientOptions) {
     this.#o = options;
     this.#provider = options.provider;
-    const { isShared = () => false, limiter } = options;
-    this.shares = new NamespaceShares({ isShared, concurrency: () => limiter.concurrency });
+    const { poolSize = () => undefined, limiter } = options;
+    this.shares = new NamespaceShares({ poolSize, concurrency: () => limiter.concurrency });
     this.#lock = new MutationLock(options.clock, options.effectBoundMs ?? (() => 0));
   }
 

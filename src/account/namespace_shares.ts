@@ -9,12 +9,9 @@
  */
 import { Semaphore } from "../util/semaphore.ts";
 
-/** How many calls can use one SQL server at once. It must not exceed either SQL provider's pool size. */
-const POOL_SIZE = 6;
-
 /**
- * How many of each a namespace can hold, in the order in which an operation takes them. Keeping to that order
- * prevents deadlocks.
+ * The most that a namespace can hold, in the order in which an operation takes them. Keeping to that order
+ * prevents deadlocks. One concurrency slot and one connection are always left for the other namespaces.
  */
 const SHARES = {
   /** Of the reconcile queue's 64 slots. Most of a reconcile needs no connection, so fewer would slow creates. */
@@ -22,7 +19,7 @@ const SHARES = {
   /** Of the account's concurrency slots. This also bounds the namespace's calls in the rate limiter's queue. */
   slots: 32,
   /** Of each server's pooled connections. */
-  connections: POOL_SIZE - 1,
+  connections: Infinity,
 } as const;
 
 /** Something that namespaces share. */
@@ -30,8 +27,8 @@ export type Shared = keyof typeof SHARES;
 
 /** What {@linkcode NamespaceShares} needs to know about its provider account. */
 export interface SharedAccount {
-  /** Whether tenants share the provider's connections. */
-  readonly isShared: () => boolean;
+  /** The size of each server's connection pool, if tenants share the provider's connections. */
+  readonly poolSize: () => number | undefined;
   /** The configured number of concurrency slots. */
   readonly concurrency: () => number;
 }
@@ -47,14 +44,15 @@ export class NamespaceShares {
 
   /** Returns how many of `shared` one namespace can hold, or `Infinity` if the provider needs no limit. */
   limitOf(shared: Shared): number {
-    if (!this.account.isShared()) return Infinity;
-    if (shared !== "slots") return SHARES[shared];
-    return Math.max(1, Math.min(SHARES.slots, this.account.concurrency() - 1));
+    const connections = this.account.poolSize();
+    if (connections === undefined) return Infinity;
+    const total = { reconciles: Infinity, slots: this.account.concurrency(), connections }[shared];
+    return Math.max(1, Math.min(SHARES[shared], total - 1));
   }
 
   /** Counts the calls that are made with `signal` toward the shares of a namespace. */
   assign(signal: AbortSignal, namespace: string): void {
-    if (this.account.isShared()) this.#operations.set(signal, { namespace });
+    if (this.account.poolSize() !== undefined) this.#operations.set(signal, { namespace });
   }
 
   /**
@@ -79,8 +77,9 @@ export class NamespaceShares {
    * has connections, and runs `work`. The rate limiter bounds that queue.
    */
   withConnection<T>(pool: string | undefined, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    if (pool === undefined || !this.account.isShared()) return this.run("connections", signal, work);
-    return this.run("connections", signal, () => this.#inTurn(`pool/${pool}`, POOL_SIZE, signal, work));
+    const size = this.account.poolSize();
+    if (pool === undefined || size === undefined) return this.run("connections", signal, work);
+    return this.run("connections", signal, () => this.#inTurn(`pool/${pool}`, size, signal, work));
   }
 
   #inTurn<T>(key: string, limit: number, signal: AbortSignal, work: () => Promise<T>): Promise<T> {

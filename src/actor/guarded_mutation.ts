@@ -25,16 +25,13 @@ import { deletionSuspensionOf, suspensionOf } from "../statechart/queries/suspen
 import type { LogEntry } from "../statechart/stores/operation_log.ts";
 import { quote } from "../util/text.ts";
 import { type OperationRun, precondition } from "./env.ts";
-import { readRecorded, readResource, storeRead } from "./requests.ts";
+import { freshWriteAt, readRecorded, readResource, storeRead } from "./requests.ts";
 
 /**
  * Before a database is changed, its resource must have been read from the API server within this many
  * milliseconds.
  */
 export const MAX_READ_AGE_MS = 10_000;
-
-/** The response to a write of the resource replaces the read if it was sent within this many milliseconds. */
-const MAX_WRITE_AGE_MS = 1_000;
 
 /** Options for {@linkcode guardedMutation}. */
 export interface MutationOptions {
@@ -84,9 +81,7 @@ export class Mutation {
   #readAt: number;
 
   constructor(readonly run: OperationRun, private readonly options: MutationOptions) {
-    const { writtenAt } = run.stores.resource;
-    const isFresh = run.env.clock.monotonic() - writtenAt < MAX_WRITE_AGE_MS;
-    this.#readAt = Math.max(options.readAt ?? -Infinity, isFresh ? writtenAt : -Infinity);
+    this.#readAt = Math.max(options.readAt ?? -Infinity, freshWriteAt(run) ?? -Infinity);
   }
 
   /** Rereads the resource if the last read is too old, and checks the preconditions. */

@@ -23,6 +23,14 @@ import { keyOf, type OperationRun, precondition } from "./env.ts";
 /** How long to reuse the last check of which provider account the credentials belong to, in milliseconds. */
 const ACCOUNT_CHECK_MAX_AGE_MS = 1_000;
 
+/** The response to a write of the resource replaces a read if it was sent within this many milliseconds. */
+const MAX_WRITE_AGE_MS = 1_000;
+
+/** Returns when the last write of the resource was sent, if its response can replace a read. */
+export function freshWriteAt({ env, stores: { resource: { writtenAt } } }: OperationRun): number | undefined {
+  return env.clock.monotonic() - writtenAt < MAX_WRITE_AGE_MS ? writtenAt : undefined;
+}
+
 /** Reads the resource from the API server. Returns `undefined` if it was deleted or replaced. */
 export function readResource(run: OperationRun): Promise<ExternalDatabase | undefined> {
   return request(run, "read", () => run.env.cluster.get(keyOf(run.ctx.object), { signal: run.signal }));

@@ -15,7 +15,7 @@ import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import { API_VERSION, CLASS_KIND } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { View } from "../statechart/view.ts";
+import { consistencyWindowMs, type View } from "../statechart/view.ts";
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
@@ -447,8 +447,8 @@ function isInDoubt(runner: ActorRunner): boolean {
 }
 
 /** Returns an account's consistency window in milliseconds, or Infinity if it is unknown. */
-function windowMsOf({ identity: { info } }: ProviderAccount): number {
-  return info === undefined ? Infinity : (info.effectBoundSeconds + info.readLagSeconds) * 1_000;
+function windowMsOf(account: ProviderAccount): number {
+  return account.identity.info === undefined ? Infinity : consistencyWindowMs(account.view(""));
 }
 
 /** Returns whether a resource has or explicitly requests a connection Secret. */

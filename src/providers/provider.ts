@@ -299,8 +299,8 @@ export interface ProviderInfo {
    * identity (see {@linkcode serverOf}), so `account` names only the provider.
    */
   readonly servers?: readonly ServerStatus[] | undefined;
-  /** Set if all calls use a small connection pool, in which a tenant can stall them by holding locks. */
-  readonly sharedConnections?: true | undefined;
+  /** How many calls can use a server at once, if a tenant can stall them by holding locks. */
+  readonly sharedConnections?: number | undefined;
   /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
   readonly insecureServers?: readonly string[] | undefined;
   /** Settings that work but are probably unintended, as complete sentences for the class's status. */

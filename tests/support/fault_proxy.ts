@@ -4,6 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
+import { delay } from "@std/async";
 
 /** Whether to forward a request normally, or to disconnect before or after the server handles it. */
 export type Cut = "pass" | "before" | "after";
@@ -65,6 +66,8 @@ export class FaultProxy<R = never> {
   cut: (request: R) => Cut = () => "pass";
   /** Selects requests that never get a response. `earlier` holds the connection's previous requests. */
   stall: (request: R, earlier: readonly R[]) => boolean = () => false;
+  /** Returns how many milliseconds to wait before a request is forwarded. */
+  delayMs: (request: R) => number = () => 0;
 
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly port = this.#listener.addr.port;
@@ -141,6 +144,8 @@ export class FaultProxy<R = never> {
             stalled = this.stall(request, earlier);
             earlier.push(request);
             this.requests.push(request);
+            const ms = this.delayMs(request);
+            if (ms > 0) await delay(ms);
           }
           await writeAll(server, bytes.subarray(0, length));
         }

@@ -25,6 +25,7 @@ import {
   isPublishable,
   isReusable,
   needsSecret,
+  pendingSecret,
   watchedSecrets,
 } from "../../statechart/queries/connection_secret.ts";
 import { presentDatabase } from "../../statechart/queries/observation.ts";
@@ -34,7 +35,7 @@ import { newPassword, newRevision } from "../../util/passwords.ts";
 import { quote } from "../../util/text.ts";
 import { type OperationRun, precondition } from "../env.ts";
 import { requireUnchanged } from "../guarded_mutation.ts";
-import { readResource } from "../requests.ts";
+import { freshWriteAt, readResource } from "../requests.ts";
 import { emit } from "../status/events.ts";
 import { archive, ownSecrets, removeSecret } from "./archive.ts";
 import { ignoreNotFound, SecretClient } from "./client.ts";
@@ -67,7 +68,7 @@ interface SecretWrite extends OperationRun {
 export async function writeSecret(run: OperationRun): Promise<void> {
   const { env, signal } = run;
   // Read the resource first. If it was deleted and the watch is lagging, no new password must be generated.
-  await readResource(run);
+  if (freshWriteAt(run) === undefined) await readResource(run);
   const ctx = forSecret(requireUnchanged(run), run.ctx.secret);
   const { object, view, secret: store } = ctx;
   const needed = needsSecret(ctx);
@@ -101,8 +102,7 @@ async function write(
   const { object, view, secret: store } = ctx;
   const { user, access } = loginOf(object, store.user);
   const previousName = store.published.observed?.kind === "ours" ? store.published.observed.name : undefined;
-  const existing = await client.get(name);
-  const held = await client.get(pendingSecretName(object, user));
+  const { existing, held } = await readSecrets(context, name);
   // Cache what was just read, so that the Ready condition is accurate even if the write fails.
   store.published.put(summarizeOwn(existing, object, user, false), view.now);
   store.pending.put(summarizeOwn(held, object, user, true), view.now);
@@ -145,6 +145,21 @@ async function write(
     );
   }
   return [published, pending];
+}
+
+/**
+ * Reads the connection Secret and the one that holds the pending password. For a new resource, the first attempt
+ * does not read the Secret that it is about to create, because the create fails if that Secret exists.
+ */
+async function readSecrets({ client, ctx }: SecretWrite, name: string) {
+  const { object, resource, backoff, secret: { user, published, pending } } = ctx;
+  const isFirst = resource.seenSinceNew && backoff.failures.writeSecret === undefined;
+  const stores = isFirst && object.status?.providerId === undefined && pending.observed === undefined;
+  const held = stores ? undefined : await client.get(pendingSecretName(object, user));
+  const password = held && passwordOf(held);
+  const publishes = isFirst && published.observed?.kind === "absent" && password !== undefined &&
+    password.revision === pendingSecret(ctx)?.revision && isPublishable(ctx, password);
+  return { existing: publishes ? undefined : await client.get(name), held };
 }
 
 /** Writes the connection Secret. Its data stays as in `source` while the connection details are incomplete. */

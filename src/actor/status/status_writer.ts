@@ -12,6 +12,9 @@ import { patchResource } from "../requests.ts";
 import { changedStatusFields, statusOf, type TimelessStatus, withTimes } from "./desired_status.ts";
 import { emitStatusEvents } from "./events.ts";
 
+/** A deletion gets a write that changes only `providerState` once it has lasted this many milliseconds. */
+const SHORT_DELETION_MS = 10_000;
+
 /**
  * Writes the status on behalf of an operation. A resource runs one operation at a time, so its status writes
  * never overlap.
@@ -29,7 +32,11 @@ export class StatusWriter {
     const pruned = lastWrite?.resourceVersion === object.metadata.resourceVersion
       ? lastWrite.change
       : undefined;
-    return changedStatusFields(object.status, status).length > 0 &&
+    const deletion = ctx.log.sent("delete");
+    const endsSoon = deletion?.outcome === "accepted" && ctx.view.now - deletion.at < SHORT_DELETION_MS;
+    return changedStatusFields(object.status, status).some((field) =>
+      !endsSoon || field !== "providerState"
+    ) &&
       (pruned === undefined || changedStatusFields({ ...object.status, ...pruned }, status).length > 0);
   }
 

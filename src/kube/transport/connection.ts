@@ -1,8 +1,7 @@
 /**
- * Manages the HTTP client for one cluster, and replaces it when the TLS files change or its connection dies.
+ * Manages the HTTP client for one cluster, and replaces it when the TLS files change or its connections die.
  *
- * HTTP/2 sends all requests over one TCP connection. If that connection is silently dropped, every request
- * times out until TCP gives up, which takes about 15 minutes.
+ * If the network silently drops the client's pooled connections, each of them makes one request time out.
  *
  * @module
  */
@@ -20,10 +19,14 @@ export type HttpClient = Pick<Deno.HttpClient, "close">;
 /** Creates an HTTP client. */
 export type CreateHttpClient = (options: TlsMaterial & { readonly proxyUrl?: string }) => HttpClient;
 
-/** Creates a Deno HTTP client with HTTP/2 enabled. */
+/**
+ * Creates a Deno HTTP client. It uses HTTP/1.1, because Deno does not set TCP_NODELAY: with HTTP/2, the body of
+ * a write often waits 40 ms for a delayed ACK. Idle connections close before the API server's limit of 90 s.
+ */
 export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl }) => {
   const common = {
-    http2: true,
+    http2: false,
+    poolIdleTimeout: 30_000,
     ...(caCerts ? { caCerts: [...caCerts] } : {}),
     ...(proxyUrl ? { proxy: { url: proxyUrl } } : {}),
   };

@@ -61,12 +61,12 @@ export async function create(
 ): Promise<Database> {
   check(request);
   const { tags, clientToken, password, databaseName: chosen } = request;
-  const verifier = password === undefined ? undefined : await scramVerifier(password);
   if (chosen !== undefined) {
     const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
     checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
   }
-  const server = await servers.choose(call, request);
+  const hashing = password === undefined ? undefined : scramVerifier(password);
+  const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
   const identity = server.info!.identity;
   const owner = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
   const name = chosen ?? owner;

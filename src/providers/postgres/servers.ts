@@ -135,11 +135,19 @@ export class Server extends SqlServer<ServerInfo> {
     return serverInfoSql(this.address.identity, this.parameters.template);
   }
 
+  /**
+   * Whether to prepare the catalog queries, which take longer to plan than to run. A connection pooler can fail
+   * a prepared query, which would hide the cause.
+   */
+  get #prepares(): boolean {
+    return this.info !== undefined && this.problem === undefined;
+  }
+
   /** Queries the server's identity and version, and checks its setup. */
   async probe(call: Call): Promise<ServerInfo> {
     const ask = async (session: Session) => {
       this.#findings = await checkServer(session, this.address, this.parameters);
-      return (await session.query<ServerInfoRow>(this.#infoSql))[0];
+      return (await session.query<ServerInfoRow>(this.#infoSql, [], this.#prepares))[0];
     };
     const row = await this.run(call, ask, false);
     // Behind a proxy, the server's own rules say nothing about applications.
@@ -175,7 +183,7 @@ export class Server extends SqlServer<ServerInfo> {
     const { name, server: identity } = id;
     const values = [keyOf(id), name, loginName(name)];
     const ask = (sizes: boolean) =>
-      session.query<CatalogRow>(oneSql(this.#infoSql, sizes, session.inStore), values);
+      session.query<CatalogRow>(oneSql(this.#infoSql, sizes, session.inStore), values, this.#prepares);
     const [row] = await this.#sizes.rows(ask);
     const info = this.#trusted(call, row);
     if (info.identity !== identity) {
@@ -214,8 +222,9 @@ export class Server extends SqlServer<ServerInfo> {
     fragments: readonly string[],
   ): Promise<{ readonly rows: readonly CatalogRow[]; readonly identity: string }> {
     return await this.run(call, async (session) => {
+      const values = [after, limit, fragments];
       const rows = await this.#sizes.rows((sizes) =>
-        session.query<CatalogRow>(pageSql(this.#infoSql, sizes, session.inStore), [after, limit, fragments])
+        session.query<CatalogRow>(pageSql(this.#infoSql, sizes, session.inStore), values, this.#prepares)
       );
       const { identity } = this.#trusted(call, rows[0]);
       return { rows: rows.filter((row) => row.record !== null), identity };

@@ -8,13 +8,14 @@
  */
 // @ts-types="@types/pg"
 import type { Client, ClientConfig, Pool, PoolClient } from "pg";
+import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { abortable } from "@std/async";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { withDeadline } from "../../util/wait.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
-import { type Call, statementMs } from "../sql/call.ts";
+import { type Call, POOL_SIZE, statementMs } from "../sql/call.ts";
 import { asTenantError, isStatementError, sqlState } from "./errors.ts";
 import type { ServerAddress } from "../sql/servers_file.ts";
 import { tlsOptions } from "../sql/tls.ts";
@@ -24,13 +25,10 @@ import { identifier, STORE, STORES } from "./statements.ts";
 export const IDLE_SECONDS = 10;
 /** The pool closes idle connections well before the server would. */
 const POOL_IDLE_MS = 4_000;
-/** Maximum number of connections to each server. */
-export const MAX_CONNECTIONS = 8;
-/**
- * How many of `MAX_CONNECTIONS` are reserved for connecting to the managed databases, for example to install
- * extensions. The rest connect to the operator's own database.
- */
+/** Connections to the managed databases, for example to install extensions. The pool's go to the operator's own. */
 const TENANT_CONNECTIONS = 2;
+/** Maximum number of connections to each server. */
+export const MAX_CONNECTIONS = POOL_SIZE + TENANT_CONNECTIONS;
 /** How long a connection to a tenant's database may take. The first connection is idle meanwhile. */
 const TENANT_MS = (IDLE_SECONDS - 2) * 1_000;
 /** How much a tenant's database may send on one connection. The driver would buffer a message of any size. */
@@ -72,6 +70,7 @@ const SETTINGS = [
   "default_transaction_read_only=off",
   "client_min_messages=error",
   "local_preload_libraries=",
+  "plan_cache_mode=force_generic_plan", // By default, the first five runs of a prepared query are planned anew.
 ];
 
 type Work<T> = (session: Session) => Promise<T>;
@@ -104,10 +103,10 @@ export class Session {
       .catch((error: unknown) => Promise.reject(asTenantError(this.call, error)));
   }
 
-  /** Runs a read-only query and returns its rows. */
-  async query<Row extends object>(text: string, values?: readonly unknown[]): Promise<Row[]> {
+  /** Runs a read-only query and returns its rows. With `prepare`, the connection keeps the query's plan. */
+  async query<Row extends object>(text: string, values: readonly unknown[] = [], prepare = false) {
     this.onStatement?.(text);
-    const config = { text, ...(values === undefined ? {} : { values: [...values] }) };
+    const config = { text, values: [...values], ...(prepare && { name: hash("sha256", text, "base64") }) };
     return (await this.client.query<Row>(config)).rows;
   }
 
@@ -159,7 +158,7 @@ export class Session {
 export class ServerPool {
   /** A TLS pool, a plaintext pool or both, in the order in which `sslmode` tries them. */
   #pools: Promise<Pool[]> | undefined;
-  readonly #slots = new Semaphore(MAX_CONNECTIONS - TENANT_CONNECTIONS);
+  readonly #slots = new Semaphore(POOL_SIZE);
   /**
    * Limits the second connections that `runIn` and `runAs` open. If they shared `#slots`, sessions
    * could use up every slot and then deadlock, each waiting for its second connection.
@@ -316,7 +315,7 @@ export class ServerPool {
       ...this.target,
       ...("user" in this.target ? { Client: limited(pg.Client, tls) } : {}),
       ssl: tls && tlsOptions(address),
-      max: MAX_CONNECTIONS - TENANT_CONNECTIONS,
+      max: POOL_SIZE,
       idleTimeoutMillis: POOL_IDLE_MS,
       connectionTimeoutMillis: Math.min(address.connectMs, timeoutMs) + 1_000, // Closes an abandoned attempt.
       query_timeout: timeoutMs + 1_000, // Let the call's timeout fire first.

@@ -6,6 +6,9 @@
 import { ACTIONS, type CallVerb } from "../classify.ts";
 import { type CallOptions, ProviderError } from "../provider.ts";
 
+/** How many calls can use one server at once. */
+export const POOL_SIZE = 6;
+
 /** Returns the time limit of one SQL statement, which is half of the timeout of the whole provider call. */
 export function statementMs(timeoutMs: number): number {
   return Math.ceil(timeoutMs / 2);

@@ -16,7 +16,7 @@ import {
   type ServerStatus,
   type SslMode,
 } from "../provider.ts";
-import { Call, statementMs } from "./call.ts";
+import { Call, POOL_SIZE, statementMs } from "./call.ts";
 import {
   readServersFile,
   type ServerAddress,
@@ -317,7 +317,7 @@ export class ServerSet<S extends SqlServer> {
       const labels = listed.filter(({ info }) => info?.warnings?.includes(text)).map(({ label }) => label);
       return `On ${labels.join(", ")}: ${text}`;
     });
-    return { account: provider, servers, insecureServers, sharedConnections: true, warnings };
+    return { account: provider, servers, insecureServers, sharedConnections: POOL_SIZE, warnings };
   }
 
   /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */

@@ -5,6 +5,7 @@
  */
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
 import { validateSpec } from "../../api/validate.ts";
+import { equal } from "../../util/equal.ts";
 
 /** Returns the stored spec. Any field can be missing, because an older CRD schema may have accepted it. */
 export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> {
@@ -56,6 +57,12 @@ export function specProblem(object: ExternalDatabase): string | undefined {
     problems.set(key, known);
   }
   return known.message;
+}
+
+/** Lets a new copy of a resource reuse the validation of an earlier copy with the same spec. */
+export function inheritValidation(before: ExternalDatabase, after: ExternalDatabase): void {
+  const known = problems.get(before.spec);
+  if (known !== undefined && equal(before.spec, after.spec)) problems.set(after.spec, known);
 }
 
 /** Returns whether the management policy forbids all changes at the provider. */

@@ -7,6 +7,7 @@ import { isOlder } from "../../api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
 import { hasFinalizer, isNew, isTerminating } from "../model/resource.ts";
+import { inheritValidation } from "../model/spec.ts";
 
 /** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
 export type Discontinuity = "crashed" | "restored" | "reappeared" | "idChanged" | "finalizerStripped";
@@ -87,6 +88,7 @@ export class ResourceStore {
     // Kubernetes never undoes a deletion or lowers a generation, so either proves a restore from a backup.
     const undeleted = isTerminating(before) && !isTerminating(object);
     if (undeleted || object.metadata.generation < before.metadata.generation) this.restore(object);
+    inheritValidation(before, object);
     this.object = object;
     this.discontinuity ??= this.#discontinuitySince(before);
     const started = (hasFinalizer(object) && !hasFinalizer(before)) || (isNew(before) && !isNew(object));

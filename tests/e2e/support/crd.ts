@@ -12,15 +12,13 @@ import { delay } from "@std/async";
 import type { Kube } from "./kube.ts";
 import type { Output } from "./process.ts";
 
-const CRD_FILES = [CRD_NAME, CLASS_CRD_NAME].map((name) =>
-  new URL(`../../../crds/${name}.yaml`, import.meta.url).pathname
-);
+const CRDS = new URL("../../../crds", import.meta.url).pathname;
 
 /** Applies the CRDs with strict validation and waits until they are served. Safe to call again. */
-export async function installCrd(kube: Kube): Promise<void> {
+export async function installCrd(kube: Kube, folder = CRDS): Promise<void> {
   for (
     const args of [
-      ["apply", "--server-side", "--validate=strict", ...CRD_FILES.flatMap((file) => ["-f", file])],
+      ["apply", "--server-side", "--validate=strict", "-f", folder],
       ["wait", "--for=condition=Established", `crd/${CRD_NAME}`, `crd/${CLASS_CRD_NAME}`, "--timeout=30s"],
     ]
   ) {

@@ -27,7 +27,7 @@ function startOnServer(world: World, deps: Partial<OperatorDeps> = {}, pooled = 
     ...inner,
     info: async (options) => ({
       ...await inner.info(options),
-      ...(pooled && { sharedConnections: true }),
+      ...(pooled && { sharedConnections: 6 }),
     }),
     get: (id, options) => pool.run(() => inner.get(id, options), options.signal),
     create: (request, options) =>

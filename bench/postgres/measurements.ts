@@ -1,0 +1,133 @@
+/**
+ * The measurements on PostgreSQL. Each starts its own operator, so any of them can run alone.
+ *
+ * @module
+ */
+import { delay } from "@std/async";
+import { sql } from "../../tests/e2e/postgres/support.ts";
+import { request } from "../../tests/e2e/support/namespace.ts";
+import { FaultProxy, postgresProtocol } from "../../tests/support/fault_proxy.ts";
+import { logIn } from "./bare_sql.ts";
+import type { PostgresRig } from "./rig.ts";
+
+/** What was measured, the operator's figure, the figure that it is compared with, and their ratio. */
+export type Row = readonly [string, string, string, string];
+
+/** A measurement. `count` is the number of resources in `bulk`, and limits the other measurements. */
+type Measurement = (rig: PostgresRig, count: number) => Promise<Row[]>;
+
+/** The measurements, in the order in which they run. */
+export const MEASUREMENTS: Readonly<Record<string, Measurement>> = { single, bulk, handover, slow };
+
+const SAMPLES = 15;
+/** The first samples load code and open connections, and are discarded. */
+const WARM_UP = 3;
+/** The pause before each sample, in which the operator finishes writing the status and Events. */
+const GAP_MS = 100;
+const HANDOVER_COUNT = 30;
+const SLOW_CREATE_MS = 2_000;
+
+/** Creates and deletes one database at a time. The operator and the bare SQL take turns. */
+async function single(rig: PostgresRig, count: number): Promise<Row[]> {
+  await using _ = await rig.startOperator();
+  const samples: number[][] = [];
+  for (const name of namesOf("single", WARM_UP + Math.min(count, SAMPLES))) {
+    const create = await time(() => rig.apply(name).then(() => rig.uri(name)).then(logIn));
+    await rig.ready(name);
+    const remove = await time(() => rig.delete(name));
+    const bareCreate = await time(() => rig.bare.create(name).then(logIn));
+    samples.push([create, bareCreate, remove, await time(() => rig.bare.delete(name))]);
+  }
+  const median = (n: number) => {
+    const sorted = samples.slice(WARM_UP).map((sample) => sample[n]!).toSorted((a, b) => a - b);
+    return sorted[Math.floor(sorted.length / 2)]!;
+  };
+  return [
+    compared("One create, to a Secret that logs in", median(0), median(1)),
+    compared("One delete", median(2), median(3)),
+  ];
+}
+
+/** Creates many databases at once, and then deletes them at once. */
+async function bulk(rig: PostgresRig, count: number): Promise<Row[]> {
+  const timeAll = (action: (name: string) => Promise<unknown>) =>
+    time(() => Promise.all(namesOf("bulk", count).map(action)));
+  const bareCreate = await timeAll((name) => rig.bare.create(name));
+  const bareDelete = await timeAll((name) => rig.bare.delete(name));
+  await using operator = await rig.startOperator();
+  await operator.logged("ProviderConnected");
+  const create = await timeAll((name) => rig.provision(name));
+  await expectDatabases(rig, "bulk", count);
+  const remove = await timeAll((name) => rig.delete(name));
+  await expectDatabases(rig, "bulk", 0);
+  return [compared(`${count} creates`, create, bareCreate), compared(`${count} deletes`, remove, bareDelete)];
+}
+
+/** Sends SIGTERM to the leader once it has started all creates, and waits for the standby to finish them. */
+async function handover(rig: PostgresRig, count: number): Promise<Row[]> {
+  const flags = ["--leader-elect", "--lease-namespace=default"];
+  await using leader = await rig.startOperator({ flags });
+  const { effectBoundSeconds, readLagSeconds } = await leader.logged("ProviderConnected");
+  const windowMs = (Number(effectBoundSeconds) + Number(readLagSeconds)) * 1_000;
+  // A leader cannot hand over cleanly during the window that it inherited.
+  const inherited = delay(windowMs);
+  await using _ = await rig.startOperator({ flags });
+  await inherited;
+
+  const names = namesOf("handover", Math.min(count, HANDOVER_COUNT));
+  await Promise.all(names.map(async (name) => {
+    await rig.apply(name);
+    await rig.until(name, () => rig.resources.get(name)?.metadata.finalizers !== undefined);
+  }));
+  const stoppedAt = performance.now();
+  await leader[Symbol.asyncDispose]();
+  const left = names.filter((name) => !rig.isReady(name)).length;
+  await Promise.all(names.map((name) => rig.ready(name)));
+  const ms = performance.now() - stoppedAt;
+  await expectDatabases(rig, "handover", names.length);
+  return [
+    compared(`Finishing ${left} started creates after SIGTERM, and the consistency window`, ms, windowMs),
+  ];
+}
+
+/** Creates databases through a proxy that delays every CREATE DATABASE, and counts the warnings. */
+async function slow(rig: PostgresRig, count: number): Promise<Row[]> {
+  await using proxy = new FaultProxy(rig.server.port, postgresProtocol);
+  proxy.delayMs = (statement) => statement.startsWith("CREATE DATABASE") ? SLOW_CREATE_MS : 0;
+  await using operator = await rig.startOperator({ port: proxy.port });
+  const names = namesOf("slow", Math.ceil(count / 2));
+  await Promise.all(names.map((name) => rig.provision(name)));
+  await expectDatabases(rig, "slow", names.length);
+
+  const path = "/api/v1/namespaces/default/events?fieldSelector=type=Warning";
+  const events: { involvedObject: { name: string } }[] = (await request(rig.kube, "GET", path)).body.items;
+  const warnings = events.filter(({ involvedObject }) => names.includes(involvedObject.name));
+  const failures = operator.log().filter(({ code }) => code === "OperationFailed");
+  return [
+    [`Warning Events in ${names.length} slow creates`, `${warnings.length}`, "", ""],
+    [`Failed attempts in ${names.length} slow creates`, `${failures.length}`, "", ""],
+  ];
+}
+
+function namesOf(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
+}
+
+/** Returns how many milliseconds `action` takes. */
+async function time(action: () => Promise<unknown>): Promise<number> {
+  await delay(GAP_MS);
+  const startedAt = performance.now();
+  await action();
+  return performance.now() - startedAt;
+}
+
+function compared(label: string, ms: number, baselineMs: number): Row {
+  const format = (ms: number) => ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+  return [label, format(ms), format(baselineMs), (ms / baselineMs).toFixed(2)];
+}
+
+/** Throws if the operator duplicated or leaked a database of the resources whose names have this prefix. */
+async function expectDatabases({ server }: PostgresRig, prefix: string, count: number): Promise<void> {
+  const { length } = await sql(server, `SELECT FROM pg_database WHERE datname ~ '^db_default_${prefix}_'`);
+  if (length !== count) throw new Error(`Expected ${count} databases, but the server has ${length}`);
+}
