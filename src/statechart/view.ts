@@ -178,8 +178,8 @@ export const MAX_OWNERSHIP_AGE_MS = 30_000;
  * Returns the consistency window: how long a request can take to be applied and become visible, in
  * milliseconds.
  */
-export function consistencyWindowMs({ provider }: Pick<View, "provider">): number {
-  return (provider?.readLagMs ?? 0) + (provider?.effectBoundMs ?? 0);
+export function consistencyWindowMs(view: Pick<View, "provider">): number {
+  return (view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0);
 }
 
 /** Returns whether the provider can lock a database, so that its deletion can be undone. */

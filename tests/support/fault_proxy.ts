@@ -12,14 +12,22 @@ export type Cut = "pass" | "before" | "after";
 /** Decodes the first message in a client's bytes. Returns `undefined` if the message is incomplete. */
 export type Protocol<R> = (bytes: Buffer) => { length: number; request?: R | undefined } | undefined;
 
-/** Decodes the SQL of PostgreSQL Query and Parse messages. */
+/** The SQL of prepared statements. The operator derives their names from the SQL, so all connections can share it. */
+const prepared = new Map<string | undefined, string | undefined>();
+
+/** Decodes the SQL of PostgreSQL queries. A prepared statement counts each time that it is bound. */
 export const postgresProtocol: Protocol<string> = (bytes) => {
   if (bytes.length < 5) return undefined;
   // The startup message has no type byte, so it begins with the zero high byte of its length.
   const length = bytes[0] === 0 ? bytes.readInt32BE(0) : 1 + bytes.readInt32BE(1);
   if (bytes.length < length) return undefined;
   const [first, second] = bytes.toString("utf8", 5, length).split("\0");
-  return { length, request: { Q: first, P: second }[bytes.toString("ascii", 0, 1)] };
+  const type = bytes.toString("ascii", 0, 1);
+  if (type !== "P" || first === "") {
+    return { length, request: { Q: first, P: second, B: prepared.get(second) }[type] };
+  }
+  prepared.set(first, second);
+  return { length };
 };
 
 /** Decodes the SQL of MySQL COM_QUERY packets. */

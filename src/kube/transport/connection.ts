@@ -1,7 +1,8 @@
 /**
- * Manages the HTTP client for one cluster, and replaces it when the TLS files change or its connections die.
+ * Manages the HTTP client for one cluster, and replaces it when the TLS files change or a request times out.
  *
- * If the network silently drops the client's pooled connections, each of them makes one request time out.
+ * A timeout can mean that the network has silently dropped the pooled connections. Each of them would then make
+ * another request time out.
  *
  * @module
  */
@@ -36,11 +37,9 @@ export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl 
 /** A reference to the shared HTTP client, held for the duration of one request. */
 export interface ClientHandle {
   readonly client: HttpClient;
-  /** Records that response headers arrived, which proves that the connection is alive. */
-  responded(): void;
   /** Releases the client when the request ends. */
   done(): void;
-  /** Records a timeout. The client is replaced if it has received no response since this request started. */
+  /** Records a timeout, which replaces the client. */
   timedOut(): void;
 }
 
@@ -49,7 +48,6 @@ interface Entry {
   readonly fingerprint: string;
   inUse: number;
   retired: boolean;
-  respondedAt: number;
 }
 
 /**
@@ -76,11 +74,9 @@ export class Connection {
     if (!this.#tls || now - this.#tlsReadAt >= RELOAD_MS) await this.#readTls();
     const entry = this.#current(identity);
     entry.inUse++;
-    const sentAt = this.clock.monotonic();
     let open = true;
     return {
       client: entry.client,
-      responded: () => entry.respondedAt = this.clock.monotonic(),
       done: () => {
         if (!open) return;
         open = false;
@@ -88,7 +84,7 @@ export class Connection {
         if (entry.retired && entry.inUse === 0) entry.client.close();
       },
       timedOut: () => {
-        if (entry === this.#entry && entry.respondedAt <= sentAt) this.#retire();
+        if (entry === this.#entry) this.#retire();
       },
     };
   }
@@ -129,7 +125,6 @@ export class Connection {
       fingerprint,
       inUse: 0,
       retired: false,
-      respondedAt: -Infinity,
     };
   }
 

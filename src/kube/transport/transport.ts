@@ -190,7 +190,6 @@ export class Transport {
           client: handle.client as HttpClient as Deno.HttpClient,
           signal,
         });
-        handle.responded();
         if (response.ok) {
           const result = await read(response, handle);
           keep = result.keep === true;

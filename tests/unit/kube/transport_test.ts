@@ -153,7 +153,7 @@ Deno.test("a dead connection is replaced, and closed when its watch ends", async
   assertEquals(client.closed, [true, true]);
 });
 
-Deno.test("a timeout keeps the connection if other requests succeed", async () => {
+Deno.test("a timeout replaces the pooled connections even if a request on another one succeeds", async () => {
   const client = new ScriptedClient();
   client.object = stall;
   const slow = failure(client.cluster.get(key, options));
@@ -162,7 +162,7 @@ Deno.test("a timeout keeps the connection if other requests succeed", async () =
   await client.cluster.get(key, options);
   await client.clock.advance(30_000);
   await client.cluster.get(key, options);
-  assertEquals([(await slow).kind, client.closed], ["timeout", [false]]);
+  assertEquals([(await slow).kind, client.closed], ["timeout", [true, false]]);
 });
 
 Deno.test("the concurrency limit excludes watches, and an abort cancels running and queued requests", async () => {
