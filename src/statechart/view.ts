@@ -181,7 +181,7 @@ export const MAX_OWNERSHIP_AGE_MS = 30_000;
  * Returns the consistency window: how long a request can take to be applied and become visible, in
  * milliseconds.
  */
-export function consistencyWindowMs(view: View): number {
+export function consistencyWindowMs(view: Pick<View, "provider">): number {
   return (view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0);
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
+import { delay } from "@std/async";
 
 /** Whether to forward a request normally, or to disconnect before or after the server handles it. */
 export type Cut = "pass" | "before" | "after";
@@ -11,14 +12,22 @@ export type Cut = "pass" | "before" | "after";
 /** Decodes the first message in a client's bytes. Returns `undefined` if the message is incomplete. */
 export type Protocol<R> = (bytes: Buffer) => { length: number; request?: R | undefined } | undefined;
 
-/** Decodes the SQL of PostgreSQL Query and Parse messages. */
+/** The SQL of prepared statements. The operator derives their names from the SQL, so all connections can share it. */
+const prepared = new Map<string | undefined, string | undefined>();
+
+/** Decodes the SQL of PostgreSQL queries. A prepared statement counts each time that it is bound. */
 export const postgresProtocol: Protocol<string> = (bytes) => {
   if (bytes.length < 5) return undefined;
   // The startup message has no type byte, so it begins with the zero high byte of its length.
   const length = bytes[0] === 0 ? bytes.readInt32BE(0) : 1 + bytes.readInt32BE(1);
   if (bytes.length < length) return undefined;
   const [first, second] = bytes.toString("utf8", 5, length).split("\0");
-  return { length, request: { Q: first, P: second }[bytes.toString("ascii", 0, 1)] };
+  const type = bytes.toString("ascii", 0, 1);
+  if (type !== "P" || first === "") {
+    return { length, request: { Q: first, P: second, B: prepared.get(second) }[type] };
+  }
+  prepared.set(first, second);
+  return { length };
 };
 
 /** Decodes the SQL of MySQL COM_QUERY packets. */
@@ -65,6 +74,8 @@ export class FaultProxy<R = never> {
   cut: (request: R) => Cut = () => "pass";
   /** Selects requests that never get a response. `earlier` holds the connection's previous requests. */
   stall: (request: R, earlier: readonly R[]) => boolean = () => false;
+  /** Returns how many milliseconds to wait before a request is forwarded. */
+  delayMs: (request: R) => number = () => 0;
 
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly port = this.#listener.addr.port;
@@ -141,6 +152,8 @@ export class FaultProxy<R = never> {
             stalled = this.stall(request, earlier);
             earlier.push(request);
             this.requests.push(request);
+            const ms = this.delayMs(request);
+            if (ms > 0) await delay(ms);
           }
           await writeAll(server, bytes.subarray(0, length));
         }

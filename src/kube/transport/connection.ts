@@ -1,8 +1,8 @@
 /**
- * Manages the HTTP client for one cluster, and replaces it when the TLS files change or its connection dies.
+ * Manages the HTTP client for one cluster, and replaces it when the TLS files change or a request times out.
  *
- * HTTP/2 sends all requests over one TCP connection. If that connection is silently dropped, every request
- * times out until TCP gives up, which takes about 15 minutes.
+ * A timeout can mean that the network has silently dropped the pooled connections. Each of them would then make
+ * another request time out.
  *
  * @module
  */
@@ -20,10 +20,14 @@ export type HttpClient = Pick<Deno.HttpClient, "close">;
 /** Creates an HTTP client. */
 export type CreateHttpClient = (options: TlsMaterial & { readonly proxyUrl?: string }) => HttpClient;
 
-/** Creates a Deno HTTP client with HTTP/2 enabled. */
+/**
+ * Creates a Deno HTTP client. It uses HTTP/1.1, because Deno does not set TCP_NODELAY: with HTTP/2, the body of
+ * a write often waits 40 ms for a delayed ACK. Idle connections close before the API server's limit of 90 s.
+ */
 export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl }) => {
   const common = {
-    http2: true,
+    http2: false,
+    poolIdleTimeout: 30_000,
     ...(caCerts ? { caCerts: [...caCerts] } : {}),
     ...(proxyUrl ? { proxy: { url: proxyUrl } } : {}),
   };
@@ -33,11 +37,9 @@ export const denoHttpClient: CreateHttpClient = ({ caCerts, cert, key, proxyUrl 
 /** A reference to the shared HTTP client, held for the duration of one request. */
 export interface ClientHandle {
   readonly client: HttpClient;
-  /** Records that response headers arrived, which proves that the connection is alive. */
-  responded(): void;
   /** Releases the client when the request ends. */
   done(): void;
-  /** Records a timeout. The client is replaced if it has received no response since this request started. */
+  /** Records a timeout, which replaces the client. */
   timedOut(): void;
 }
 
@@ -46,7 +48,6 @@ interface Entry {
   readonly fingerprint: string;
   inUse: number;
   retired: boolean;
-  respondedAt: number;
 }
 
 /**
@@ -73,11 +74,9 @@ export class Connection {
     if (!this.#tls || now - this.#tlsReadAt >= RELOAD_MS) await this.#readTls();
     const entry = this.#current(identity);
     entry.inUse++;
-    const sentAt = this.clock.monotonic();
     let open = true;
     return {
       client: entry.client,
-      responded: () => entry.respondedAt = this.clock.monotonic(),
       done: () => {
         if (!open) return;
         open = false;
@@ -85,7 +84,7 @@ export class Connection {
         if (entry.retired && entry.inUse === 0) entry.client.close();
       },
       timedOut: () => {
-        if (entry === this.#entry && entry.respondedAt <= sentAt) this.#retire();
+        if (entry === this.#entry) this.#retire();
       },
     };
   }
@@ -126,7 +125,6 @@ export class Connection {
       fingerprint,
       inUse: 0,
       retired: false,
-      respondedAt: -Infinity,
     };
   }
 
