@@ -381,8 +381,7 @@ export class ProviderAccount {
       accountCheckTimes: identity.confirmations,
       accountSince: identity.changedAt,
       previousAccount: identity.previous,
-      providerError: identity.error,
-      providerErrorClass: identity.errorClass,
+      providerError: identity.failure,
       // Listing a large account can take longer than the poll interval. Report the longer of the two, so that
       // resources do not conclude that polling has stalled.
       pollMs: Math.max(this.#periodMs, poller.listDurationMs),

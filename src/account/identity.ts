@@ -12,12 +12,8 @@ import { jitter, type Random } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import { mergeInfo, reportsNothing } from "../providers/info.ts";
-import {
-  ProviderError,
-  type ProviderErrorClass,
-  type ProviderInfo,
-  type ServerStatus,
-} from "../providers/provider.ts";
+import { ProviderError, type ProviderInfo, type ServerStatus } from "../providers/provider.ts";
+import type { ProviderFailure } from "../statechart/conditions/provider_failure.ts";
 import type { ProviderClient } from "./client.ts";
 import { closeReplacements, needsAttention } from "./servers.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -45,8 +41,7 @@ export class AccountIdentity {
   /** The SQL servers as the provider last reported them, even if the request failed. */
   #reported: readonly ServerStatus[] | undefined;
   #servers: readonly ServerStatus[] | undefined;
-  #error: string | undefined;
-  #errorClass: ProviderErrorClass | undefined;
+  #failure: ProviderFailure | undefined;
   #infoAt = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
   #changedAt = Number.NEGATIVE_INFINITY;
@@ -171,14 +166,14 @@ export class AccountIdentity {
     return this.#replacedAt;
   }
 
-  /** The error message, if the last request for the provider account ID failed. */
+  /** The message of {@linkcode failure}. */
   get error(): string | undefined {
-    return this.#error;
+    return this.#failure?.message;
   }
 
-  /** The category of {@linkcode error}, such as `unauthorized`. */
-  get errorClass(): ProviderErrorClass | undefined {
-    return this.#errorClass;
+  /** The error, if the last request for the provider account ID failed. */
+  get failure(): ProviderFailure | undefined {
+    return this.#failure;
   }
 
   /**
@@ -237,7 +232,7 @@ export class AccountIdentity {
       this.#infoAt = sentAt;
       this.#failures = 0;
       this.#retryAt = Number.NEGATIVE_INFINITY;
-      this.#error = this.#errorClass = undefined;
+      this.#failure = undefined;
       this.reviewServers(info.servers);
       if (!equal(before && { ...before, servers: info.servers }, { ...info, servers: info.servers })) {
         log.log("info", "Connected to the provider", {
@@ -257,14 +252,13 @@ export class AccountIdentity {
       const servers = error instanceof ProviderError ? error.servers : undefined;
       this.#retryAt = clock.monotonic() + backoffMs(servers ? PROBE : RETRY, this.#failures++, random);
       this.reviewServers(servers);
-      const message = error instanceof ProviderError ? error.message : String(error);
-      if (message !== this.#error) {
-        this.#error = message;
-        this.#errorClass = error instanceof ProviderError ? error.errorClass : undefined;
+      const failure: ProviderFailure = error instanceof ProviderError ? error : { message: String(error) };
+      if (failure.message !== this.#failure?.message) {
+        this.#failure = failure;
         log.log("warn", "Cannot reach the provider", {
           code: "ProviderUnreachable",
           provider: client.name,
-          error: message,
+          error: failure.message,
         });
         if (this.#info === undefined) onChange();
       }
@@ -285,7 +279,7 @@ export class AccountIdentity {
       if (before === undefined) return response;
       throw new ProviderError(
         "retryable",
-        "Cannot verify the provider account: the provider returned no account information, although it did before",
+        "the provider returned no account information, although it did before",
       );
     }
     this.#describedAt = sentAt;

@@ -193,7 +193,7 @@ export class Poller {
       if (signal.aborted) return false;
       const known = error instanceof ProviderError ? error : new ProviderError(
         "retryable",
-        `Failed to list databases: ${messageOf(error)}`,
+        messageOf(error),
       );
       log.log("warn", "Failed to list the databases", {
         code: "DatabaseListFailed",
@@ -245,7 +245,7 @@ export class Poller {
     const broken = () =>
       new ProviderError(
         "retryable",
-        "Cannot list the databases: the provider repeats a page token or returns too many pages",
+        "the provider repeats a page token or returns too many pages",
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);

@@ -59,7 +59,9 @@ async function writeCondition(
   const failed = {
     status: "Unknown" as const,
     reason: "ActorFailed",
-    message: `Reconciliation hit an internal error and will be retried: ${message}`.slice(0, 512),
+    message: `The operator hit an internal error (${
+      message.slice(0, 400)
+    }) and will retry. If this lasts, tell an administrator.`,
     observedGeneration: object.metadata.generation,
   };
   const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? [];

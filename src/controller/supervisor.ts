@@ -226,8 +226,8 @@ export class Supervisor {
     for (const runner of this.#runnersOf(account)) {
       if (runner.object.status?.providerId === undefined) continue;
       const { cache } = runner.stores;
-      if (once && cache.error?.errorClass === error.errorClass) continue;
-      cache.error = { errorClass: error.errorClass, message: error.message };
+      if (once && cache.error?.errorClass === error.errorClass && cache.error.code === error.code) continue;
+      cache.error = error;
       runner.resync();
     }
   }

@@ -101,16 +101,6 @@ export function retryAfterMs(header: string | null | undefined, now: number): nu
   return Math.min(MAX_RETRY_AFTER_MS, Math.max(MIN_RETRY_AFTER_MS, ms));
 }
 
-/** Describes what each provider method does. Error messages start with this text. */
-export const ACTIONS: Readonly<Record<CallVerb, string>> = {
-  info: "Reading the provider's account",
-  get: "Reading the database",
-  list: "Listing databases",
-  create: "Creating the database",
-  modify: "Updating the database",
-  delete: "Deleting the database",
-};
-
 // deno-lint-ignore no-control-regex -- control characters are what is looked for
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 
@@ -129,10 +119,10 @@ export function httpError(
     readonly now: number;
   },
 ): ProviderError {
-  const { verb, status, code, message, retryAfter, now } = failure;
+  const { status, code, message, retryAfter, now } = failure;
   const errorClass = classifyHttpError(failure);
   const what = code === undefined ? `HTTP status ${status}` : printable(code, 64);
-  const text = `${ACTIONS[verb]}: ${what}${message ? `: ${printable(message)}` : ""}`;
+  const text = message ? `${printable(message)} (${what})` : `the provider responded with ${what}`;
   return new ProviderError(errorClass, text, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
     // Any other conflict than work in progress can mean that the fields cannot change together.

@@ -9,7 +9,7 @@
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { Settings } from "../api/settings.ts";
 import type { Access } from "../api/users.ts";
-import { truncateText } from "../util/text.ts";
+import { messageOf, truncateText, withoutUnsafe } from "../util/text.ts";
 
 /**
  * The state of a database. Each provider maps its own status values to the closest of these. A `Locked`
@@ -564,6 +564,7 @@ export type ProviderErrorClass =
 
 /**
  * A failed provider call. The message is shown in status, so it has no secrets and at most 512 characters.
+ * It gives the cause, and the fix if one is known, but not the operation, which the caller knows.
  */
 export class ProviderError extends Error {
   override readonly name = "ProviderError";
@@ -592,4 +593,12 @@ export class ProviderError extends Error {
   readonly retryByField: boolean;
   readonly code: string | undefined;
   readonly retryAfterMs: number | undefined;
+}
+
+/** The code of an `unauthorized` error that means that the operator has no credentials to send. */
+export const NO_CREDENTIALS = "NoCredentials";
+
+/** Returns the error for credentials that are missing, unreadable or malformed. `cause` is an error or a clause. */
+export function noCredentials(cause: unknown): ProviderError {
+  return new ProviderError("unauthorized", withoutUnsafe(messageOf(cause)), { code: NO_CREDENTIALS, cause });
 }

@@ -7,6 +7,7 @@ import type { AdoptionGrant, ClassBounds, ClassDefaults, ClassSpec } from "../ap
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
+import type { ProviderFailure } from "./conditions/provider_failure.ts";
 
 /** The current settings of a resource's class. */
 export interface ClassView {
@@ -106,9 +107,7 @@ export interface View {
   /** The provider account that the credentials belonged to before, and when that was last verified. */
   readonly previousAccount?: { readonly account: string | undefined; readonly sentAt: number } | undefined;
   /** The error message, if the last request for the provider account ID failed. */
-  readonly providerError: string | undefined;
-  /** The category of `providerError`, such as `unauthorized`. */
-  readonly providerErrorClass?: string | undefined;
+  readonly providerError: ProviderFailure | undefined;
   /**
    * When this process started, became leader or acquired its shard's Leases for the provider account,
    * whichever is latest.
@@ -133,7 +132,7 @@ export interface View {
    */
   readonly predecessors: readonly Predecessor[] | undefined;
   /** Why the last attempt to list the provider's databases failed, if it did. */
-  readonly listError?: { readonly errorClass: string; readonly message: string } | undefined;
+  readonly listError?: ProviderFailure | undefined;
   /** The provider's SQL servers, if it has any. */
   readonly servers?: readonly ServerView[] | undefined;
   /** When a SQL server was last added or removed, or its state changed. */

@@ -70,6 +70,7 @@ export const REASONS = {
   Throttled: ["Ready", "Synced"],
   ProviderUnavailable: ["Ready", "Synced"],
   Unauthorized: ["Ready", "Synced"],
+  CredentialsMissing: ["Ready", "Synced"],
   ObserveFailed: ["Ready", "Synced"],
   CreateFailed: ["Ready", "Synced"],
   ProvisioningBlocked: ["Ready", "Synced"],

@@ -42,6 +42,12 @@ export function messageOf(error: unknown): string {
   }
 }
 
+/** Capitalizes a clause, unless it starts with a name such as `spec.engine`, and ends it with a period. */
+export function sentence(clause: string): string {
+  const text = clause.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
+  return /[.;!?]$/.test(text) ? text : `${text}.`;
+}
+
 /** Quotes, escapes and truncates a value for use in a message. */
 export function quote(value: string): string {
   return escapeUnsafe(JSON.stringify(value.length > 80 ? `${truncateText(value, 80)}…` : value));

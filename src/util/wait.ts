@@ -11,7 +11,7 @@ export class DeadlineError extends Error {
   override readonly name = "DeadlineError";
   /** `action` describes what timed out, and `ms` is the timeout in milliseconds. */
   constructor(readonly action: string, readonly ms: number) {
-    super(`${action}: timed out after ${ms} ms`);
+    super(`${action} timed out after ${Math.round(ms)} ms`);
   }
 }
 

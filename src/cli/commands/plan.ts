@@ -50,6 +50,7 @@ const PROVIDER_UNREADABLE: ReadonlySet<string> = new Set<Reason>([
   "ProviderUnavailable",
   "Throttled",
   "Unauthorized",
+  "CredentialsMissing",
 ]);
 
 const PAGE_SIZE = 500;

@@ -73,7 +73,7 @@ export interface ClassRegistryOptions {
 /** Reported when a resource has no class and the operator's flags do not configure a provider either. */
 const NO_CLASS: ClassView = {
   name: "",
-  missing: "no class found. Set spec.className or create a default ExternalDatabaseClass",
+  missing: "the resource names no class, and there is no default ExternalDatabaseClass",
 };
 
 /** Maximum interval between checks for class statuses that need updating, in milliseconds. */

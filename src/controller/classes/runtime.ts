@@ -21,7 +21,7 @@ import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
 import { createNoProvider } from "../../providers/none.ts";
-import type { DatabaseProvider } from "../../providers/provider.ts";
+import { type DatabaseProvider, noCredentials } from "../../providers/provider.ts";
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 import { PROVIDERS } from "../../providers/index.ts";
@@ -184,7 +184,7 @@ export class ClassRuntime {
 
   /** Returns the state from which the class's status is computed. */
   state(defaults: Pick<ClassState, "isDefault" | "newerDefault">): ClassState {
-    const { info, error, errorClass } = this.account.identity;
+    const { info, failure } = this.account.identity;
     const { spec } = this.#check;
     const window = spec?.defaults?.recoveryWindow ?? spec?.allowed?.recoveryWindow;
     const ignored = window !== undefined && info !== undefined && !info.fields?.includes("recoveryWindow");
@@ -199,7 +199,7 @@ export class ClassRuntime {
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),
       account: info && { name: info.account },
-      error: error === undefined ? undefined : { message: error, errorClass },
+      error: failure,
     };
   }
 
@@ -350,7 +350,7 @@ export class ClassRuntime {
   #secretProblem(): string | undefined {
     const watch = this.#secret;
     if (watch === undefined || this.#secretData !== undefined) return undefined;
-    const name = `Secret ${watch.key.namespace}/${watch.key.name}`;
+    const name = `Secret ${watch.key.namespace}/${watch.key.name} of class "${this.name}"`;
     if (watch.reflector.synced) return `${name} does not exist`;
     const { failure } = watch.reflector;
     return failure === undefined ? undefined : `${name} cannot be read: ${failure}`;
@@ -361,7 +361,7 @@ export class ClassRuntime {
     const problem = this.#secretProblem();
     const data = this.#secretData;
     if (data === undefined) {
-      throw new Error(problem ?? "The class's credentials Secret has not been read yet");
+      throw noCredentials(problem ?? "The class's credentials Secret has not been read yet");
     }
     return secretTexts(data);
   }

@@ -11,6 +11,8 @@ import type { JsonPatchOperation } from "../../kube/port.ts";
 import { isSameMessage, withoutVarying } from "../../statechart/conditions/provider_messages.ts";
 import type { ServerView } from "../../statechart/view.ts";
 import { normalize } from "../../statechart/conditions/condition.ts";
+import { type ProviderFailure, readFailureReason } from "../../statechart/conditions/provider_failure.ts";
+import { sentence } from "../../util/text.ts";
 
 /** The state from which a class's status is computed. */
 export interface ClassState {
@@ -41,7 +43,7 @@ export interface ClassState {
    * The error from the last attempt to ask the provider which account the credentials belong to, if it
    * failed.
    */
-  readonly error: { readonly message: string; readonly errorClass: string | undefined } | undefined;
+  readonly error: ProviderFailure | undefined;
 }
 
 type ConditionFields = Pick<Condition, "type" | "status" | "reason" | "message">;
@@ -82,25 +84,17 @@ function ready(
   }
   if (credentials !== undefined) return condition("False", "CredentialsMissing", normalize(credentials));
   if (conflict !== undefined) {
-    return condition("False", "Conflict", normalize(`The class cannot be used: ${conflict}`));
+    return condition("False", "Conflict", sentence(normalize(conflict)));
   }
   const pending = condition("Unknown", "Pending", "Waiting for the provider to respond");
   if (unchecked) return pending;
   // A standby beside its primary is only mentioned, because it stops no work.
   const [faulty] = servers.filter(({ problem, spare, reachable }) => problem && !(spare && reachable));
   const notes = normalize([...new Set([faulty, ...servers])].flatMap((s) => noteOn(s) ?? []).join(". "));
-  if (faulty !== undefined) {
-    const reason = faulty.problem?.errorClass === "unauthorized" ? "Unauthorized" : "ProviderUnavailable";
-    return condition("False", reason, notes);
-  }
+  if (faulty?.problem) return condition("False", readFailureReason(faulty.problem), notes);
   if (servers.some(({ closed }) => closed !== undefined)) return condition("False", "ServerClosed", notes);
   if (error !== undefined) {
-    const reason = error.errorClass === "unauthorized"
-      ? "Unauthorized"
-      : error.errorClass === "throttled"
-      ? "Throttled"
-      : "ProviderUnavailable";
-    return condition("False", reason, normalize(error.message));
+    return condition("False", readFailureReason(error), sentence(normalize(error.message)));
   }
   if (account === undefined) return pending;
   const name = account.name === undefined ? "(unnamed)" : `"${account.name}"`;

@@ -15,7 +15,6 @@ import {
 } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
-import { ACTIONS } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
@@ -44,7 +43,7 @@ export async function create(
   parameters: RdsParameters,
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
-  const input = commonInput(call, request, parameters);
+  const input = commonInput(request, parameters);
   const identifier = input.DBInstanceIdentifier;
   const snapshot = request.restoreFrom?.id;
   try {
@@ -74,7 +73,7 @@ export async function create(
 }
 
 function existsError(identifier: string, why: string, code: string): ProviderError {
-  return new ProviderError("exists", `${ACTIONS.create}: the instance "${identifier}" ${why}`, { code });
+  return new ProviderError("exists", `the instance "${identifier}" ${why}`, { code });
 }
 
 /**
@@ -106,15 +105,14 @@ function sameRequest(database: Database, request: CreateRequest): Database {
  * Builds the request fields that are common to creating an empty instance and restoring a snapshot. Throws
  * `rejected` for an unsupported engine or instance class, or an invalid tag.
  */
-function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
+function commonInput(request: CreateRequest, p: RdsParameters) {
   const { restoreFrom: snapshot } = request;
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);
-  if (known === undefined) throw rejected(call, unsupportedEngineMessage(request.engine), "InvalidEngine");
+  if (known === undefined) throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
   const instanceClass = request.settings?.["instanceClass"] ?? instanceClassFor(p, engine);
   if (known.x86Class !== undefined && /^db\.[a-z]+\d+g/.test(instanceClass)) {
     throw rejected(
-      call,
       `${engine} does not run on ${instanceClass}. Set spec.instanceClass or the class parameter instanceClass to another class, such as ${known.x86Class}`,
       "InvalidInstanceClass",
     );
@@ -125,7 +123,7 @@ function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
     ...withKeyList(request.userTags),
     ...request.tags,
   };
-  requireValidTags("create", tags);
+  requireValidTags(tags);
   const group = { engine, version: (snapshot ?? request).version };
   return {
     DBInstanceIdentifier: instanceIdentifier(request.clientToken, request.tags),

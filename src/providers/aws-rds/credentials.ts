@@ -11,9 +11,9 @@ import type { STSClientConfig } from "@aws-sdk/client-sts";
 import { fromHttp, fromIni, fromTemporaryCredentials, fromWebToken } from "@aws-sdk/credential-providers";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { readConfigFile } from "../files.ts";
-import { ProviderError } from "../provider.ts";
+import { noCredentials, ProviderError } from "../provider.ts";
 import { type AwsKeys, Call } from "./call.ts";
 import { asProviderError } from "./errors.ts";
 import type { RdsParameters } from "./parameters.ts";
@@ -54,7 +54,7 @@ export class CredentialCache {
       this.caCert = data?.["ca.crt"]?.trim() ? data["ca.crt"] : undefined;
       const secret = data === undefined || Object.keys(data).join() === "ca.crt"
         ? undefined
-        : staticKeys("the Secret", (name) => data[name] ?? data[name.toLowerCase()]);
+        : staticKeys("the class's Secret", (name) => data[name] ?? data[name.toLowerCase()]);
       const cached = this.#cached;
       if (cached && sameKeys(cached.secret, secret) && this.#isFresh(cached)) return cached.keys;
 
@@ -64,8 +64,7 @@ export class CredentialCache {
       return keys;
     } catch (cause) {
       if (cause instanceof ProviderError || signal.aborted) throw cause;
-      const message = `Cannot load AWS credentials: ${printable(messageOf(cause), 400)}`;
-      throw new ProviderError("unauthorized", message, { code: "NoCredentials", cause });
+      throw noCredentials(cause);
     }
   }
 
@@ -107,7 +106,9 @@ export class CredentialCache {
 
     const agent = env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
     if (!agent) {
-      throw new Error("none are configured. Give the pod an IAM role or set --aws-credentials-file");
+      throw new Error(
+        "no AWS credentials are configured. Give the pod an IAM role or set --aws-credentials-file",
+      );
     }
     return await fromHttp({
       awsContainerCredentialsFullUri: agent,
@@ -117,13 +118,15 @@ export class CredentialCache {
     })().catch((error: unknown) => {
       // Omit the text of JSON syntax errors. It quotes the response, which may contain a secret key.
       throw new Error(
-        `EKS Pod Identity: ${error instanceof SyntaxError ? "invalid JSON" : messageOf(error)}`,
+        `EKS Pod Identity returned no credentials (${
+          error instanceof SyntaxError ? "invalid JSON" : messageOf(error)
+        })`,
       );
     });
   }
 
   async #readToken(path: string, signal: AbortSignal): Promise<string> {
-    return (await readConfigFile(path, `Reading the token "${path}"`, this.options, signal)).trim();
+    return (await readConfigFile(path, `the token file "${path}"`, this.options, signal)).trim();
   }
 
   async #assumeRole(keys: AwsKeys, signal: AbortSignal): Promise<AwsKeys> {
@@ -148,7 +151,7 @@ export class CredentialCache {
     const { errorClass, message, code, retryAfterMs } = cause;
     throw new ProviderError(
       errorClass === "rejected" ? "unauthorized" : errorClass,
-      `Assuming the role ${printable(role, 200)}${message.slice(ACTIONS.info.length)}`,
+      `The operator cannot assume the role ${printable(role, 200)} (${message})`,
       { code, retryAfterMs, cause },
     );
   }

@@ -4,7 +4,7 @@
  * @module
  */
 import { type DBInstance, DescribeDBInstancesCommand } from "@aws-sdk/client-rds";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
@@ -20,21 +20,19 @@ export interface DescribedInstance {
 }
 
 /** Returns the "not found" error for an instance ID that does not exist in this AWS account and region. */
-export function absent(call: Call, id: string): ProviderError {
-  const text = `${ACTIONS[call.verb]}: the AWS account has no instance "${
-    printable(id, 253)
-  }" in this region`;
+export function absent(id: string): ProviderError {
+  const text = `the AWS account has no instance "${printable(id, 253)}" in this region`;
   return new ProviderError("absent", text, { code: "NotFound" });
 }
 
 /** Reads an instance by its permanent `DbiResourceId`. Throws an `absent` error if it does not exist. */
 export async function byId(clients: AwsClients, call: Call, id: string): Promise<DescribedInstance> {
-  if (!isResourceId(id)) throw absent(call, id);
+  if (!isResourceId(id)) throw absent(id);
   const command = new DescribeDBInstancesCommand({ Filters: [{ Name: "dbi-resource-id", Values: [id] }] });
   const { DBInstances } = await clients.rds(call, (client, options) => client.send(command, options));
   if (DBInstances === undefined) throw new InvalidResponseError("the response has no list of instances");
   const [instance] = DBInstances;
-  if (instance === undefined) throw absent(call, id);
+  if (instance === undefined) throw absent(id);
   if (instance.DbiResourceId !== id) {
     throw new InvalidResponseError(
       `the response describes a different instance, "${printable(String(instance.DbiResourceId), 60)}"`,
@@ -56,7 +54,7 @@ export async function byIdOrName(clients: AwsClients, call: Call, key: string): 
   }
   const found = isName(name) && name.length <= 63 ? await byIdentifier(clients, call, name) : undefined;
   // An ARN must also match the instance's AWS account and region.
-  if (found === undefined || (key.startsWith("arn:") && found.arn !== key)) throw absent(call, key);
+  if (found === undefined || (key.startsWith("arn:") && found.arn !== key)) throw absent(key);
   return found;
 }
 
@@ -74,7 +72,7 @@ export async function forMutation(
   const found = await byId(clients, call, id);
   const { identifier, instance } = found;
   if (identifier === (expected ?? identifier) && instance.DBInstanceStatus !== "renaming") return found;
-  throw new ProviderError("busy", `${ACTIONS[call.verb]}: the identifier of instance "${id}" is changing`, {
+  throw new ProviderError("busy", `the identifier of instance "${id}" is changing`, {
     code: "InvalidState",
   });
 }

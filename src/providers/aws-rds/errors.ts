@@ -4,14 +4,7 @@
  * @module
  */
 import { DeadlineError } from "../../util/wait.ts";
-import {
-  ACTIONS,
-  type CallVerb,
-  classifyHttpError,
-  lostResponseClass,
-  printable,
-  retryAfterMs,
-} from "../classify.ts";
+import { type CallVerb, classifyHttpError, lostResponseClass, printable, retryAfterMs } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
@@ -64,8 +57,8 @@ function awsErrorOf(error: unknown): AwsError | undefined {
 }
 
 /** Returns the error for a request that RDS would refuse, or has refused for a known reason. */
-export function rejected({ verb }: Call, why: string, code: string): ProviderError {
-  return new ProviderError("rejected", `${ACTIONS[verb]}: ${printable(why, 400)}`, { code });
+export function rejected(why: string, code: string): ProviderError {
+  return new ProviderError("rejected", printable(why, 400), { code });
 }
 
 /** Returns the AWS error code, such as `DBInstanceAlreadyExists`. */
@@ -93,13 +86,16 @@ function classOf(verb: CallVerb, { code, message, status }: AwsError): ProviderE
 export function asProviderError(call: Call, error: unknown, now: number): unknown {
   if (call.fence !== undefined) return call.fence.error;
   if (error instanceof ProviderError) return error;
-  const action = ACTIONS[call.verb];
   const lost = call.mayHaveEffect ? lostResponseClass(call.verb) : "retryable";
   const failed = (errorClass: ProviderErrorClass, text: string, code: string, cause?: unknown) =>
-    new ProviderError(errorClass, `${action}: ${text}`, { code, ...(cause === undefined ? {} : { cause }) });
+    new ProviderError(errorClass, text, { code, ...(cause === undefined ? {} : { cause }) });
   if (error instanceof DeadlineError) return failed(lost, `no response within ${error.ms} ms`, "Timeout");
   if (call.signal.aborted) {
-    return failed(lost, call.mayHaveEffect ? "canceled" : "canceled before the request was sent", "Aborted");
+    return failed(
+      lost,
+      call.mayHaveEffect ? "the request was canceled" : "the request was canceled before it was sent",
+      "Aborted",
+    );
   }
   if (error instanceof InvalidResponseError) return failed(lost, error.message, "InvalidResponse", error);
   const awsError = awsErrorOf(error);
@@ -108,7 +104,7 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
     return failed(lost, "cannot parse the response", "InvalidResponse");
   }
   if (neverConnected(error)) {
-    return failed(lost, `cannot connect (${reason(call, error)})`, "Unreachable");
+    return failed(lost, `cannot connect to AWS (${reason(call, error)})`, "Unreachable");
   }
   return failed(lost, `connection lost (${reason(call, error)})`, "ConnectionLost", error);
 }
@@ -120,8 +116,9 @@ function fromAwsError(call: Call, awsError: AwsError, now: number): ProviderErro
   const detail = code !== undefined && /Signature/.test(code)
     ? "the request signature is invalid. Check the secret access key"
     : mask(call, message);
-  const text = `${code ?? `HTTP status ${status}`}${detail === "" ? "" : `: ${detail}`}`;
-  return new ProviderError(errorClass, `${ACTIONS[call.verb]}: ${printable(text, 400)}`, {
+  const what = printable(code ?? `HTTP status ${status}`, 64);
+  const text = detail === "" ? `AWS responded with ${what}` : `${printable(detail, 400)} (${what})`;
+  return new ProviderError(errorClass, text, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
     ...(errorClass === "busy" && { retryByField: code !== undefined && code !== "InvalidDBInstanceState" }),
     ...(errorClass === "throttled" && call.retryAfter !== undefined

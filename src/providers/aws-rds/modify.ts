@@ -5,7 +5,6 @@
  */
 import { type DBInstance, ModifyDBInstanceCommand } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { ACTIONS } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { type Database, type ModifyRequest, ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
@@ -42,10 +41,10 @@ export async function modify(
   now: () => number,
   expectedIdentifier: string | undefined,
 ): Promise<Database> {
-  requireValidTags("modify", { ...request.userTags, ...request.tags });
+  requireValidTags({ ...request.userTags, ...request.tags });
   const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   if (request.password !== undefined && instance.MasterUserSecret !== undefined) {
-    throw rejected(call, "the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
+    throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
   let updated = instance;
   let tags = tagsOf(instance);
@@ -120,12 +119,12 @@ async function inputOf(
   const isResizing = (isFull || instance.DBInstanceStatus === "modifying") &&
     instance.PendingModifiedValues?.AllocatedStorage;
   if (isResizing && starts && sizeGb === undefined) {
-    throw new ProviderError("busy", `${ACTIONS.modify}: a resize must finish first`, {
+    throw new ProviderError("busy", "a resize must finish first", {
       code: "InvalidState",
     });
   }
   if (isFull && starts && sizeGb === undefined) {
-    throw rejected(call, "the instance is out of storage. Increase spec.sizeGb first", "StorageFull");
+    throw rejected("the instance is out of storage. Increase spec.sizeGb first", "StorageFull");
   }
   const upgrade = version === undefined
     ? {}

@@ -10,7 +10,7 @@
 import { GetCallerIdentityCommand } from "@aws-sdk/client-sts";
 import { type Entropy, systemEntropy } from "../../util/passwords.ts";
 import { withDeadline } from "../../util/wait.ts";
-import { ACTIONS, type CallVerb } from "../classify.ts";
+import type { CallVerb } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { type CallOptions, type Database, type DatabaseProvider, ProviderError } from "../provider.ts";
 import { createTransport, type Fetch } from "../transport.ts";
@@ -64,10 +64,13 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     const hidden = secrets.filter((secret) => secret !== undefined);
     let call = new Call(verb, signal, beforeSend, hidden);
     try {
-      return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, (inner) => {
-        call = new Call(verb, inner, beforeSend, hidden);
-        return work(call);
-      });
+      return await withDeadline(
+        { clock, ms: timeoutMs, action: "The request", signal },
+        (inner) => {
+          call = new Call(verb, inner, beforeSend, hidden);
+          return work(call);
+        },
+      );
     } catch (cause) {
       const error = asProviderError(call, cause, now());
       if (error instanceof ProviderError && error.errorClass === "unauthorized") {

@@ -26,7 +26,6 @@ export async function remove(
 ): Promise<void> {
   if (snapshot !== undefined && !isName(snapshot)) {
     throw rejected(
-      call,
       `invalid snapshot name "${
         printable(snapshot, 255)
       }". Start with a letter and use only letters, digits and single hyphens`,
@@ -49,14 +48,12 @@ export async function remove(
           // Do not accept the existing snapshot as the final one. The instance is still running, so it may
           // have received writes since the snapshot was taken.
           throw rejected(
-            call,
             `the snapshot "${snapshot}" already exists and may not hold the latest data`,
             "SnapshotExists",
           );
         }
         if (state === "Failed" && snapshot !== undefined) {
           throw rejected(
-            call,
             `RDS cannot take a final snapshot while the instance is ${providerState}. Fix the instance or change deletionPolicy`,
             "SnapshotFailed",
           );
@@ -65,11 +62,7 @@ export async function remove(
       }
       case "InvalidParameterCombination":
         if (found.instance.DeletionProtection || /protected DB|deletion protection/i.test(String(error))) {
-          throw rejected(
-            call,
-            `the instance ${found.identifier} has deletion protection`,
-            "DeletionProtected",
-          );
+          throw rejected(`the instance ${found.identifier} has deletion protection`, "DeletionProtected");
         }
     }
     throw error;

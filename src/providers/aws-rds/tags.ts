@@ -11,7 +11,7 @@ import { AddTagsToResourceCommand, RemoveTagsFromResourceCommand, type Tag } fro
 import { TAG } from "../../api/constants.ts";
 import { isReservedTag, tagSyntaxProblem } from "../../api/tags.ts";
 import { checksum } from "../../util/checksum.ts";
-import { ACTIONS, type CallVerb, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
@@ -51,14 +51,14 @@ export function tagListOf(tags: Tags): Tag[] {
 }
 
 /** Throws a `rejected` error if RDS would refuse one of the tags. */
-export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
+export function requireValidTags(tags: TagPatch): void {
   for (const [key, value] of Object.entries(tags)) {
     if (value === null) continue;
     const problem = RESERVED.test(key) || RESERVED.test(encoded(key, value))
       ? 'cannot have a key or value that starts with "aws:" or "rds:"'
       : tagSyntaxProblem(key, value);
     if (problem === undefined) continue;
-    throw new ProviderError("rejected", `${ACTIONS[verb]}: ${printable(`the tag "${key}" ${problem}`)}`, {
+    throw new ProviderError("rejected", printable(`the tag "${key}" ${problem}`), {
       code: "InvalidTag",
     });
   }

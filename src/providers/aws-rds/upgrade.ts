@@ -37,7 +37,6 @@ export async function versionInput(
     if (!isMajor || /^default[.:]/.test(used)) return undefined;
     if (name !== undefined && name.toLowerCase() !== used) return name;
     throw rejected(
-      call,
       `the group "${used}" cannot be used with ${engine} ${major}. Ask an administrator to create a group for that ` +
         `version and to set the class parameter ${parameter}, which can contain {major}`,
       "GroupRequired",
@@ -73,7 +72,6 @@ async function upgradeTarget(
   if (target !== undefined) return target;
   const newest = new Map(targets.map((version) => [majorOf(Engine, version), version]));
   throw rejected(
-    call,
     `RDS offers no upgrade from ${Engine} ${EngineVersion} to ${wanted}. Set spec.version to one of: ${
       [EngineVersion, ...newest.values()].join(", ")
     }`,

@@ -7,10 +7,9 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
-import { messageOf } from "../../util/text.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
-import { ACTIONS, type CallVerb, httpError, lostResponseClass, mutates, printable } from "../classify.ts";
+import { type CallVerb, httpError, lostResponseClass, mutates, printable } from "../classify.ts";
 import {
   InvalidResponseError,
   parseDatabase,
@@ -22,7 +21,7 @@ import {
 } from "./response.ts";
 import { UNKNOWN_ACCOUNT } from "../info.ts";
 import type { CallOptions, DatabaseProvider } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
+import { noCredentials, ProviderError } from "../provider.ts";
 import { createTokenSource, type TokenOptions } from "./token.ts";
 import { createTransport, type Fetch, innermostReason, neverConnected } from "../transport.ts";
 
@@ -77,17 +76,14 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     ? createTransport()
     : { read: options.fetch, mutate: options.fetch };
 
-  async function currentToken(verb: CallVerb, signal: AbortSignal): Promise<string | undefined> {
+  async function currentToken(signal: AbortSignal): Promise<string | undefined> {
     try {
       return await tokens.current(signal);
     } catch (cause) {
       if (signal.aborted) {
-        throw new ProviderError("retryable", `${ACTIONS[verb]}: canceled before the request was sent`);
+        throw new ProviderError("retryable", "the request was canceled before it was sent");
       }
-      const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorized", `${ACTIONS[verb]}: cannot load the bearer token. ${why}`, {
-        cause,
-      });
+      throw noCredentials(cause);
     }
   }
 
@@ -97,7 +93,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
    */
   async function send(apiRequest: ApiRequest, { signal, beforeSend }: CallOptions): Promise<RawResponse> {
     const { verb, method, path, body } = apiRequest;
-    const token = await currentToken(verb, signal);
+    const token = await currentToken(signal);
     const init: RequestInit = {
       method,
       redirect: "manual", // Following a redirect would leak the token.
@@ -114,7 +110,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     let received: RawResponse & { readonly retryAfter: string | null; readonly date: string | null };
     try {
       received = await withDeadline(
-        { clock, ms: timeoutMs, action: ACTIONS[verb], signal },
+        { clock, ms: timeoutMs, action: "The request", signal },
         async (inner) => {
           const response = await exchange(`${base}${path}`, { ...init, signal: inner });
           const { status, headers } = response;
@@ -180,7 +176,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       const why = redact(cause.message, secret);
       throw new ProviderError(
         lostResponseClass(verb),
-        `${ACTIONS[verb]}: HTTP status ${status}, but ${why}`,
+        `HTTP status ${status}, but ${why}`,
         {
           code: "InvalidResponse",
           cause: secret === undefined ? cause : new InvalidResponseError(why),
@@ -200,7 +196,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     },
     async get(id, call) {
       return await sendAndParse(
-        { verb: "get", method: "GET", path: idPath("get", id) },
+        { verb: "get", method: "GET", path: idPath(id) },
         call,
         (json) => parseDatabase(json, id),
       );
@@ -238,7 +234,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       const apiRequest: ApiRequest = {
         verb: "modify",
         method: "PATCH",
-        path: idPath("modify", id),
+        path: idPath(id),
         body: { ...rest, ...(password === undefined ? {} : { masterPassword: password }) },
         secret: password,
       };
@@ -250,13 +246,13 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       const apiRequest: ApiRequest = {
         verb: "delete",
         method: "DELETE",
-        path: `${idPath("delete", id)}${query}`,
+        path: `${idPath(id)}${query}`,
       };
       const { status, text } = await send(apiRequest, call);
       if (text.trim() === "" || isObject(text)) return; // Some clouds return an empty body.
       // An HTML page, for example from a login proxy, does not confirm the delete.
       const what = `HTTP status ${status}, but the response is not a JSON object`;
-      throw new ProviderError("unknown", `${ACTIONS.delete}: ${what}`, { code: "InvalidResponse" });
+      throw new ProviderError("unknown", what, { code: "InvalidResponse" });
     },
   };
 }
@@ -290,10 +286,10 @@ function baseUrl(text: string): string {
   return `${url.origin}${url.pathname.replace(/\/+$/, "")}/v1`;
 }
 
-function idPath(verb: CallVerb, id: string): string {
+function idPath(id: string): string {
   // URL parsers resolve dot segments, even encoded ones, so the id ".." would address a different path.
   if (id === "" || /^\.{1,2}$/.test(id)) {
-    throw new ProviderError("rejected", `${ACTIONS[verb]}: "${id}" is not a valid database id`);
+    throw new ProviderError("rejected", `"${id}" is not a valid database id`);
   }
   return `/databases/${encodeURIComponent(id)}`;
 }
@@ -308,24 +304,23 @@ function isObject(text: string): boolean {
 }
 
 function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): ProviderError {
-  const action = ACTIONS[verb];
   if (cause instanceof DeadlineError) {
     return new ProviderError(lostResponseClass(verb), cause.message, { code: "Timeout", cause });
   }
   if (signal.aborted) {
-    return new ProviderError(lostResponseClass(verb), `${action}: canceled`, { code: "Aborted", cause });
+    return new ProviderError(lostResponseClass(verb), "the request was canceled", { code: "Aborted", cause });
   }
   if (cause instanceof InvalidResponseError) {
-    return new ProviderError(lostResponseClass(verb), `${action}: ${cause.message}`, {
+    return new ProviderError(lostResponseClass(verb), cause.message, {
       code: "InvalidResponse",
       cause,
     });
   }
   const unsent = neverConnected(cause);
-  const what = unsent ? "cannot connect" : "connection lost";
+  const what = unsent ? "cannot connect to the provider" : "the connection to the provider was lost";
   return new ProviderError(
     unsent ? "retryable" : lostResponseClass(verb),
-    `${action}: ${what} (${reason(cause)})`,
+    `${what} (${reason(cause)})`,
     {
       code: unsent ? "Unreachable" : "ConnectionLost",
       cause,

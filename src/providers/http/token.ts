@@ -63,14 +63,14 @@ export async function readTokenFile(
   options: Pick<TokenOptions, "clock" | "readFile">,
   signal?: AbortSignal,
 ): Promise<string> {
-  const action = `Reading the token file "${path}"`;
-  return validateToken(await readConfigFile(path, action, options, signal), action);
+  const subject = `the token file "${path}"`;
+  return validateToken(await readConfigFile(path, subject, options, signal), subject);
 }
 
-function validateToken(text: string, action = "Reading the provider's token"): string {
+function validateToken(text: string, subject = "the provider's token"): string {
   const token = text.trim();
   if (!/^[\x21-\x7e]{1,16384}$/.test(token)) {
-    throw new Error(`${action}: the token is empty, too long or not printable ASCII`);
+    throw new Error(`${subject} is empty, too long or not printable ASCII`);
   }
   return token;
 }

@@ -5,7 +5,7 @@
  */
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError } from "../../util/wait.ts";
-import { ACTIONS, lostResponseClass, printable } from "../classify.ts";
+import { lostResponseClass, printable } from "../classify.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 
@@ -71,14 +71,9 @@ export function loginRefusal(error: unknown): string | undefined {
   return isError(error, "loginRefused") ? printable(messageOf(error)) : undefined;
 }
 
-/** Returns a provider error whose message starts with the name of the operation that failed. */
-export function failure(
-  call: Call,
-  errorClass: ProviderErrorClass,
-  code: string,
-  text: string,
-): ProviderError {
-  return new ProviderError(errorClass, `${ACTIONS[call.verb]}: ${printable(text, 400)}`, { code });
+/** Returns a provider error whose text is safe to display. */
+export function failure(errorClass: ProviderErrorClass, code: string, text: string): ProviderError {
+  return new ProviderError(errorClass, printable(text, 400), { code });
 }
 
 /**
@@ -89,19 +84,21 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
   if (error instanceof DeadlineError) return new ProviderError(lost, error.message, { code: "Timeout" });
-  if (call.signal.aborted) return failure(call, lost, "Aborted", "canceled");
+  if (call.signal.aborted) return failure(lost, "Aborted", "the request was canceled");
   const text = messageOf(error);
   const code = errorNumber(error)?.toString();
   if (code === undefined) {
     return call.sent
-      ? failure(call, lost, "ConnectionLost", `connection lost (${text})`)
-      : failure(call, lost, "Unreachable", `cannot connect (${text})`);
+      ? failure(lost, "ConnectionLost", `connection lost (${text})`)
+      : failure(lost, "Unreachable", `cannot connect (${text})`);
   }
-  if (isError(error, "interrupted") || isError(error, "transient")) return failure(call, lost, code, text);
-  if (isError(error, "unauthorized")) return failure(call, "unauthorized", code, text);
+  if (isError(error, "interrupted") || isError(error, "transient")) return failure(lost, code, text);
+  if (isError(error, "unauthorized")) return failure("unauthorized", code, text);
   if (isError(error, "lockTimeout")) {
-    return failure(call, "busy", code, `${text} (to find the lock, see MySQL limits in docs/providers.md)`);
+    return failure("busy", code, `${text} (to find the lock, see MySQL limits in docs/providers.md)`);
   }
-  const hint = isError(error, "forbidden") ? " (see the grants in docs/providers.md)" : "";
-  return failure(call, "rejected", code, text + hint);
+  const hint = isError(error, "forbidden")
+    ? " (an administrator must check the grants in docs/providers.md)"
+    : "";
+  return failure("rejected", code, text + hint);
 }

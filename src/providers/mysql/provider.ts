@@ -55,7 +55,6 @@ export function createMysqlProvider(
     const id = parseId(text);
     if (id === undefined || !isManageable(id.name)) {
       throw failure(
-        call,
         "absent",
         "NotFound",
         `id "${text}" does not have the form server/database, or names a system database`,
@@ -126,12 +125,9 @@ export function createMysqlProvider(
       servers.perform("create", options, async (call) => {
         const engine = request.engine.toLowerCase();
         if (!Object.hasOwn(PLUGINS, engine)) {
-          throw invalid(
-            call,
-            `engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`,
-          );
+          throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
         }
-        validate(call, request);
+        validate(request);
         const { databaseName: chosen } = request;
         if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
         const server = await servers.choose(call, request, engine);
@@ -144,7 +140,7 @@ export function createMysqlProvider(
       }),
     modify: (id, request, options) =>
       servers.perform("modify", options, async (call) => {
-        validate(call, request);
+        validate(request);
         const modified = await withDatabase(call, id, (database) => database.modify(request));
         return await cachePassword(call, modified, request);
       }),
@@ -153,7 +149,7 @@ export function createMysqlProvider(
         if (options.finalSnapshot !== undefined) {
           const text =
             "the mysql provider does not support snapshots. Back up with mysqldump, then change deletionPolicy";
-          throw failure(call, "rejected", "SnapshotUnsupported", text);
+          throw failure("rejected", "SnapshotUnsupported", text);
         }
         await withDatabase(call, id, (database) => database.delete());
       }),
@@ -173,15 +169,15 @@ export function createMysqlProvider(
   };
 }
 
-function validate(call: Call, { sizeGb, password }: CreateRequest | ModifyRequest): void {
+function validate({ sizeGb, password }: CreateRequest | ModifyRequest): void {
   if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
-    throw invalid(call, `sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
+    throw invalid(`sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
   }
   if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
-    throw invalid(call, "the password must have 1 to 256 printable ASCII characters");
+    throw invalid("the password must have 1 to 256 printable ASCII characters");
   }
 }
 
-function invalid(call: Call, text: string): Error {
-  return failure(call, "rejected", "InvalidParameter", text);
+function invalid(text: string): Error {
+  return failure("rejected", "InvalidParameter", text);
 }

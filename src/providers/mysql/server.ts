@@ -159,7 +159,7 @@ export class Server extends SqlServer<ServerInfo> {
     const info = await this.#describe(session);
     if (info.identity !== server) {
       const text = `the identity of server ${this.label} changed to "${info.identity}"`;
-      throw failure(session.call, "retryable", "ServerChanged", text);
+      throw failure("retryable", "ServerChanged", text);
     }
     const readRow = async () => (await records(session, info, `name = ${literal(name)}`))[0];
     let row = await readRow();
@@ -171,7 +171,7 @@ export class Server extends SqlServer<ServerInfo> {
     try {
       return (row ?? collation) === undefined ? undefined : this.#entry(info, id, row, collation);
     } catch (error) {
-      throw failure(session.call, "retryable", "InvalidResponse", `${name}: ${messageOf(error)}`);
+      throw failure("retryable", "InvalidResponse", `${name}: ${messageOf(error)}`);
     }
   }
 
@@ -275,7 +275,7 @@ export class Server extends SqlServer<ServerInfo> {
       if (!isError(error, "forbidden")) throw error;
       const text = `the operator has no privileges on database "${name}". ` +
         "Ask an administrator to grant them as described in docs/providers.md";
-      throw failure(session.call, "rejected", "NotVisible", text);
+      throw failure("rejected", "NotVisible", text);
     }
     return (await this.#existing(session, [name])).get(name);
   }

@@ -10,7 +10,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
@@ -45,8 +45,6 @@ import {
   STORE,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
-
-const ACTION = ACTIONS.create;
 
 /** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
 const SYSTEM_NAME =
@@ -83,10 +81,10 @@ export async function create(
       return found.database;
     }
     if (!locked) {
-      throw new ProviderError("busy", `${ACTION}: ${name} is locked by another session`, { code: "Locked" });
+      throw new ProviderError("busy", `database ${name} is locked by another session`, { code: "Locked" });
     }
     if (found === undefined && chosen !== undefined) await freeName(session, chosen, tags);
-    const first = found?.record ?? await firstRecord(call, session, server, request);
+    const first = found?.record ?? await firstRecord(session, server, request);
     const record = { ...first, verifier: verifier ?? first.verifier };
     if (found === undefined) {
       const role = createRole(owner, server.info!.version.major, verifier);
@@ -102,7 +100,7 @@ export async function create(
         const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked)];
         await session.mutate([...login, saveRecord(found, record)].join("; "));
       }
-      await completeSteps(server, call, session, progress, read);
+      await completeSteps(server, session, progress, read);
     } catch (error) {
       if (!isStatementError(error)) throw error;
       await rollBack(call, session, read, error);
@@ -110,7 +108,7 @@ export async function create(
     }
     const created = await read();
     if (created === undefined) {
-      throw new ProviderError("unknown", `${ACTION}: ${name} was deleted immediately after it was created`, {
+      throw new ProviderError("unknown", `database ${name} was deleted immediately after it was created`, {
         code: "Vanished",
       });
     }
@@ -121,7 +119,6 @@ export async function create(
 /** Runs the steps that follow the creation of the owner role, skipping those that are already done. */
 async function completeSteps(
   server: Server,
-  call: Call,
   session: Session,
   entry: Pick<CatalogEntry, "key" | "name" | "owner" | "exists"> & { readonly record: DatabaseRecord },
   read: () => Promise<CatalogEntry | undefined>,
@@ -151,7 +148,7 @@ async function completeSteps(
   if (pendingExtensions === undefined) return;
   const found = await read();
   if (found?.exists !== true) return;
-  const extensions = await installExtensions(call, session, found, pendingExtensions)
+  const extensions = await installExtensions(session, found, pendingExtensions)
     .catch((error: unknown) => {
       // A refused extension does not fail the create, because the database is usable. The operator later
       // detects the missing extension as drift, and reports the error when it tries to install it again.
@@ -211,7 +208,7 @@ export async function finish(
   }
   if (database.providerState !== CREATE_INTERRUPTED || record === undefined) return database;
   try {
-    await completeSteps(server, call, session, { ...found, record }, read);
+    await completeSteps(server, session, { ...found, record }, read);
   } catch (error) {
     if (!isStatementError(error)) throw error;
     return { ...database, state: "Failed", providerState: "CreateRefused" };
@@ -240,7 +237,7 @@ async function rollBack(
     const what = failure instanceof Error ? failure.message : "refused";
     throw new ProviderError(
       "unknown",
-      `${ACTION}: ${printable(what)} (${classifySqlState(state)}; the create could not be rolled back)`,
+      `${printable(what)} (${classifySqlState(state)}; the create could not be rolled back)`,
       { code: state, cause },
     );
   }
@@ -255,15 +252,14 @@ function sameRequest(found: CatalogEntry, request: CreateRequest): void {
   throw new ProviderError(
     "exists",
     found.record === undefined
-      ? `${ACTION}: database ${found.name} already exists and is not managed by this operator`
-      : `${ACTION}: ${found.name} was already created with the same token and different parameters`,
+      ? `database ${found.name} already exists and is not managed by this operator`
+      : `database ${found.name} was already created with the same token and different parameters`,
     { code: found.record === undefined ? "AlreadyExists" : "IdempotencyMismatch" },
   );
 }
 
 /** Checks that the server can host the database, and returns the database's initial metadata. */
 async function firstRecord(
-  call: Call,
   session: Session,
   server: Server,
   request: CreateRequest,
@@ -275,7 +271,7 @@ async function firstRecord(
   if (!satisfies(version, request.version)) {
     throw new ProviderError(
       "retryable",
-      `${ACTION}: the server version changed to ${formatVersion(version)}`,
+      `the server version changed to ${formatVersion(version)}`,
       {
         code: "ServerChanged",
       },
@@ -288,7 +284,7 @@ async function firstRecord(
   }
   // Skip this check if the class has a template, which may already contain extensions that the operator is
   // not allowed to install.
-  if (template === undefined) await requireTrusted(call, session, extensions);
+  if (template === undefined) await requireTrusted(session, extensions);
   return {
     name,
     sizeGb,
@@ -307,7 +303,7 @@ async function firstRecord(
 
 function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): void {
   const refuse = (what: string) => {
-    throw new ProviderError("rejected", `${ACTION}: ${what}`, { code: "InvalidParameter" });
+    throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
     refuse(`engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);

@@ -4,7 +4,7 @@
  * @module
  */
 import { DeadlineError } from "../../util/wait.ts";
-import { ACTIONS, lostResponseClass, printable } from "../classify.ts";
+import { lostResponseClass, printable } from "../classify.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
@@ -64,7 +64,7 @@ export const POOLER_ADVICE =
 /** Advice appended to the server's message. */
 const HINTS: Readonly<Record<string, string>> = {
   "08P01": `if this is PgBouncer, ${POOLER_ADVICE}`,
-  "42501": "see the grants in docs/providers.md",
+  "42501": "an administrator must check the grants in docs/providers.md",
   "55P03": "an open or prepared transaction holds a lock on the role, the database or one of its objects",
   "55006":
     "the database or template is in use by a replication slot, a subscription, a prepared transaction or a session that cannot be terminated",
@@ -78,33 +78,32 @@ export function classifySqlState(state: string): ProviderErrorClass {
 /** Converts any error to a {@linkcode ProviderError}. An error from `beforeSend` is returned unchanged. */
 export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
-  const action = ACTIONS[call.verb];
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
   if (error instanceof DeadlineError) {
     return new ProviderError(lost, error.message, { code: "Timeout", cause: error });
   }
   if (call.signal.aborted) {
-    const when = call.sent ? "canceled" : "canceled before the statement was sent";
-    return new ProviderError(lost, `${action}: ${when}`, { code: "Aborted", cause: error });
+    const when = call.sent ? "the request was canceled" : "the statement was canceled before it was sent";
+    return new ProviderError(lost, when, { code: "Aborted", cause: error });
   }
   const state = sqlState(error);
   if (state !== undefined && error instanceof Error) {
     const hint = HINTS[state];
-    const text = `${action}: ${printable(error.message)}${hint === undefined ? "" : ` (${hint})`}`;
+    const text = `${printable(error.message)}${hint === undefined ? "" : ` (${hint})`}`;
     const ended = endsSession(state);
     return new ProviderError(ended ? lost : classifySqlState(state), text, { code: state, cause: error });
   }
   const why = error instanceof Error ? printable(error.message, 160) : "unknown error";
   const what = call.sent ? "connection lost" : "cannot connect";
-  return new ProviderError(lost, `${action}: ${what} (${why})`, {
+  return new ProviderError(lost, `${what} (${why})`, {
     code: call.sent ? "ConnectionLost" : "Unreachable",
     cause: error,
   });
 }
 
 /** The error for an id that the server does not have. */
-export function absent(id: DatabaseId, action: string): ProviderError {
-  return new ProviderError("absent", `${action}: the server has no database "${printable(id.name)}"`, {
+export function absent(id: DatabaseId): ProviderError {
+  return new ProviderError("absent", `the server has no database "${printable(id.name)}"`, {
     code: "NotFound",
   });
 }
@@ -129,8 +128,8 @@ export function asTenantError(call: Call, error: unknown): unknown {
 }
 
 /** The error for a database whose advisory lock another of the operator's sessions holds. */
-export function lockedByAnother({ verb }: Call): ProviderError {
-  return new ProviderError("busy", `${ACTIONS[verb]}: the database is locked by another session`, {
+export function lockedByAnother(): ProviderError {
+  return new ProviderError("busy", "the database is locked by another session", {
     code: "InvalidState",
   });
 }

@@ -7,9 +7,8 @@
  *
  * @module
  */
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
-import type { Call } from "../sql/call.ts";
 import { UNTRACKED } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
@@ -17,7 +16,7 @@ import { createExtensions } from "./statements.ts";
 import { visit } from "./visit.ts";
 
 /** Throws `rejected` unless the server has all of these extensions and marks them as trusted. */
-export async function requireTrusted(call: Call, session: Session, names: readonly string[]): Promise<void> {
+export async function requireTrusted(session: Session, names: readonly string[]): Promise<void> {
   if (names.length === 0) return;
   const trusted = await session.query<{ name: string }>(
     `SELECT name FROM pg_available_extensions JOIN pg_available_extension_versions USING (name)
@@ -27,7 +26,7 @@ export async function requireTrusted(call: Call, session: Session, names: readon
   if (refused === undefined) return;
   throw new ProviderError(
     "rejected",
-    `${ACTIONS[call.verb]}: spec.extensions has "${printable(refused, 63)}", but the postgres provider ` +
+    `spec.extensions has "${printable(refused, 63)}", but the postgres provider ` +
       "installs only extensions that the server has and marks as trusted. " +
       "Ask an administrator to install it in the database or the class's template",
     { code: "InvalidParameter" },
@@ -40,7 +39,6 @@ export async function requireTrusted(call: Call, session: Session, names: readon
  * @returns The OIDs of all the database's extensions by name, to be stored in the operator's metadata.
  */
 export function installExtensions(
-  call: Call,
   session: Session,
   found: CatalogEntry,
   wanted: readonly string[],
@@ -57,7 +55,7 @@ export function installExtensions(
     const present = await read();
     const missing = [...new Set(wanted)].filter((extension) => !Object.hasOwn(present, extension));
     if (missing.length === 0) return present;
-    await requireTrusted(call, inner, missing);
+    await requireTrusted(inner, missing);
     await inner.mutate(createExtensions(found.owner, missing));
     return await read();
   });

@@ -10,7 +10,7 @@
  * @module
  */
 import { type Access, ACCESS_LEVELS } from "../../api/users.ts";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { type Login, type ModifyRequest, ProviderError } from "../provider.ts";
 import {
   allLogins,
@@ -303,5 +303,5 @@ async function dropSlot(session: Session, key: string, slot: number): Promise<bo
 }
 
 function unsafe(why: string): ProviderError {
-  return new ProviderError("rejected", `${ACTIONS.modify}: ${why}`, { code: "UnsafeLogin" });
+  return new ProviderError("rejected", why, { code: "UnsafeLogin" });
 }

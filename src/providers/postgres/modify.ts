@@ -5,7 +5,7 @@
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { type Database, MAIN_LOGIN, type ModifyRequest, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
@@ -24,8 +24,6 @@ import type { Session } from "./session.ts";
 import { asRole, saveRecord } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
 
-const ACTION = ACTIONS.modify;
-
 /** Applies a change. Tagging an unmanaged database adopts it, and repairs one whose record is lost. */
 export async function modify(
   server: Server,
@@ -35,14 +33,14 @@ export async function modify(
 ): Promise<Database> {
   const { password, login = MAIN_LOGIN } = request;
   if (password !== undefined && !isUsablePassword(password)) {
-    throw new ProviderError("rejected", `${ACTION}: ${UNUSABLE_PASSWORD}`, { code: "InvalidParameter" });
+    throw new ProviderError("rejected", UNUSABLE_PASSWORD, { code: "InvalidParameter" });
   }
   const verifier = password === undefined ? undefined : await scramVerifier(password);
   return await server.run(call, async (session) => {
     const read = () => server.get(call, session, id);
     const locked = await session.lock(id.name);
     const found = await read();
-    if (!locked) throw lockedByAnother(call);
+    if (!locked) throw lockedByAnother();
     let record = applyChange(found, request, server);
     if (record === undefined) return found.database;
     const newTenant = changesHands(found.database.tags, record.tags);
@@ -52,7 +50,7 @@ export async function modify(
     const others = newTenant && { otherLogins: await otherLogins(session, found) };
     if (request.extensions !== undefined) {
       await requireConfined(session, found, "extensions");
-      record = { ...record, extensions: await installExtensions(call, session, found, request.extensions) };
+      record = { ...record, extensions: await installExtensions(session, found, request.extensions) };
     }
     if (request.disableLogins !== undefined) record = await disableLogins(session, found, record, request);
     let admit: string[] = [];
@@ -81,7 +79,7 @@ async function handOver(
   if (!found.exists) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: ${found.database.conflict ?? "the database does not exist"}`,
+      found.database.conflict ?? "the database does not exist",
       {
         code: "Conflict",
       },
@@ -109,7 +107,7 @@ async function handOver(
   if (left === undefined) return { ...taken, logins: [] };
   throw new ProviderError(
     "rejected",
-    `${ACTION}: cannot end the access of role "${left}" to the database. ` +
+    `cannot end the access of role "${left}" to the database. ` +
       "Ask an administrator to revoke its privileges and memberships, and to end its sessions",
     { code: "AccessRemains" },
   );
@@ -129,23 +127,21 @@ function applyChange(
   const lock = lockAfter(found.name, found.record?.lock, request, row.now.getTime());
   const onlyTags = (version ?? sizeGb ?? password ?? disableLogins ?? extensions ?? unlock) === undefined;
   if (!onlyTags && database.state !== (unlock === undefined ? "Available" : "Locked")) {
-    throw new ProviderError("busy", `${ACTION}: the database is in state ${database.providerState}`, {
+    throw new ProviderError("busy", `the database is in state ${database.providerState}`, {
       code: "InvalidState",
     });
   }
   if ((password ?? disableLogins ?? extensions) !== undefined && found.record === undefined) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot change a database that has not been adopted`,
+      "cannot change a database that has not been adopted",
       { code: "NotManaged" },
     );
   }
   if (version !== undefined && !satisfies(versionOf(row.version), version)) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot change to version "${
-        printable(version, 63)
-      }" on a server that runs ${database.version}. ` +
+      `cannot change to version "${printable(version, 63)}" on a server that runs ${database.version}. ` +
         "Upgrade the server with pg_upgrade, or create a new resource and move the data",
       { code: "VersionOfServer" },
     );
@@ -154,7 +150,7 @@ function applyChange(
   if (sizeGb !== undefined && (!Number.isInteger(sizeGb) || sizeGb < record.sizeGb)) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
+      `cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
       { code: "InvalidParameter" },
     );
   }
@@ -173,9 +169,7 @@ function unmanaged({ key, name, database }: CatalogEntry, server: Server): Datab
   if (name === server.address.database || name === server.parameters.template) {
     throw new ProviderError(
       "rejected",
-      `${ACTION}: cannot adopt "${
-        printable(name)
-      }", because the operator connects to it or uses it as a template`,
+      `cannot adopt "${printable(name)}", because the operator connects to it or uses it as a template`,
       { code: "InvalidParameter" },
     );
   }

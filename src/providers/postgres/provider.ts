@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { ACTIONS, type CallVerb, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import type { Database, DatabaseProvider, ListOptions } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
@@ -86,7 +86,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     },
     async get(id, options) {
-      const parsed = idOf("get", id);
+      const parsed = idOf(id);
       return await servers.perform("get", options, async (call): Promise<Database> => {
         const server = await serverOf(call, parsed);
         return await server.run(call, async (session) => {
@@ -110,7 +110,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     },
     async tryLogin(id, credentials, options) {
-      const parsed = idOf("get", id);
+      const parsed = idOf(id);
       return await servers.perform("get", options, async (call) => {
         const { pool } = await serverOf(call, parsed);
         const target = { ...credentials, database: parsed.name };
@@ -124,7 +124,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       return await servers.perform("create", callOptions, (call) => create(servers, request, call, options));
     },
     async modify(id, request, options) {
-      const parsed = idOf("modify", id);
+      const parsed = idOf(id);
       return await servers.perform("modify", options, async (call) => {
         return await modify(await serverOf(call, parsed), parsed, request, call);
       });
@@ -133,23 +133,23 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       if (options.finalSnapshot !== undefined) {
         throw new ProviderError(
           "rejected",
-          `${ACTIONS.delete}: this provider does not support snapshots. Back up with pg_dump, then change deletionPolicy`,
+          "this provider does not support snapshots. Back up with pg_dump, then change deletionPolicy",
           { code: "SnapshotUnsupported" },
         );
       }
-      const parsed = idOf("delete", id);
+      const parsed = idOf(id);
       await servers.perform("delete", options, async (call) => {
         await remove(await serverOf(call, parsed), parsed, call);
       });
     },
     async lock(id, request, options) {
-      const parsed = idOf("delete", id);
+      const parsed = idOf(id);
       return await servers.perform("delete", options, async (call) => {
         return await lock(await serverOf(call, parsed), parsed, request, call);
       });
     },
     async purge(id, request, options) {
-      const parsed = idOf("delete", id);
+      const parsed = idOf(id);
       await servers.perform("delete", options, async (call) => {
         await purge(await serverOf(call, parsed), parsed, request, call);
       });
@@ -161,12 +161,12 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
 }
 
 /** Parses an id. A malformed id cannot exist, so it fails as `absent`. */
-function idOf(verb: CallVerb, id: string): DatabaseId {
+function idOf(id: string): DatabaseId {
   const parsed = parseId(id);
   if (parsed !== undefined) return parsed;
   throw new ProviderError(
     "absent",
-    `${ACTIONS[verb]}: id "${printable(id, 253)}" does not have the form server/database`,
+    `id "${printable(id, 253)}" does not have the form server/database`,
     { code: "NotFound" },
   );
 }

@@ -6,7 +6,6 @@
  *
  * @module
  */
-import { ACTIONS } from "../classify.ts";
 import { type Database, type LockRequest, ProviderError, type PurgeRequest } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { type DatabaseId, formatId } from "../sql/names.ts";
@@ -44,7 +43,7 @@ const TENANT_LOGIN =
 /** Locks a database. The lock is recorded last, so a database is `Locked` only once access has ended. */
 export function lock(server: Server, id: DatabaseId, request: LockRequest, call: Call): Promise<Database> {
   return server.run(call, async (session) => {
-    if (!await session.lock(id.name)) throw lockedByAnother(call);
+    if (!await session.lock(id.name)) throw lockedByAnother();
     const found = await server.get(call, session, id);
     const { name, row, database } = found;
     const record = removable(found);
@@ -67,7 +66,7 @@ export function lock(server: Server, id: DatabaseId, request: LockRequest, call:
 /** Drops a locked database that is due. If the database is gone, removes its roles and its record. */
 export function purge(server: Server, id: DatabaseId, request: PurgeRequest, call: Call): Promise<void> {
   return server.run(call, async (session) => {
-    if (!await session.lock(id.name)) throw lockedByAnother(call);
+    if (!await session.lock(id.name)) throw lockedByAnother();
     const found = await server.read(call, session, id);
     if (found !== undefined && found.database.id !== formatId(id)) return; // The roles are another database's.
     const roles = await ownRoles(session, keyOf(id));
@@ -96,7 +95,7 @@ export function remove(server: Server, id: DatabaseId, call: Call): Promise<void
     const locked = await session.lock(id.name);
     const found = await server.get(call, session, id);
     if (!locked && found.database.state === "Deleting") return;
-    if (!locked) throw lockedByAnother(call);
+    if (!locked) throw lockedByAnother();
     await destroy(
       session,
       found,
@@ -119,8 +118,7 @@ export async function freeName(session: Session, name: string, tags: Database["t
 
 /** Returns the record of a database that the operator may lock or drop. Throws `rejected` for any other. */
 function removable({ record, database }: CatalogEntry): DatabaseRecord {
-  const refuse = (code: string, why: string) =>
-    new ProviderError("rejected", `${ACTIONS.delete}: ${why}`, { code });
+  const refuse = (code: string, why: string) => new ProviderError("rejected", why, { code });
   if (database.conflict !== undefined) throw refuse("Conflict", database.conflict);
   if (record === undefined) throw refuse("NotManaged", "the database is not managed by this operator");
   if (database.providerState !== NOT_EMPTY) return record;

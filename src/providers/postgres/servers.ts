@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
-import { ACTIONS, mutates, printable } from "../classify.ts";
+import { mutates, printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
@@ -57,8 +57,8 @@ interface ServerInfo extends SqlServerInfo {
 /** SQLSTATEs for a database and for a table that does not exist. */
 const STORE_GONE = ["3D000", "42P01"];
 
-function untrusted({ verb }: Call, problem: string): ProviderError {
-  return new ProviderError("retryable", `${ACTIONS[verb]}: ${problem}`, { code: "SetupProblem" });
+function untrusted(problem: string): ProviderError {
+  return new ProviderError("retryable", problem, { code: "SetupProblem" });
 }
 
 /** A PostgreSQL server and its connection pool. */
@@ -121,7 +121,7 @@ export class Server extends SqlServer<ServerInfo> {
     });
     const usable = row.store_open === true && storeProblem(row) === undefined;
     if (create && !usable) {
-      throw untrusted(call, storeProblem(row) ?? "Another replica is preparing the server.");
+      throw untrusted(storeProblem(row) ?? "Another replica is preparing the server.");
     }
     if (!usable) return false;
     this.pool.useStore(row.store!);
@@ -164,7 +164,7 @@ export class Server extends SqlServer<ServerInfo> {
   async get(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
     const found = await this.read(call, session, id);
     if (found?.database.id === formatId(id) && found.database.providerState !== DROPPED) return found;
-    throw absent(id, ACTIONS[call.verb]);
+    throw absent(id);
   }
 
   /**
@@ -181,25 +181,25 @@ export class Server extends SqlServer<ServerInfo> {
     if (info.identity !== identity) {
       throw new ProviderError(
         "retryable",
-        `${ACTIONS[call.verb]}: the identity of server ${this.label} changed to "${info.identity}"`,
+        `the identity of server ${this.label} changed to "${info.identity}"`,
         { code: "ServerChanged" },
       );
     }
-    const found = this.#found(call, row, identity);
+    const found = this.#found(row, identity);
     const unsized = found !== undefined && found.record === undefined && found.row.size === null;
     if (!unsized || !this.#sizes.paused) return found;
     // Size measurements are paused after a timeout, but an unmanaged database has no requested size and
     // reports its size on disk as `sizeGb`. Measure it anyway.
-    return this.#found(call, (await ask(true))[0], identity);
+    return this.#found((await ask(true))[0], identity);
   }
 
-  #found(call: Call, row: CatalogRow | undefined, identity: string): CatalogEntry | undefined {
+  #found(row: CatalogRow | undefined, identity: string): CatalogEntry | undefined {
     try {
       return this.parse(row!, identity);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : "unknown error";
       const name = printable(row?.name ?? "");
-      throw new ProviderError("retryable", `${ACTIONS[call.verb]}: ${name}: ${printable(why)}`, {
+      throw new ProviderError("retryable", `${name}: ${printable(why)}`, {
         code: "InvalidResponse",
         cause,
       });
@@ -226,7 +226,7 @@ export class Server extends SqlServer<ServerInfo> {
   #trusted(call: Call, row: ServerInfoRow | undefined): ServerInfo {
     const info = this.#update(call, row);
     const problem = storeProblem(row!);
-    if (problem !== undefined) throw untrusted(call, problem);
+    if (problem !== undefined) throw untrusted(problem);
     return info;
   }
 
@@ -235,7 +235,7 @@ export class Server extends SqlServer<ServerInfo> {
     if (!row.direct) {
       throw new ProviderError(
         "retryable",
-        `${ACTIONS[call.verb]}: ${this.label} is a connection pooler such as PgBouncer (${POOLER_ADVICE})`,
+        `${this.label} is a connection pooler such as PgBouncer (${POOLER_ADVICE})`,
         { code: "Pooler" },
       );
     }

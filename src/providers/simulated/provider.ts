@@ -8,7 +8,7 @@ import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
-import { ACTIONS, type CallVerb, httpError, lostResponseClass } from "../classify.ts";
+import { type CallVerb, httpError, lostResponseClass } from "../classify.ts";
 import { ConnectionLostError, type DatabaseView, type InfoView, type PageView } from "../http/protocol.ts";
 import { UNKNOWN_ACCOUNT } from "../info.ts";
 import {
@@ -43,12 +43,12 @@ export function createSimulatedProvider(
   async function send<T>(call: SimulatedCall, { signal, beforeSend }: CallOptions): Promise<T> {
     const verb = apiVerb(call.verb);
     if (signal.aborted) {
-      throw new ProviderError("retryable", `${ACTIONS[verb]}: canceled before the request was sent`);
+      throw new ProviderError("retryable", "the request was canceled before it was sent");
     }
     beforeSend?.();
     try {
       const response = await withDeadline(
-        { clock, ms: timeoutMs, action: ACTIONS[verb], signal },
+        { clock, ms: timeoutMs, action: "The request", signal },
         (inner) => cloud.call(call, { signal: inner, caller }),
       );
       if (response.error === undefined) return response.body as T;
@@ -105,10 +105,10 @@ export function createSimulatedProvider(
 function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): unknown {
   if (cause instanceof ProviderError) return cause;
   if (cause instanceof ConnectionLostError || cause instanceof DeadlineError) {
-    return new ProviderError(lostResponseClass(verb), `${ACTIONS[verb]}: ${cause.message}`, { cause });
+    return new ProviderError(lostResponseClass(verb), cause.message, { cause });
   }
   if (signal.aborted) {
-    return new ProviderError(lostResponseClass(verb), `${ACTIONS[verb]}: canceled`, { cause });
+    return new ProviderError(lostResponseClass(verb), "the request was canceled", { cause });
   }
   return cause; // Any other error is a bug in the simulation and must not be hidden.
 }

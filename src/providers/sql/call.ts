@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { ACTIONS, type CallVerb } from "../classify.ts";
+import type { CallVerb } from "../classify.ts";
 import { type CallOptions, ProviderError } from "../provider.ts";
 
 /** Returns the time limit of one SQL statement, which is half of the timeout of the whole provider call. */
@@ -39,8 +39,10 @@ export class Call {
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = this.#sent ? "timed out between statements" : "timed out before sending a statement";
-      throw new ProviderError(this.#sent ? "unknown" : "retryable", `${ACTIONS[this.verb]}: ${what}`, {
+      const what = `the request timed out ${
+        this.#sent ? "between statements" : "before sending a statement"
+      }`;
+      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, {
         code: "Timeout",
       });
     }

@@ -5,7 +5,7 @@
  */
 import { z } from "zod";
 import { ClassError, type ClassRequest, type ProviderDefinition } from "../definition.ts";
-import { SSL_MODES } from "../provider.ts";
+import { noCredentials, SSL_MODES } from "../provider.ts";
 import { IDENTITY, isEndpoint, readServersFile, type UrlFormat } from "./servers_file.ts";
 
 /** The class parameter that limits the connections to each database. */
@@ -64,13 +64,17 @@ function serversIn(secret: Partial<Record<string, string>>, scheme: string, opti
   if (servers !== undefined) {
     const [option] = Object.keys(options);
     if (option === undefined) return servers;
-    throw new Error(`parameters.${option} does not apply to the key "servers". Move it into the URLs`);
+    throw noCredentials(`parameters.${option} does not apply to the key "servers". Move it into the URLs`);
   }
   const [host, port, username, database = "", sslmode] = ["host", "port", "username", "database", "sslmode"]
     .map((key) => secret[key]?.trim());
-  if (!host || !username) throw new Error('the Secret has no key "servers", and no "host" and "username"');
+  if (!host || !username) {
+    throw noCredentials(`the class's Secret has no key "servers", and no "host" and "username"`);
+  }
   const name = /^[\da-f]*:[\da-f.]*:[\da-f:.]*$/i.test(host) ? `[${host}]` : host;
-  if (!isEndpoint(`${name}:${port || 1}`)) throw new Error('the key "host" or "port" is not valid');
+  if (!isEndpoint(`${name}:${port || 1}`)) {
+    throw noCredentials(`the key "host" or "port" in the class's Secret is not valid`);
+  }
   const [user, secretPart, path] = [username, password, database].map(encodeURIComponent);
   const query = new URLSearchParams({
     ...options as Record<string, string>,

@@ -4,8 +4,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { messageOf } from "../../util/text.ts";
-import { ACTIONS } from "../classify.ts";
+import { messageOf, sentence } from "../../util/text.ts";
 import { type DatabasePage, ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { ServerSet, SqlServer } from "./servers.ts";
@@ -27,7 +26,7 @@ export async function listPage<S extends SqlServer>(
   pageToken: string | undefined,
   read: (server: S, after: string) => Promise<ServerPage>,
 ): Promise<DatabasePage> {
-  const servers = await set.current(call);
+  const servers = await set.current();
   const at = readToken(pageToken, servers);
   const server = servers[at.index]!;
   const next = (index: number, after: string) =>
@@ -44,7 +43,7 @@ export async function listPage<S extends SqlServer>(
     if (servers.length === 1 || call.signal.aborted || required.includes(server)) throw cause;
     if (server.spare || requiredServers !== undefined) return { items: [], ...next(at.index + 1, "") };
     const why = messageOf(server.problem ?? set.options.classify(call, cause));
-    const message = `server ${server.label} may hold the database, but cannot be read. ${why}`;
+    const message = `${sentence(why)} Server ${server.label} may hold the database, but cannot be read`;
     return { items: [], unreadable: [{ message, unreachable: true }], ...next(at.index + 1, "") };
   }
 }
@@ -70,7 +69,7 @@ function readToken(token: string | undefined, servers: readonly SqlServer[]): Cu
   if (match?.[1] === generation(servers) && servers[Number(match[2])] !== undefined) {
     return { index: Number(match[2]), after: decodeURIComponent(match[3]!) };
   }
-  throw new ProviderError("retryable", `${ACTIONS.list}: the server list changed between pages`, {
+  throw new ProviderError("retryable", "the server list changed between pages", {
     code: "InvalidPageToken",
   });
 }

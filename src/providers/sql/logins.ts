@@ -11,7 +11,6 @@
  */
 import { z } from "zod";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
-import { ACTIONS } from "../classify.ts";
 import { type EnabledLogin, type Login, type ModifyRequest, ProviderError } from "../provider.ts";
 
 /** The number of slots besides the main user's. */
@@ -100,7 +99,7 @@ export async function withLogin<T extends LoginRecord>(
   }
   throw new ProviderError(
     "rejected",
-    `${ACTIONS.modify}: the database has ${SLOTS} users, counting removed ones that objects or grants still ` +
+    `the database has ${SLOTS} users, counting removed ones that objects or grants still ` +
       "name. As the main user, recreate the objects of removed users and revoke the grants to them",
     { code: "TooManyUsers" },
   );

@@ -11,7 +11,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 
 /** Maximum length of a PostgreSQL identifier (`NAMEDATALEN` - 1). */
@@ -58,9 +58,7 @@ export function checkChosenName(provider: string, name: string, problem: string 
   if (why !== undefined) {
     throw new ProviderError(
       "rejected",
-      `${ACTIONS.create}: spec.databaseName "${
-        printable(name, 63)
-      }" is not valid for the ${provider} provider: ${why}`,
+      `spec.databaseName "${printable(name, 63)}" is not valid for the ${provider} provider: ${why}`,
       { code: "InvalidParameter" },
     );
   }
@@ -76,7 +74,7 @@ export function checkChosenName(provider: string, name: string, problem: string 
 export function nameTaken(name: string, why = "is taken on the server"): ProviderError {
   return new ProviderError(
     "rejected",
-    `${ACTIONS.create}: spec.databaseName "${name}" ${why}. Choose another name`,
+    `spec.databaseName "${name}" ${why}. Choose another name`,
     { code: "NameTaken" },
   );
 }

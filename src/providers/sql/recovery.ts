@@ -8,7 +8,7 @@
  */
 import { z } from "zod";
 import { TAG } from "../../api/constants.ts";
-import { ACTIONS, type CallVerb, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import {
   type DatabaseLock,
   type LockRequest,
@@ -61,10 +61,10 @@ export function lockAfter(
   now: number,
 ): StoredLock | undefined {
   if ((unlock ?? postponePurgeSeconds) === undefined) return stored;
-  if (stored === undefined) throw refusal("modify", name, "busy", "InvalidState", "is not locked");
+  if (stored === undefined) throw refusal(name, "busy", "InvalidState", "is not locked");
   if (unlock !== undefined) {
     if (unlock.purgeAt === stored.purgeAt) return undefined;
-    throw refusal("modify", name, "busy", "InvalidState", `is now locked until ${stored.purgeAt}`);
+    throw refusal(name, "busy", "InvalidState", `is now locked until ${stored.purgeAt}`);
   }
   const purgeAt = Math.max(Date.parse(stored.purgeAt), now + postponePurgeSeconds! * 1_000);
   return { ...stored, purgeAt: new Date(purgeAt).toISOString() };
@@ -77,15 +77,15 @@ export function checkOwner(
   { owner }: PurgeRequest,
 ): void {
   if (tags[TAG.uid] !== owner) {
-    throw refusal("delete", name, "busy", "OwnerChanged", "now belongs to another resource");
+    throw refusal(name, "busy", "OwnerChanged", "now belongs to another resource");
   }
 }
 
 /** Throws `busy` unless the database is locked and its purge time has passed. */
 export function checkDue(name: string, stored: StoredLock | undefined, now: number): void {
-  if (stored === undefined) throw refusal("delete", name, "busy", "InvalidState", "is not locked");
+  if (stored === undefined) throw refusal(name, "busy", "InvalidState", "is not locked");
   if (Date.parse(stored.purgeAt) > now) {
-    throw refusal("delete", name, "busy", "NotDue", `is recoverable until ${stored.purgeAt}`);
+    throw refusal(name, "busy", "NotDue", `is recoverable until ${stored.purgeAt}`);
   }
 }
 
@@ -93,29 +93,23 @@ export function checkDue(name: string, stored: StoredLock | undefined, now: numb
 export function unlockedByHand(name: string, login: string): ProviderError {
   const text = `is not purged, because someone gave ${printable(login, 100)} access to it again. ` +
     "Ask an administrator to end that access or to drop the database, or adopt the database to keep it";
-  return refusal("delete", name, "rejected", "Unlocked", text);
+  return refusal(name, "rejected", "Unlocked", text);
 }
 
 /** The error of a purge if the database is not the one that was locked. */
 export function replacedByHand(name: string): ProviderError {
   const text = "is not purged, because someone replaced or changed it after it was locked. " +
     "Ask an administrator to drop the database, or adopt the database to keep it";
-  return refusal("delete", name, "rejected", "Replaced", text);
+  return refusal(name, "rejected", "Replaced", text);
 }
 
 /** The error of a purge if a login that the operator did not create has a session on the database. */
 export function inUse(name: string, login: string): ProviderError {
   const text = `is not purged, because ${printable(login, 100)} has a session on it. ` +
     "Ask an administrator to end the session, or adopt the database to keep it";
-  return refusal("delete", name, "rejected", "InUse", text);
+  return refusal(name, "rejected", "InUse", text);
 }
 
-function refusal(
-  verb: CallVerb,
-  name: string,
-  errorClass: ProviderErrorClass,
-  code: string,
-  text: string,
-): ProviderError {
-  return new ProviderError(errorClass, `${ACTIONS[verb]}: database "${printable(name)}" ${text}`, { code });
+function refusal(name: string, errorClass: ProviderErrorClass, code: string, text: string): ProviderError {
+  return new ProviderError(errorClass, `database "${printable(name)}" ${text}`, { code });
 }

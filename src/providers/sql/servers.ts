@@ -5,12 +5,12 @@
  */
 import { createHash } from "node:crypto";
 import type { Clock } from "../../util/clock.ts";
-import { messageOf } from "../../util/text.ts";
 import { withDeadline } from "../../util/wait.ts";
-import { ACTIONS, type CallVerb, isDeniedHost, printable, withAllowNetAdvice } from "../classify.ts";
+import { type CallVerb, isDeniedHost, printable, withAllowNetAdvice } from "../classify.ts";
 import {
   type CallOptions,
   type CreateRequest,
+  noCredentials,
   ProviderError,
   type ProviderInfo,
   type ServerStatus,
@@ -164,7 +164,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
       if (cause.code === "Standby" || cause.code === "DuplicateServer") return;
       // Several timeouts compete on a hanging server. Keep the first message, so that the status is stable.
       if (hanging && this.hanging && cause.errorClass === this.#failure?.error.errorClass) return;
-      const why = withAllowNetAdvice(cause.message).replace(`${ACTIONS.info}: `, "");
+      const why = withAllowNetAdvice(cause.message);
       const message = `Server ${this.label} is unavailable: ${why}`;
       const errorClass = isUnauthorized(cause) || isDeniedHost(cause) ? "unauthorized" : "retryable";
       this.#failure = { error: new ProviderError(errorClass, message, { code: cause.code, cause }), hanging };
@@ -277,10 +277,13 @@ export class ServerSet<S extends SqlServer> {
       if (server.hanging) lost.abort(server.problem);
     }, this.#patienceMs);
     try {
-      return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, (inner) => {
-        call = new Call(verb, inner, options.beforeSend, isLate, options);
-        return work(call);
-      });
+      return await withDeadline(
+        { clock, ms: timeoutMs, action: "The request", signal },
+        (inner) => {
+          call = new Call(verb, inner, options.beforeSend, isLate, options);
+          return work(call);
+        },
+      );
     } catch (cause) {
       if (lost.signal.aborted) throw during(call, lost.signal.reason);
       const error = classify(call, cause);
@@ -290,7 +293,7 @@ export class ServerSet<S extends SqlServer> {
         // The server may have changed since its last probe. That is not the fault of the request.
         await this.#check(server);
         const { closed } = server.status;
-        if (closed !== undefined) throw closedError(`${ACTIONS.create}: ${closed}`);
+        if (closed !== undefined) throw closedError(closed);
       }
       throw error;
     } finally {
@@ -306,7 +309,7 @@ export class ServerSet<S extends SqlServer> {
     Pick<ProviderInfo, "account" | "servers" | "insecureServers" | "sharedConnections" | "warnings">
   > {
     this.#readAt = Number.NEGATIVE_INFINITY;
-    const listed = (await this.#listed(call)).toSorted((a, b) => a.label < b.label ? -1 : 1);
+    const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
     await this.#refresh(listed);
     const servers = listed.map(({ status }) => status);
     if (servers.every(({ problem }) => problem !== undefined)) {
@@ -321,8 +324,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */
-  async current(call: Call): Promise<readonly S[]> {
-    const servers = await this.#listed(call);
+  async current(): Promise<readonly S[]> {
+    const servers = await this.#listed();
     // A new server may be a physical copy of another, so probe all of them before using any.
     if (servers.length > 1) await this.#refresh(servers.filter(({ probed }) => !probed));
     return servers;
@@ -336,7 +339,7 @@ export class ServerSet<S extends SqlServer> {
     return server;
   }
 
-  async #listed(call: Call): Promise<readonly S[]> {
+  async #listed(): Promise<readonly S[]> {
     const { clock, cacheMs = CACHE_MS } = this.options;
     if (clock.monotonic() - this.#readAt < cacheMs) return this.#servers;
     // Concurrent callers share one read. Otherwise each would create its own pools.
@@ -346,8 +349,7 @@ export class ServerSet<S extends SqlServer> {
     try {
       return await this.#reading;
     } catch (cause) {
-      const why = printable(messageOf(cause), 400);
-      throw new ProviderError("unauthorized", `${ACTIONS[call.verb]}: ${why}`, { cause });
+      throw noCredentials(cause);
     }
   }
 
@@ -377,7 +379,7 @@ export class ServerSet<S extends SqlServer> {
    * `absent`, because the server's databases may still exist.
    */
   async byIdentity(call: Call, identity: string): Promise<S> {
-    const servers = await this.current(call);
+    const servers = await this.current();
     const known = () => servers.find((server) => server.info?.identity === identity);
     if (known() === undefined) await this.#refresh(servers);
     const found = known();
@@ -386,7 +388,7 @@ export class ServerSet<S extends SqlServer> {
     if (problem !== undefined) throw during(call, problem);
     throw new ProviderError(
       "retryable",
-      `${ACTIONS[call.verb]}: the server "${printable(identity)}" is not in the server list. ` +
+      `the server "${printable(identity)}" is not in the server list. ` +
         "Add its URL. If the data was moved to a new server, set that URL's identity parameter to this value",
       { code: "UnknownServer" },
     );
@@ -406,7 +408,7 @@ export class ServerSet<S extends SqlServer> {
     const { version } = request;
     const { tokenUnused, placement } = call.options;
     const token = request.databaseName ?? request.clientToken;
-    const servers = await this.current(call);
+    const servers = await this.current();
     const suspect = (server: S) =>
       server.info === undefined || server.problem !== undefined || server.info.setupProblem !== undefined ||
       (tokenUnused === true && servers.length > 1 && server.satisfies(version, engine));
@@ -432,9 +434,7 @@ export class ServerSet<S extends SqlServer> {
     ];
     throw new ProviderError(
       "rejected",
-      `${ACTIONS[call.verb]}: no server has version "${printable(version, 63)}". Available versions: ${
-        have.toSorted().join(", ")
-      }`,
+      `no server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
       { code: "InvalidParameter" },
     );
   }
@@ -486,7 +486,7 @@ function problemOf(servers: readonly SqlServer[]): ProviderError | undefined {
 /** Returns the error of a call that failed because of a server's problem. */
 function during(call: Call, problem: ProviderError, servers?: readonly ServerStatus[]): ProviderError {
   const { errorClass, message, code, cause } = problem;
-  return new ProviderError(call.sent ? "unknown" : errorClass, `${ACTIONS[call.verb]}: ${message}`, {
+  return new ProviderError(call.sent ? "unknown" : errorClass, message, {
     code,
     cause,
     servers,

@@ -5,7 +5,6 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
-import { messageOf } from "../../util/text.ts";
 import { readConfigFile } from "../files.ts";
 import { SSL_MODES, type SslMode } from "../provider.ts";
 
@@ -73,49 +72,60 @@ export async function readServersFile(
   options: ServersFileOptions,
   format: UrlFormat,
 ): Promise<ServerAddress[]> {
-  const action = `Reading the server list "${options.urlFile}"`;
-  const text = await readConfigFile(options.urlFile, action, options);
-  try {
-    return await Promise.all(parseServers(text, format).map((address) => withCa(address, options)));
-  } catch (cause) {
-    throw new Error(`${action}: ${messageOf(cause)}`, { cause });
-  }
+  const list = `the server list in ${options.urlFile}`;
+  const addresses = parseServers(await readConfigFile(options.urlFile, list, options), format, list);
+  return await Promise.all(addresses.map((address) => withCa(address, options, list)));
 }
 
-async function withCa(address: ServerAddress, { clock, readCa }: ServersFileOptions): Promise<ServerAddress> {
+async function withCa(
+  address: ServerAddress,
+  { clock, readCa }: ServersFileOptions,
+  list: string,
+): Promise<ServerAddress> {
   const { caFile, line, sslmode, clientSslmode = sslmode } = address;
   if (caFile === "system" || (sslmode === "disable" && clientSslmode === "disable")) return address;
   const pem = caFile === undefined
     ? await readCa?.()
-    : await readConfigFile(caFile, `line ${line}: sslrootcert`, { clock });
+    : await readConfigFile(caFile, `the sslrootcert file on line ${line} of ${list}`, { clock });
   if (pem !== undefined) return { ...address, caCert: certificatesOf(pem) };
   // verify-ca skips the host name check, so trusting the public CAs would accept anyone's certificate.
-  if (sslmode === "verify-ca") throw new Error(`line ${line}: verify-ca requires ca.crt or sslrootcert`);
+  if (sslmode === "verify-ca") throw invalidLine(line, list, "verify-ca requires ca.crt or sslrootcert");
   return address;
 }
 
 /** Parses a server list. Errors give the line number but not the line, which contains a password. */
-export function parseServers(text: string, format: UrlFormat): ServerAddress[] {
+export function parseServers(text: string, format: UrlFormat, list = "the server list"): ServerAddress[] {
   const servers: ServerAddress[] = [];
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
     if (line === "" || line.startsWith("#")) continue;
-    servers.push(parseLine(line, index + 1, format));
+    servers.push(parseLine(line, index + 1, format, list));
   }
   if (servers.length === 0) {
-    throw new Error(`no servers are listed. Add one ${format.schemes[0]}:// URL per line`);
+    throw new Error(`${list} has no servers. Add one ${format.schemes[0]}:// URL per line`);
   }
   const seen = new Map<string, number>();
   for (const { host, port, line } of servers) {
     const first = seen.get(`${host}:${port}`);
-    if (first !== undefined) throw new Error(`lines ${first} and ${line} name the same server`);
+    if (first !== undefined) throw new Error(`lines ${first} and ${line} of ${list} name the same server`);
     seen.set(`${host}:${port}`, line);
   }
   return servers;
 }
 
-function parseLine(text: string, line: number, format: UrlFormat): ServerAddress {
-  const wrong = (what: string) => new Error(`line ${line}: ${what}`);
+function invalidLine(line: number, list: string, why: string): Error {
+  return new Error(`line ${line} of ${list} is invalid: ${why}`);
+}
+
+const ENCODING_ADVICE =
+  'Percent-encode the user and password: write "#" as %23, "/" as %2F, "?" as %3F, "@" as %40 and "%" as %25';
+
+function parseLine(text: string, line: number, format: UrlFormat, list: string): ServerAddress {
+  const wrong = (why: string) => invalidLine(line, list, why);
+  // These characters end the host, so a part of the password could be taken for the host, and be published.
+  if (/^\w+:\/\/.*[#/?].*@/.test(text)) {
+    throw wrong(`"#", "/" or "?" comes before an "@". ${ENCODING_ADVICE}`);
+  }
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !format.schemes.includes(url.protocol.slice(0, -1))) {
     // The message describes the format piece by piece, because the logger would take a complete example URL
@@ -124,7 +134,7 @@ function parseLine(text: string, line: number, format: UrlFormat): ServerAddress
   }
   if (url.hostname === "") throw wrong("the host is missing");
   if (url.username === "") throw wrong("the user is missing");
-  if (url.hash !== "") throw wrong('unexpected "#". In a password, write it as %23');
+  if (url.hash !== "") throw wrong(`unexpected "#". ${ENCODING_ADVICE}`);
   for (const key of url.searchParams.keys()) {
     if (!PARAMETERS.includes(key)) throw wrong(`unknown URL parameter. Use only ${PARAMETERS.join(", ")}`);
   }
@@ -152,7 +162,7 @@ function parseLine(text: string, line: number, format: UrlFormat): ServerAddress
     try {
       return decodeURIComponent(part);
     } catch {
-      throw wrong(`the ${what} has an unescaped "%". Write it as %25`);
+      throw wrong(`the ${what} has an unescaped "%". ${ENCODING_ADVICE}`);
     }
   };
   return {

@@ -4,7 +4,6 @@
  * @module
  */
 import type { z } from "zod";
-import { ACTIONS } from "../classify.ts";
 import { type CreateRequest, type Database, ProviderError } from "../provider.ts";
 
 /** Parses the settings of a request. Throws `rejected` if one is invalid. */
@@ -12,7 +11,7 @@ export function requestedSettings<T>(schema: z.ZodType<T>, { settings = {} }: Cr
   const { data, error } = schema.safeParse(settings);
   if (error === undefined) return data;
   const [{ path, message }] = error.issues as [z.core.$ZodIssue];
-  const text = `${ACTIONS.create}: spec.parameters.${path.join(".")} ${message}`;
+  const text = `spec.parameters.${path.join(".")} ${message}`;
   throw new ProviderError("rejected", text, { code: "InvalidParameter" });
 }
 

@@ -45,24 +45,6 @@ export function transient(condition: ConditionValue): ConditionValue {
   return { ...condition, transient: true };
 }
 
-/**
- * Returns an `Unknown` condition for a failed provider read. The reason is `Throttled` or `Unauthorized` for
- * those errors, and the `otherwise` argument for all others.
- */
-export function providerError(
-  errorClass: string | undefined,
-  message: string,
-  error: string,
-  otherwise: Reason = "ProviderUnavailable",
-): ConditionValue {
-  const reason = errorClass === "throttled"
-    ? "Throttled"
-    : errorClass === "unauthorized"
-    ? "Unauthorized"
-    : otherwise;
-  return { ...unknown(reason, `${message}: ${normalize(error)}`), fromProvider: true };
-}
-
 /** Returns a condition from the resource's status. */
 export function storedCondition(object: ExternalDatabase, type: ConditionType): ConditionValue | undefined {
   const stored = object.status?.conditions?.find((c) => c.type === type);
@@ -87,6 +69,7 @@ export function normalize(message: string): string {
     .replace(/\b\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)\b/g, "…")
     .replace(/\b(request[ -]?id)\b["':= ]*[\w-]+/gi, "$1 …")
     .replace(/\bwithin \d+(\.\d+)? ?(ms|s|seconds?)\b/gi, "in time")
+    .replace(/\btimed out after \d+ ms\b/g, "timed out")
     .replace(/\b(in|after) \d+(\.\d+)? ?(ms|s|seconds?)\b/gi, "$1 …");
   return oneLine(lasting);
 }

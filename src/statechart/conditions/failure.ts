@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { truncateText } from "../../util/text.ts";
 import { type Failure, LAST_STEP, longestDelayMs } from "../stores/backoff.ts";
 import { type Operation, type Reason, SECRET_OPERATIONS } from "../vocabulary.ts";
-import { type ConditionValue, MAX_LINE, no, normalize, oneLine, transient, unknown } from "./condition.ts";
+import { type ConditionValue, no, normalize, oneLine, transient, unknown } from "./condition.ts";
+import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "./provider_failure.ts";
 
 const OPERATION_LABELS = {
   addFinalizer: "Adding the finalizer",
@@ -52,9 +52,8 @@ export function failureReason(failure: Failure): Reason {
     case "taken":
       return failure.operation === "writeSecret" ? "SecretConflict" : "Conflict";
     case "throttled":
-      return "Throttled";
     case "unauthorized":
-      return "Unauthorized";
+      return readFailureReason(failure);
   }
   if (SECRET_OPERATIONS.some((name) => name === failure.operation)) return "SecretPending";
   const busy = failure.errorClass === "busy"; // A busy database only delays the operation.
@@ -80,34 +79,33 @@ export function failureReason(failure: Failure): Reason {
   }
 }
 
-/** Advice to append to a failure message, by error class. */
-const CLASS_HINTS: Readonly<Record<string, string>> = {
-  throttled: ". Requests to this account resume automatically",
-  unauthorized: ". Update the operator's credentials or permissions; no restart is needed",
-};
-
 /** Operations that a provider can reject because of the spec. */
 const BY_SPEC: ReadonlySet<Operation> = new Set<Operation>(["create", "modify"]);
 
-function hintOf({ code = "", errorClass, operation }: Failure): string {
-  return HINTS[code] ?? CLASS_HINTS[errorClass] ??
-    (errorClass === "rejected" && BY_SPEC.has(operation) ? ". Edit the spec to retry immediately" : "");
+function hintOf(failure: Failure): string | undefined {
+  const { code = "", errorClass, operation } = failure;
+  if (Object.hasOwn(HINTS, code)) return HINTS[code];
+  if (errorClass === "kubernetes" && code === "forbidden") {
+    return "Ask an administrator to check the operator's RBAC and the namespace's quotas and policies.";
+  }
+  if (errorClass !== "rejected") return ACCOUNT_ADVICE[failureReason(failure)];
+  return BY_SPEC.has(operation) ? "Edit the spec or, if it is correct, ask an administrator." : undefined;
 }
 
 /** Advice to append to a failure message, by provider error code. */
 const HINTS: Readonly<Record<string, string>> = {
   DeletionProtected:
-    ". Set spec.deletionProtection to false, disable protection at the provider, or set spec.deletionPolicy to Retain",
+    "Set spec.deletionProtection to false, disable protection at the provider, or set spec.deletionPolicy to Retain.",
   SnapshotFailed:
-    ". The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain",
+    "The database was not deleted. Wait for the retry, or set spec.deletionPolicy to Delete or Retain.",
   SnapshotExists:
-    ". The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain",
+    "The database was not deleted. Remove the existing snapshot, or set spec.deletionPolicy to Delete or Retain.",
 };
 
 /** Error classes that usually clear without user action. */
 export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unknown", "busy", "throttled"]);
 
-/** Returns the condition for a failed operation. Its message has the error, advice and the retry delay. `user` is the name in `spec.users` that the operation was for. */
+/** Returns the condition for a failed operation. Its message has the error, the retry delay and advice. `user` is the name in `spec.users` that the operation was for. */
 export function failureCondition(failure: Failure, user?: string): ConditionValue {
   const reason = failureReason(failure);
   if (isRefusal(failure) && failure.operation !== "writeSecret") {
@@ -117,12 +115,8 @@ export function failureCondition(failure: Failure, user?: string): ConditionValu
   // An error about a database or Secret that has another owner names UIDs that the user needs. Skip
   // `normalize`, which would remove them.
   const detail = failure.errorClass === "taken" ? oneLine(failure.message) : normalize(failure.message);
-  // Avoid naming the operation twice.
-  const why = detail.startsWith(`${what}: `) ? detail.slice(what.length + 2) : detail;
-  // Truncate the error so that the advice always fits.
-  const rest = `${hintOf(failure)} (${describeBackoff(failure)})`;
-  const begin = `${what}${user === undefined ? "" : ` of user "${user}"`} failed: `;
-  const message = `${begin}${truncateText(why, MAX_LINE - begin.length - rest.length)}${rest}`;
+  const subject = user === undefined ? what : `${what} of user "${user}"`;
+  const message = causeThen(detail, `${subject} failed (${describeBackoff(failure)}).`, hintOf(failure));
   const read = failure.operation === "lookup" || failure.operation === "observe" ||
     failure.operation === "confirm";
   const condition = read || failure.errorClass === "kubernetes" || failure.errorClass === "conflict"

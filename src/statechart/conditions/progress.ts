@@ -22,6 +22,7 @@ export function progressOf(
   // later.
   if (reason === "ClassMissing") return { type: "Reconciling", cause };
   // Stalled can make Helm or Flux roll back a release, so do not report it for an outage or a lost response.
-  const definite = reason === "Unauthorized" || (status === "False" && !retrying);
+  const definite = reason === "Unauthorized" || reason === "CredentialsMissing" ||
+    (status === "False" && !retrying);
   return { type: definite && needsUserAction(reason) ? "Stalled" : "Reconciling", cause };
 }

@@ -20,13 +20,14 @@ import { serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { DUE_AT } from "../secret_machine.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
-import { type ConditionValue, no, providerError, storedCondition, unknown } from "./condition.ts";
+import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
+import { providerError } from "./provider_failure.ts";
 import { failureCondition } from "./failure.ts";
 
 /** The value of `Ready` and `Synced` when the database has not been read successfully for too long. */
 export const UNREAD = unknown(
   "ProviderUnavailable",
-  "The provider has not responded for three poll intervals. The status shows the last known endpoint.",
+  "The provider has not responded for three poll intervals. The status shows the last known endpoint. Ask an administrator to check the provider.",
 );
 
 /** Returns the condition of a resource whose name is too long for the default Secret name. */
@@ -123,7 +124,7 @@ function passwordTakenOver(ctx: Context): ConditionValue | undefined {
  */
 function storageFull(database: Database | undefined): ConditionValue | undefined {
   return database?.problem === "StorageFull"
-    ? no("StorageFull", `The database has used all of its ${database.sizeGb} GiB. Increase its size.`)
+    ? no("StorageFull", `The database has used all of its ${database.sizeGb} GiB. Increase spec.sizeGb.`)
     : undefined;
 }
 
@@ -170,9 +171,7 @@ export function pollFailure(ctx: Context): ConditionValue | undefined {
   if (error === undefined) return undefined;
   const readsItself = pollMs(ctx) < view.pollMs && !backoff.failures.observe &&
     view.now - lastReadAt < 2 * pollMs(ctx);
-  return readsItself
-    ? undefined
-    : providerError(error.errorClass, "Cannot read from the provider", error.message, "ObserveFailed");
+  return readsItself ? undefined : providerError(error, "The database cannot be checked.", "ObserveFailed");
 }
 
 /** Returns `Synced` for a database that matched its spec when it was last read. */

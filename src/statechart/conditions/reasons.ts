@@ -115,6 +115,12 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Reloads the credentials and retries as soon as they change.",
     user: "Ask an administrator to update the credentials or their permissions. No restart is needed.",
   },
+  CredentialsMissing: {
+    actionBy: "user",
+    means: "The operator has no usable credentials. The class's Secret is missing, unreadable or malformed.",
+    operator: "Retries as soon as the Secret changes. Existing databases keep working.",
+    user: "Ask an administrator to create or correct the Secret. No restart is needed.",
+  },
   ObserveFailed: {
     actionBy: "user",
     means:
@@ -255,7 +261,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
     user:
-      "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`.",
+      "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`. A database from another cluster, another class or an earlier namespace with this name needs an administrator's grant in the class's `spec.adoption`.",
     commands: [`${PATCH} '{"spec":{"ifExists":"Adopt"}}'`],
   },
   InvalidSpec: {

@@ -7,7 +7,7 @@ import { ANNOTATION, PINNED_CLASS } from "../../api/constants.ts";
 import { isSameEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
-import { quote } from "../../util/text.ts";
+import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
 import type { View } from "../view.ts";
 import { repointTarget } from "./ownership.ts";
@@ -90,11 +90,16 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
     return transient(
       unknown(
         "ClassMissing",
-        `Waiting for the class to become usable: ${missing ?? NOT_LISTED}`,
+        `${sentence(missing ?? NOT_LISTED)} Waiting for the class to become usable.`,
       ),
     );
   }
-  if (missing !== undefined) return no("ClassMissing", `Cannot reconcile: ${missing}`);
+  if (missing !== undefined) {
+    const fix = isNew(object)
+      ? "Set spec.className to a usable class, or ask an administrator to provide one."
+      : "Ask an administrator to restore the class.";
+    return no("ClassMissing", `${sentence(missing)} ${fix}`);
+  }
   const wanted = requestedClass(object);
   if (wanted === undefined || wanted === name) return undefined;
   const pinnedClass = name === "" ? "the account configured by the operator's flags" : `class ${quote(name)}`;
@@ -112,15 +117,15 @@ export function classlessDeletion(object: ExternalDatabase, view: View): Conditi
   if (loading) {
     return transient(unknown(
       "ClassMissing",
-      `Deletion is waiting for the class to become usable: ${missing ?? NOT_LISTED}`,
+      `${sentence(missing ?? NOT_LISTED)} Deletion is waiting for the class to become usable.`,
     ));
   }
   if (missing === undefined) return undefined;
   return no(
     "ClassMissing",
-    `Deletion is blocked: ${
-      missing.replace(/\.$/, "")
-    }. Restore the class. To remove the resource and keep the database instead, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
+    `${
+      sentence(missing)
+    } Deletion is blocked until an administrator restores the class. To remove the resource and keep the database instead, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
   );
 }
 

@@ -52,6 +52,8 @@ export function accountConflict(view: View, account = ""): ConditionValue {
     "Conflict",
     `The provider credentials are for account ${
       quote(view.provider?.account ?? "")
-    }, but this resource uses account ${quote(account)}. Restore the credentials for the resource's account.`,
+    }, but this resource uses account ${
+      quote(account)
+    }. Ask an administrator to restore the credentials for the resource's account.`,
   );
 }

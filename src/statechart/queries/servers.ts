@@ -6,8 +6,8 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { serverOf } from "../../providers/provider.ts";
-import { truncateText } from "../../util/text.ts";
-import { type ConditionValue, MAX_LINE, no, normalize, unknown } from "../conditions/condition.ts";
+import { type ConditionValue, no, normalize, unknown } from "../conditions/condition.ts";
+import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
@@ -41,23 +41,22 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const matches = servers.filter(({ identity }) => identity === own);
   if (matches.some(({ problem }) => problem === undefined)) return undefined;
   const unidentified = servers.filter(({ identity, spare }) => identity === undefined && !spare);
-  const { problem, closed } = matches.find(({ spare }) => !spare) ??
+  const { problem, closed, reachable } = matches.find(({ spare }) => !spare) ??
     [...unidentified, ...servers].find((server) => server.endpoint === endpoint) ?? {};
   const maybe = unidentified.map(({ address }) => address).join(" or ");
   const cause = problem?.message ?? closed ??
     `Server ${own}${endpoint === undefined ? "" : ` (${endpoint})`} is not in the list of servers` +
       (maybe === "" ? ". An administrator must add it" : `, unless it is ${maybe}, which is unavailable`);
-  const before = providerId === undefined
-    ? "An earlier request may have created the database on this server. "
-    : "";
-  const after = isTerminating(object)
-    ? ` If the server is gone for good, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`
-    : "";
-  const message = `${truncateText(normalize(before + cause), MAX_LINE - after.length - 1)}.${after}`;
+  const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
+  const message = causeThen(
+    normalize(cause),
+    providerId === undefined && "An earlier request may have created the database on this server.",
+    reachable === false && ACCOUNT_ADVICE[reason],
+    isTerminating(object) &&
+      `If the server is gone for good, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
+  );
   // A server that rejects the operator's password probably still serves applications.
-  return problem?.errorClass === "unauthorized"
-    ? unknown("Unauthorized", message)
-    : no("ProviderUnavailable", message);
+  return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
 }
 
 /** Returns why the server with this identity must not get a new database, if it must not. */

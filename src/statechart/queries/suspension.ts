@@ -7,7 +7,8 @@ import { canonicalEngine } from "../../api/engines.ts";
 import { unsupportedField } from "../../api/provider_fields.ts";
 import { settingProblem } from "../../api/settings.ts";
 import { quote } from "../../util/text.ts";
-import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
+import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
+import { providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import { classCondition, classlessDeletion, forbiddenDeletion, notAllowed } from "../model/class.ts";
 import { policiesOf } from "../model/policies.ts";
@@ -112,7 +113,7 @@ function providerProblem(ctx: Context): ConditionValue | undefined {
   if (view.providerError === undefined) {
     return transient(unknown("ProviderUnavailable", "Waiting for the provider."));
   }
-  return providerError(view.providerErrorClass, "Waiting for the provider", view.providerError);
+  return providerError(view.providerError);
 }
 
 /**

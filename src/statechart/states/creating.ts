@@ -59,7 +59,7 @@ const failed: StateConfig = {
       synced: (ctx) =>
         failure(
           ctx,
-          `Find the cause at the provider, then edit the spec or set the ${ANNOTATION.reconcile} annotation to retry.`,
+          `Ask an administrator to find the cause at the provider, then edit the spec or set the ${ANNOTATION.reconcile} annotation to retry.`,
         ),
     }),
   },

@@ -6,7 +6,8 @@
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import type { Database } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
-import { type ConditionValue, no, providerError } from "../conditions/condition.ts";
+import { type ConditionValue, no } from "../conditions/condition.ts";
+import { providerError } from "../conditions/provider_failure.ts";
 import { polledReadiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { isAdoptionUnfinished, keepsDatabase, nothingToCleanUp } from "../guards/deletion.ts";
@@ -250,12 +251,13 @@ function doubtCondition(ctx: Context): ConditionValue {
     case "account": {
       if (isOtherAccount(view, expectedAccount(ctx))) return accountConflict(view, expectedAccount(ctx));
       const error = view.providerError ??
-        (view.provider?.account === undefined ? "the response has no account ID" : undefined);
+        (view.provider?.account === undefined
+          ? { message: "the provider's response has no account ID" }
+          : undefined);
       if (error !== undefined) {
         return providerError(
-          undefined,
-          "Deletion is waiting for the provider to confirm which account the credentials belong to",
-          error,
+          { message: error.message },
+          "Deletion waits until the provider confirms which account the credentials belong to.",
         );
       }
     }

@@ -326,10 +326,12 @@ function lossAdvice(ctx: Context): string {
   const { object, view } = ctx;
   if (isObserveOnly(object)) return "Restore it, or delete this resource.";
   if (specOf(object).providerId !== undefined) {
-    return "Restore it from a backup. The operator never recreates a database named in spec.providerId.";
+    return "The operator never recreates a database named in spec.providerId. Ask an administrator to restore it from a backup.";
   }
   if (policiesOf(object).missing === "Report") {
-    return `Restore it from a backup, or set spec.onMissing to Recreate for ${newDatabaseText(object)}.`;
+    return `Ask an administrator to restore it from a backup, or set spec.onMissing to Recreate for ${
+      newDatabaseText(object)
+    }.`;
   }
   if (recreationWaitMs(ctx) === 0) {
     return `If it is still missing after the grace period, the operator creates ${
@@ -387,13 +389,16 @@ function conflict(ctx: Context): ConditionValue {
 function unhealthy(ctx: Context): ConditionValue {
   const id = quotedId(ctx);
   if (databaseOf(ctx).problem === "Stopped") {
-    return no("DatabaseStopped", `Database ${id} is stopped. Start it at the provider.`);
+    return no(
+      "DatabaseStopped",
+      `Database ${id} is stopped. Ask an administrator to start it at the provider.`,
+    );
   }
   switch (databaseOf(ctx).state) {
     case "Failed":
       return no(
         "DatabaseFailed",
-        `Database ${id} has failed. It may hold data, so the operator does not replace it. Repair it at the provider.`,
+        `Database ${id} has failed. It may hold data, so the operator does not replace it. Ask an administrator to repair it at the provider.`,
       );
     case "Locked":
       return lockedCondition(databaseOf(ctx), "Apply that resource again, or delete this one.");

@@ -4,11 +4,13 @@
  * @module
  */
 import type { Database } from "../../providers/provider.ts";
-import { quote } from "../../util/text.ts";
-import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
+import { quote, sentence } from "../../util/text.ts";
+import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
+import { providerError } from "../conditions/provider_failure.ts";
 import { failureCondition } from "../conditions/failure.ts";
 import { readiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
+import { isGranted } from "../model/access.ts";
 import { ownership } from "../model/ownership.ts";
 import { newDatabaseText, observedId } from "../model/spec.ts";
 import { accountConflict, isCreatedElsewhere } from "../queries/account.ts";
@@ -206,25 +208,33 @@ function databaseExists(ctx: Context): ConditionValue {
   const reuse = found.length === 1
     ? "Set spec.ifExists to Adopt to use it"
     : "Set spec.providerId to adopt one";
-  const grant = sole && !isOwnPredecessor(ctx, sole)
-    ? " (an administrator must grant that in the class's spec.adoption)"
-    : "";
   return no(
     "DatabaseExists",
     `A database for this namespace and name already exists: ${listed.join(", ")}. ` +
       (obstacle ? `It is not recovered because ${obstacle}. ` : "") +
-      `${reuse}${grant}, or set spec.ifExists to Create for ${newDatabaseText(ctx.object)}.`,
+      `${reuse}, or set spec.ifExists to Create for ${newDatabaseText(ctx.object)}.${grantNote(ctx, sole)}`,
   );
+}
+
+/** Says that adopting needs a grant, unless it is known not to. The namespace's UID has usually not been read. */
+function grantNote(ctx: Context, database: Database | undefined): string {
+  const { object, resource, view } = ctx;
+  const own = database && isOwnPredecessor(ctx, database);
+  if (own && resource.namespaceUid !== undefined) return "";
+  if (database && isGranted(object.metadata.namespace, database, view)) return "";
+  const subject = own === false
+    ? "To adopt it,"
+    : "To adopt a database from another cluster, another class or an earlier namespace with this name,";
+  const where = view.class?.name ? "in the class's spec.adoption" : "with --allow-adoption";
+  return ` ${subject} first ask an administrator to grant access ${where}.`;
 }
 
 function blockedCondition(ctx: Context): ConditionValue {
   const { log, view } = ctx;
   if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
-  const message = "Waiting for the provider to list its databases, to check whether this one already exists";
+  const message = "Waiting for the provider to list its databases, to check whether this one already exists.";
   return classLimit(ctx) ?? blockingServer(ctx) ??
-    (view.listError
-      ? providerError(view.listError.errorClass, message, view.listError.message)
-      : transient(unknown("Pending", message)));
+    (view.listError ? providerError(view.listError, message) : transient(unknown("Pending", message)));
 }
 
 function blockingServer(ctx: Context): ConditionValue | undefined {
@@ -238,7 +248,9 @@ function blockingServer(ctx: Context): ConditionValue | undefined {
   );
   const cause = adoptionRefusal(ctx) ?? noOpenServer(ctx.view) ??
     (unread &&
-      `Server ${unread.address} may hold a retained or recoverable database of an earlier resource with ` +
-        `this name. Wait for the server, or set spec.ifExists to Create. ${unread.problem?.message}`);
-  return cause === undefined ? undefined : providerError(undefined, "Cannot create the database yet", cause);
+      `${sentence(unread.problem!.message)} That server may hold a retained or recoverable database of an ` +
+        "earlier resource with this name. Wait for the server, or set spec.ifExists to Create");
+  return cause === undefined
+    ? undefined
+    : providerError({ message: cause }, "The database cannot be created yet.");
 }

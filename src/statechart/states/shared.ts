@@ -136,7 +136,7 @@ export const held: StateConfig = waiting({
     no(
       "MassAbsence",
       `Database ${quotedId(ctx)} and many others disappeared at once, so the operator takes no action. ` +
-        `Check the provider account, region and credentials. If the database no longer exists, set the ${ANNOTATION.confirmAbsence} annotation to a new value.`,
+        `Ask an administrator to check the provider account, region and credentials. If the database no longer exists, set the ${ANNOTATION.confirmAbsence} annotation to a new value.`,
     ),
 });
 
@@ -184,7 +184,7 @@ export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
           "DeleteFailed",
           `The provider accepted several requests to delete database ${
             quotedId(ctx)
-          }, but it still exists. Check it at the provider.`,
+          }, but it still exists. Ask an administrator to check it at the provider.`,
         )
         : synced(ctx),
   });
@@ -267,7 +267,7 @@ export function unrecognizedState(ctx: Context): ConditionValue {
   return unknown(
     "ObserveFailed",
     `Database ${quotedId(ctx)} is in the unrecognized state ${state}, ` +
-      "so updates are suspended. Check it at the provider.",
+      "so updates are suspended. If this lasts, ask an administrator to check it at the provider.",
   );
 }
 
@@ -276,6 +276,6 @@ export function otherCluster({ id }: Database): ConditionValue {
   return no(
     "Conflict",
     `Database ${quote(id)} is tagged with another cluster's ID. ` +
-      "If it belongs to this cluster, start the operator with that ID as --cluster-id.",
+      "If it belongs to this cluster, ask an administrator to start the operator with that ID as --cluster-id.",
   );
 }

@@ -20,7 +20,9 @@ export class ExternalStateCache {
   /** Another database that has, according to the last check, a name that the missing database had. */
   namesake: Database | undefined;
   /** Why the last poll failed. The next successful read clears it. */
-  error: { readonly errorClass: string; readonly message: string } | undefined;
+  error:
+    | { readonly errorClass: string; readonly message: string; readonly code?: string | undefined }
+    | undefined;
   /**
    * When the database entered its current phase: missing, stable or changing. The longer a phase lasts, the
    * less often the database is read.

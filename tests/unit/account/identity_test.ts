@@ -77,7 +77,7 @@ Deno.test("a change of account resets the confirmations and records the previous
       account.changedAt,
       account.confirmations,
       account.previous,
-      account.errorClass,
+      account.failure?.errorClass,
     ], [
       -Infinity,
       -Infinity,
@@ -162,7 +162,7 @@ Deno.test("confirmSince resolves when the check fails or the signal aborts", () 
     fixture.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     const { signal } = new AbortController();
     await account.confirmSince(clock.monotonic(), signal);
-    assertEquals([fixture.infos.length, account.error, account.errorClass, account.infoAt], [
+    assertEquals([fixture.infos.length, account.error, account.failure?.errorClass, account.infoAt], [
       1,
       "Forbidden",
       "unauthorized",
@@ -172,7 +172,7 @@ Deno.test("confirmSince resolves when the check fails or the signal aborts", () 
     assertEquals(fixture.infos.length, 1);
     fixture.info = () => Promise.reject(new Error("no such thing"));
     assertEquals(await account.refresh(signal), false);
-    assertEquals([account.error, account.errorClass], ["Error: no such thing", undefined]);
+    assertEquals([account.error, account.failure?.errorClass], ["Error: no such thing", undefined]);
     assertEquals(await account.refresh(AbortSignal.abort()), false);
     assertEquals(fixture.lines.length, 2, "an abort is not logged as a failure");
   }));
