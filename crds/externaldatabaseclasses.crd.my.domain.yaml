@@ -34,19 +34,23 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.status!="True")].reason
+          description: Reason of the first condition that is not True. Empty if all is well
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
         - name: Account
           type: string
           jsonPath: .status.account
           priority: 1
           description: ID of the provider account
-        - name: Reason
+        - name: Message
           type: string
-          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          jsonPath: .status.conditions[?(@.status!="True")].message
           priority: 1
-          description: Reason of the Ready condition
-        - name: Age
-          type: date
-          jsonPath: .metadata.creationTimestamp
+          description: Message of that condition
       schema:
         openAPIV3Schema:
           type: object

@@ -32,42 +32,48 @@ spec:
           type: integer
           jsonPath: .spec.sizeGb
           description: Requested storage size in GiB
+        - name: Used
+          type: string
+          jsonPath: .status.observed.used
+          description: Used storage, on SQL servers
         - name: State
           type: string
           jsonPath: .status.state
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.status!="True")].reason
+          description: Reason of the first condition that is not True. Empty if all is well
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
         - name: Synced
           type: string
           jsonPath: .status.conditions[?(@.type=="Synced")].status
+          priority: 1
           description: Whether the database matches the spec
-        - name: Endpoint
-          type: string
-          jsonPath: .status.endpoint
         - name: Class
           type: string
           jsonPath: .status.className
           priority: 1
           description: Class that manages the database
+        - name: Endpoint
+          type: string
+          jsonPath: .status.endpoint
+          priority: 1
+          description: Host and port of the database
         - name: ProviderId
           type: string
           jsonPath: .status.providerId
           priority: 1
           description: ID of the database at the provider
-        - name: Reason
+        - name: Message
           type: string
-          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          jsonPath: .status.conditions[?(@.status!="True")].message
           priority: 1
-          description: Reason of the Ready condition
-        - name: SyncReason
-          type: string
-          jsonPath: .status.conditions[?(@.type=="Synced")].reason
-          priority: 1
-          description: Reason of the Synced condition
-        - name: Age
-          type: date
-          jsonPath: .metadata.creationTimestamp
+          description: Message of that condition
       selectableFields:
         - jsonPath: .status.providerId
       schema:
@@ -180,7 +186,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self == '1d' || size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
                       message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
-                  description: "How often to check the database for drift, from 10s to 24h. Default: the class default, else the operator's --poll-interval flag."
+                  description: "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag."
                   type: string
                   maxLength: 32
                 className:

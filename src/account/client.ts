@@ -544,7 +544,7 @@ function kindOf(
 function classify(error: unknown, mutating: boolean): unknown {
   if (!(error instanceof DeadlineError)) return error;
   const errorClass: ProviderErrorClass = mutating ? "unknown" : "retryable";
-  return new ProviderError(errorClass, `The provider did not respond within ${error.ms} ms`, {
+  return new ProviderError(errorClass, `The provider did not respond within ${Math.round(error.ms)} ms`, {
     cause: error,
   });
 }

@@ -11,6 +11,7 @@ import { isOlder, isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { KubeError } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
+import { usageToReport } from "../statechart/model/quota.ts";
 import { type Context, forSecret, type Host } from "../statechart/context.ts";
 import { classifyDatabase, classifyResource } from "../statechart/events.ts";
 import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
@@ -312,7 +313,11 @@ export class ActorRunner implements Host {
     // If the database is unchanged, keep the cached object to save memory. The history refers to that object
     // too.
     if (equal(known, database)) database = known!;
-    const unchanged = this.hibernating && database === known && equal(cache.copies, copies);
+    // Usage changes at every poll of a busy database, but matters only if the status must follow it.
+    const used = this.object.status?.observed?.used;
+    const same = database === known ||
+      (usageToReport(database, used) === used && equal(known, { ...database, usedBytes: known?.usedBytes }));
+    const unchanged = this.hibernating && same && equal(cache.copies, copies);
     this.stores.putObservation({ kind: "present", database, sentAt });
     cache.copies = copies;
     cache.error = undefined;

@@ -79,6 +79,13 @@ function condition(type: string, field: string): string {
   return `.status.conditions[?(@.type=="${type}")].${field}`;
 }
 
+/** The API server prints only the first match, so the operator writes conditions in order of importance. */
+const PROBLEM = '.status.conditions[?(@.status!="True")]';
+const REASON = column("Reason", `${PROBLEM}.reason`, "string", {
+  description: "Reason of the first condition that is not True. Empty if all is well",
+});
+const MESSAGE = column("Message", `${PROBLEM}.message`, "string", wide("Message of that condition"));
+
 /** The parts that differ between the two CRDs. */
 interface Definition {
   readonly kind: string;
@@ -143,27 +150,21 @@ export function customResourceDefinition(): Json {
       column("Engine", ".spec.engine"),
       column("Version", ".spec.version"),
       column("Size", ".spec.sizeGb", "integer", { description: "Requested storage size in GiB" }),
+      column("Used", ".status.observed.used", "string", { description: "Used storage, on SQL servers" }),
       column("State", ".status.state"),
       column("Ready", condition("Ready", "status")),
-      column("Synced", condition("Synced", "status"), "string", {
-        description: "Whether the database matches the spec",
-      }),
-      column("Endpoint", ".status.endpoint"),
-      column(
-        "Class",
-        ".status.className",
-        "string",
-        wide("Class that manages the database"),
-      ),
-      column("ProviderId", ".status.providerId", "string", wide("ID of the database at the provider")),
-      column("Reason", condition("Ready", "reason"), "string", wide("Reason of the Ready condition")),
-      column(
-        "SyncReason",
-        condition("Synced", "reason"),
-        "string",
-        wide("Reason of the Synced condition"),
-      ),
+      REASON,
       column("Age", ".metadata.creationTimestamp", "date"),
+      column(
+        "Synced",
+        condition("Synced", "status"),
+        "string",
+        wide("Whether the database matches the spec"),
+      ),
+      column("Class", ".status.className", "string", wide("Class that manages the database")),
+      column("Endpoint", ".status.endpoint", "string", wide("Host and port of the database")),
+      column("ProviderId", ".status.providerId", "string", wide("ID of the database at the provider")),
+      MESSAGE,
     ],
     description:
       "ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.",
@@ -197,9 +198,10 @@ export function classResourceDefinition(providers: readonly ProviderSummary[]): 
       column("Default", ".metadata.annotations.db\\.my\\.domain/is-default-class"),
       column("Accepted", condition("Accepted", "status")),
       column("Ready", condition("Ready", "status")),
-      column("Account", ".status.account", "string", wide("ID of the provider account")),
-      column("Reason", condition("Ready", "reason"), "string", wide("Reason of the Ready condition")),
+      REASON,
       column("Age", ".metadata.creationTimestamp", "date"),
+      column("Account", ".status.account", "string", wide("ID of the provider account")),
+      MESSAGE,
     ],
     description:
       `ExternalDatabaseClass defines a provider account, its credentials, and the limits and defaults for its databases. Resources without spec.className use the class annotated with db.my.domain/is-default-class: "true".`,

@@ -133,7 +133,7 @@ export const specSchema = z.object({
       }],
     })
     .describe(
-      "How often to check the database for drift, from 10s to 24h. Default: the class default, else the operator's --poll-interval flag.",
+      "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag.",
     ),
   className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
     .describe(

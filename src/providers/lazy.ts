@@ -28,6 +28,7 @@ export function createLazyProvider(name: string, load: () => Promise<DatabasePro
     snapshot: async (name, options) => await (await loaded()).snapshot?.(name, options),
     events: async (id, seconds, options) => await (await loaded()).events?.(id, seconds, options),
     tryLogin: async (id, credentials, options) => await (await loaded()).tryLogin?.(id, credentials, options),
+    checkCreate: async (request, options) => await (await loaded()).checkCreate?.(request, options),
     create: async (request, options) => await (await loaded()).create(request, options),
     modify: async (id, request, options) => await (await loaded()).modify(id, request, options),
     delete: async (id, options) => await (await loaded()).delete(id, options),

@@ -67,7 +67,7 @@ function resourceGauges(
 ): (actors: Iterable<ActorSample>) => void {
   const actors = instruments.gauge(
     "externaldatabase_actors",
-    "Number of resources, by state and reason. The reason comes from the Ready condition, or from Synced if Ready is True but Synced is not.",
+    "Number of resources, by state and reason. The reason comes from the first of Ready, Synced and WithinQuota that is not True, or else from Ready.",
     "state",
     "reason",
   );
@@ -96,6 +96,16 @@ function resourceGauges(
     "externaldatabase_last_replacement_timestamp_seconds",
     "When a missing database of any existing resource was last replaced by a new one, or 0 if never.",
   );
+  const used = instruments.gauge(
+    "externaldatabase_storage_used_bytes",
+    "Sum of status.observed.used. Only providers that do not enforce sizeGb report it.",
+    "database_class",
+  );
+  const overQuota = instruments.gauge(
+    "externaldatabase_over_quota",
+    "Databases that use more storage than their sizeGb.",
+    "database_class",
+  );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
     let suspendedCount = 0;
@@ -103,8 +113,13 @@ function resourceGauges(
     let age = 0;
     let replacements = 0;
     let replacedAt = 0;
-    attention.reset();
+    for (const gauge of [attention, used, overQuota]) gauge.reset();
     for (const actor of all) {
+      if (actor.usage !== undefined) {
+        const labels = { database_class: capped("database_class", accountLabel(actor.usage.databaseClass)) };
+        used.inc(labels, actor.usage.bytes);
+        overQuota.inc(labels, actor.usage.overQuota ? 1 : 0);
+      }
       if (actor.needsAttention) attention.inc({ reason: capped("reason", actor.reason) });
       let reasons = byStateAndReason.get(actor.state);
       if (!reasons) byStateAndReason.set(actor.state, reasons = new Map());

@@ -91,10 +91,16 @@ function prepareFields(fields: LogFields): [string, Value][] {
     const value = fields[key];
     if (value === undefined) continue;
     const name = RESERVED.has(key) ? `field.${key}` : truncate(key, 64);
-    result.push([name, typeof value === "string" ? sanitize(value) : value]);
+    result.push([name, tidy(value)]);
   }
   if (others.length > MAX_FIELDS) result.push(["fieldsCut", others.length - MAX_FIELDS]);
   return result;
+}
+
+/** Keeps three decimals of a number, because a difference of two clock readings has a dozen. */
+function tidy(value: Value): Value {
+  if (typeof value === "number") return Number(value.toFixed(3));
+  return typeof value === "string" ? sanitize(value) : value;
 }
 
 /** Masks before truncating, because a truncated URL might no longer match the credential pattern. */

@@ -8,10 +8,12 @@
 export interface ActorSample {
   /** Top-level state of the statechart. */
   readonly state: string;
-  /** The Ready condition's reason. If Ready is True but Synced is not, the Synced condition's reason. */
+  /** The reason of the first of Ready, Synced and WithinQuota that is not True, or else of Ready. */
   readonly reason: string;
   /** Whether the resource needs manual intervention. */
   readonly needsAttention?: boolean;
+  /** Set if the provider measures the database's storage use. */
+  readonly usage?: { readonly databaseClass: string; readonly bytes: number; readonly overQuota: boolean };
   readonly asleep: boolean;
   /** Whether the resource waits for its turn to be reconciled. */
   readonly queued?: boolean;

@@ -144,7 +144,7 @@ export function emitLoginDisabled({ env, ctx }: OperationRun, logins: readonly E
   });
 }
 
-/** Emits an Event for a rotated password, but not for the initial one. */
+/** Emits an Event for a rotated password, but not for the initial one. Warns if the previous one was lost. */
 function emitPasswordRotated(
   env: OperationEnv,
   { object, secret }: Context,
@@ -153,6 +153,19 @@ function emitPasswordRotated(
 ): void {
   const before = bindingOf(object, secret.user);
   if (before?.id !== id || before.revision === revision) return;
+  const { observed } = secret.published;
+  if (observed?.kind !== "ours" || observed.revision === undefined) {
+    return emit(env, object, {
+      type: "Warning",
+      reason: "PasswordReset",
+      action: "Bind",
+      note:
+        `Connection Secret ${
+          quote(before.name)
+        } was deleted or lost its password, so the operator set a new one. ` +
+        "The previous password no longer works. Restart the applications that use the Secret.",
+    });
+  }
   emit(env, object, {
     type: "Normal",
     reason: "PasswordRotated",

@@ -104,7 +104,8 @@ export class ForecastProvider implements DatabaseProvider {
     return await this.#real.snapshot?.(name, options);
   }
 
-  create(request: CreateRequest, options: CallOptions): Promise<Database> {
+  async create(request: CreateRequest, options: CallOptions): Promise<Database> {
+    await this.#real.checkCreate?.(request, { signal: options.signal, tokenUnused: true });
     options.beforeSend?.();
     const { name, engine, version, sizeGb, tags, databaseName, extensions, userTags, restoreFrom } = request;
     const { instanceClass, ...parameters } = request.settings ?? {};
@@ -129,7 +130,7 @@ export class ForecastProvider implements DatabaseProvider {
       ...(restoreFrom && { snapshot: restoreFrom.id }),
     };
     this.#record({ action: "create", id: null, engine, version, sizeGb, ...optional, why: "" });
-    return Promise.resolve(database);
+    return database;
   }
 
   async modify(id: string, request: ModifyRequest, options: CallOptions): Promise<Database> {

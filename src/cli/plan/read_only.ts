@@ -24,6 +24,7 @@ export function readOnlyProvider(provider: DatabaseProvider): DatabaseProvider {
     get: (id, options) => provider.get(id, options),
     list: (options) => provider.list(options),
     snapshot: async (name, options) => await provider.snapshot?.(name, options),
+    checkCreate: async (request, options) => await provider.checkCreate?.(request, options),
     create: () => refuse("create a database"),
     modify: () => refuse("change a database"),
     delete: () => refuse("delete a database"),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { formatValue } from "../../statechart/model/drift.ts";
+import { describeField, formatValue } from "../../statechart/model/drift.ts";
 import { withoutUnsafe } from "../../util/text.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { FieldChange, Plan, PlannedAction, PlannedResource } from "./types.ts";
@@ -136,7 +136,7 @@ function id(databaseId: string | null): string {
 }
 
 function change({ field, from, to }: FieldChange): string {
-  return `${field} ${formatValue(from ?? "unknown")} → ${formatValue(to)}`;
+  return describeField(field, from ?? "unknown", to);
 }
 
 function summary(resources: readonly PlannedResource[]): string {

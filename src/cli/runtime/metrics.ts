@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { parseQuantity } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { ActorRunner } from "../../actor/runner.ts";
 import type { Operator } from "../../controller/manager.ts";
@@ -10,6 +11,7 @@ import type { ProviderAccount } from "../../account/account.ts";
 import type { Phase } from "../../controller/leader_runner.ts";
 import type { AccountSample, ActorSample, OperatorSample } from "../../telemetry/samples.ts";
 import { needsUserAction, primaryCondition } from "../../statechart/conditions/attention.ts";
+import { storedCondition } from "../../statechart/conditions/condition.ts";
 import { currentCondition, replacementOf, stateOf } from "../../dashboard/server/operator/rows.ts";
 
 /** Returns the current values for the operator's gauges. */
@@ -66,9 +68,11 @@ function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<Acto
   for (const runner of runners) {
     const { object: { metadata, status }, hibernating } = runner;
     const state = stateOf(runner);
-    const reason =
-      primaryCondition(currentCondition(runner, "Ready"), currentCondition(runner, "Synced"))?.reason ||
-      "Pending";
+    const primary = primaryCondition(currentCondition(runner, "Ready"), currentCondition(runner, "Synced"));
+    const quota = storedCondition(runner.object, "WithinQuota");
+    const overQuota = quota?.status === "False";
+    const reason = (overQuota && primary?.status === "True" ? quota : primary)?.reason || "Pending";
+    const bytes = parseQuantity(status?.observed?.used);
     const isProvisioning = (state === "Pending" || state === "Creating") &&
       status?.recreateCount === undefined &&
       metadata.deletionTimestamp === undefined && reason !== "Paused" && !needsUserAction(reason);
@@ -78,6 +82,7 @@ function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<Acto
       state,
       reason,
       needsAttention: needsUserAction(reason),
+      ...(bytes !== undefined && { usage: { databaseClass: status?.className ?? "", bytes, overQuota } }),
       asleep: hibernating,
       queued: runner.queued,
       ...(age > 0 ? { unreadySeconds: age } : {}),

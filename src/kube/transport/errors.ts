@@ -64,7 +64,9 @@ export function fromWatchError(action: string, object: unknown, now: number): Ku
 export function fromThrown(action: string, error: unknown, now: number): KubeError {
   if (error instanceof KubeError) return error;
   if (error instanceof DeadlineError) {
-    return new KubeError("timeout", `${action}: timed out after ${error.ms} ms`, { cause: error });
+    return new KubeError("timeout", `${action}: timed out after ${Math.round(error.ms)} ms`, {
+      cause: error,
+    });
   }
   if (error instanceof ApiException) { // client-node rejected a response that the transport accepted
     const body = typeof error.body === "string" ? error.body : JSON.stringify(error.body ?? "");

@@ -105,7 +105,7 @@ function sameRequest(database: Database, request: CreateRequest): Database {
  * Builds the request fields that are common to creating an empty instance and restoring a snapshot. Throws
  * `rejected` for an unsupported engine or instance class, or an invalid tag.
  */
-function commonInput(request: CreateRequest, p: RdsParameters) {
+export function commonInput(request: CreateRequest, p: RdsParameters) {
   const { restoreFrom: snapshot } = request;
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);

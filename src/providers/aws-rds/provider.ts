@@ -16,7 +16,7 @@ import { type CallOptions, type Database, type DatabaseProvider, ProviderError }
 import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
 import { AwsClients, type AwsClientsOptions } from "./clients.ts";
-import { create } from "./create.ts";
+import { commonInput, create } from "./create.ts";
 import { byIdOrName } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
 import { recentEvents } from "./events.ts";
@@ -136,6 +136,8 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     async snapshot(name, options) {
       return await perform("get", options, (call) => snapshotByName(clients, call, name));
     },
+    checkCreate: (request) =>
+      Promise.try(() => void commonInput(request, withSettings(parameters, request.settings))),
     async create(request, options) {
       const own = withSettings(parameters, request.settings);
       const work = (call: Call) => create(clients, call, request, own, { now, entropy });

@@ -22,13 +22,14 @@ import { listPage } from "../sql/list.ts";
 import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
+import { requestedSettings } from "../sql/settings.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { IDLE_SECONDS } from "./session.ts";
-import { PER_DATABASE } from "./settings.ts";
+import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -90,6 +91,18 @@ export function createMysqlProvider(
     return database;
   }
 
+  /** Validates a create request and chooses its server. */
+  function serverFor(call: Call, request: CreateRequest): Promise<Server> {
+    const engine = request.engine.toLowerCase();
+    if (!Object.hasOwn(PLUGINS, engine)) {
+      throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
+    }
+    validate(request);
+    const { databaseName: chosen } = request;
+    if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
+    return servers.choose(call, request, engine);
+  }
+
   return {
     name: "mysql",
     info: (options) =>
@@ -121,16 +134,15 @@ export function createMysqlProvider(
         return await pool.connectAs(call, id.name, credentials, usersRequireTls)
           .then((required) => required ? stale : undefined, loginRefusal);
       }),
+    checkCreate: (request, options) =>
+      servers.perform("get", options, async (call) => {
+        await serverFor(call, request);
+        requestedSettings(charsetSchema, request);
+      }),
     create: (request, options) =>
       servers.perform("create", options, async (call) => {
-        const engine = request.engine.toLowerCase();
-        if (!Object.hasOwn(PLUGINS, engine)) {
-          throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
-        }
-        validate(request);
+        const server = await serverFor(call, request);
         const { databaseName: chosen } = request;
-        if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
-        const server = await servers.choose(call, request, engine);
         const derived = derivedName({ ...request, namespace: request.tags[TAG.namespace] }, prefix);
         const names = chosen === undefined ? { name: derived } : { name: chosen, derived };
         const id = { server: server.info!.identity, ...names };

@@ -50,6 +50,21 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 const SYSTEM_NAME =
   /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
+/** Throws what {@linkcode create} would for an unsupported name, version, locale or extension. */
+export async function checkCreate(
+  servers: ServerSet<Server>,
+  request: CreateRequest,
+  call: Call,
+  { template }: PostgresParameters,
+): Promise<void> {
+  check(request, template);
+  const server = await servers.choose(call, request);
+  requestedSettings(localeSchema, request);
+  if (template === undefined) {
+    await server.run(call, (session) => requireTrusted(session, request.extensions ?? []));
+  }
+}
+
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
   servers: ServerSet<Server>,
@@ -57,13 +72,9 @@ export async function create(
   call: Call,
   { template, connectionLimit }: PostgresParameters,
 ): Promise<Database> {
-  check(request);
+  check(request, template);
   const { tags, clientToken, password, databaseName: chosen } = request;
   const verifier = password === undefined ? undefined : await scramVerifier(password);
-  if (chosen !== undefined) {
-    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
-    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
-  }
   const server = await servers.choose(call, request);
   const identity = server.info!.identity;
   const owner = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
@@ -301,7 +312,8 @@ async function firstRecord(
   };
 }
 
-function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): void {
+function check(request: CreateRequest, template: string | undefined): void {
+  const { engine, sizeGb, clientToken, name, password, databaseName: chosen } = request;
   const refuse = (what: string) => {
     throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
@@ -311,4 +323,8 @@ function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): 
   if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
   if (clientToken === "" || name === "") refuse("a name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
+  if (chosen !== undefined) {
+    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
+    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
+  }
 }

@@ -16,7 +16,7 @@ import type { Call } from "../sql/call.ts";
 import { listPage, type ServerPage } from "../sql/list.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
-import { create, finish } from "./create.ts";
+import { checkCreate, create, finish } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
 import { modify } from "./modify.ts";
 import { type DatabaseId, parseId } from "../sql/names.ts";
@@ -119,6 +119,9 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
           loginRefusal,
         );
       });
+    },
+    async checkCreate(request, callOptions) {
+      await servers.perform("get", callOptions, (call) => checkCreate(servers, request, call, options));
     },
     async create(request, callOptions) {
       return await servers.perform("create", callOptions, (call) => create(servers, request, call, options));

@@ -174,6 +174,9 @@ export function pollFailure(ctx: Context): ConditionValue | undefined {
   return readsItself ? undefined : providerError(error, "The database cannot be checked.", "ObserveFailed");
 }
 
+const LONG_POLL_INTERVAL =
+  " spec.pollInterval does not delay repairs, because all databases are checked more often. Use spec.driftPolicy to control repairs.";
+
 /** Returns `Synced` for a database that matched its spec when it was last read. */
 export function inSyncCondition(ctx: Context): ConditionValue {
   const { object, view } = ctx;
@@ -194,9 +197,10 @@ export function inSyncCondition(ctx: Context): ConditionValue {
   return classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
     (adjusted === undefined ? undefined : no("NotAllowed", adjusted)) ??
     synced(
-      emulated
+      (emulated
         ? " Only the operator enforces deletion protection, because the provider does not support it."
-        : "",
+        : "") +
+        (pollMs(ctx) > view.pollMs ? LONG_POLL_INTERVAL : ""),
     );
 }
 

@@ -297,8 +297,14 @@ export function changedFields(change: object): [name: string, value: unknown][] 
 /** Formats a change, for example `sizeGb 20 → 50, version 14.2 → 15`. */
 export function describeChange(change: Change, database: Compared): string {
   return Object.entries(change)
-    .map(([name, value]) => `${name} ${formatValue(observedValue(name, database))} → ${formatValue(value)}`)
+    .map(([name, value]) => describeField(name, observedValue(name, database), value))
     .join(", ");
+}
+
+/** Formats the change of one field. An update only adds to a list, so only the additions are named. */
+export function describeField(name: string, from: unknown, to: unknown): string {
+  if (!Array.isArray(to)) return `${name} ${formatValue(from)} → ${formatValue(to)}`;
+  return `${name} (add ${to.filter((item) => !(Array.isArray(from) && from.includes(item))).join(", ")})`;
 }
 
 /** Formats the value of a compared field for display. */

@@ -87,7 +87,7 @@ groups:
       - alert: ExternalDatabaseNeedsAttention
         expr: >-
           sum without (instance, pod)
-          (externaldatabase_attention{reason!~"CreateFailed|ProvisioningFailed|MassAbsence"}) > 0
+          (externaldatabase_attention{reason!~"CreateFailed|ProvisioningFailed|MassAbsence|QuotaExceeded"}) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -95,6 +95,15 @@ groups:
           description: >-
             These resources are unlikely to recover without manual action. Run `kubectl describe edb` and look up the reason in
             docs/reasons.md.
+      - alert: ExternalDatabaseOverQuota
+        expr: externaldatabase_over_quota > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} databases of class {{ $labels.database_class }} exceed their storage quota"
+          description: >-
+            The quota is not enforced, so these databases can fill their server's disk. Compare USED with SIZE in
+            `kubectl get edb -A`, and ask the owners to increase spec.sizeGb or remove data.
       - alert: ExternalDatabaseMassAbsence
         expr: externaldatabase_mass_absence > 0
         for: 1m
