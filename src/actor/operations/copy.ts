@@ -20,7 +20,7 @@ import { ownership } from "../../statechart/model/ownership.ts";
 import { databaseOf } from "../../statechart/queries/observation.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { newPassword } from "../../util/passwords.ts";
-import { messageOf, quote, truncateText } from "../../util/text.ts";
+import { messageOf, quote } from "../../util/text.ts";
 import {
   keyOf,
   type OperationRun,
@@ -39,9 +39,6 @@ import { prepareCopy } from "./restore.ts";
 
 /** `status.copy.copiedBytes` is rewritten when it has changed by this share of the database's size. */
 const PROGRESS_STEP = 0.05;
-
-/** Leaves room in a condition's message for the advice that follows the error. */
-const MAX_ERROR_LENGTH = 600;
 
 /** Starts an attempt. An error before the attempt is recorded, such as a refusal, does not count as a failure. */
 export async function startCopy(run: OperationRun): Promise<void> {
@@ -121,12 +118,12 @@ export async function watchCopy(run: OperationRun): Promise<void> {
   const { env, ctx: { object }, signal } = run;
   const { attempt, copiedBytes = 0, sourceBytes = 0 } = object.status!.copy!;
   const job = await jobsOf(run).get(jobName(object, attempt), { signal });
-  if (job === undefined) return await fail(run, "its Job was deleted");
-  if (job.phase === "Failed") return await fail(run, job.message ?? "its Job failed without a message");
+  if (job === undefined) return await fail(run, "the Job was deleted");
+  if (job.phase === "Failed") return await fail(run, job.message ?? "the Job failed without a message");
   if (job.phase === "Succeeded") return await update(run, { phase: "Succeeded", message: undefined });
-  const message = job.phase === "Pending" && job.message ? shorten(job.message) : undefined;
+  const message = job.phase === "Pending" && job.message ? oneLine(job.message) : undefined;
   if (job.phase === "Pending" && env.clock.now() - attemptTime(object) > COPY_PENDING_MS) {
-    return await fail(run, `its Job did not start (${message ?? "no cause was reported"})`);
+    return await fail(run, `the Job did not start (${message ?? "no cause was reported"})`);
   }
   const bytes = (await readRecorded(run))?.copy?.bytes ?? copiedBytes;
   const hasMoved = Math.abs(bytes - copiedBytes) >= PROGRESS_STEP * Math.max(sourceBytes, bytes, 1);
@@ -230,13 +227,9 @@ function jobName({ metadata }: ExternalDatabase, attempt = 0): string {
   return `copy-${metadata.uid}-${attempt}`;
 }
 
-function shorten(message: string): string {
-  return truncateText(oneLine(message).trim(), MAX_ERROR_LENGTH);
-}
-
 function fail(run: OperationRun, message: string): Promise<void> {
   const failures = (run.ctx.object.status?.copy?.failures ?? 0) + 1;
-  return update(run, { phase: "Failed", failures, message: shorten(message) });
+  return update(run, { phase: "Failed", failures, message: oneLine(message) });
 }
 
 function update(run: OperationRun, change: Partial<CopyStatus>): Promise<void> {

@@ -10,13 +10,13 @@
 import { GetCallerIdentityCommand } from "@aws-sdk/client-sts";
 import { type Entropy, systemEntropy } from "../../util/passwords.ts";
 import { withDeadline } from "../../util/wait.ts";
-import { ACTIONS, type CallVerb } from "../classify.ts";
+import type { CallVerb } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { type CallOptions, type Database, type DatabaseProvider, ProviderError } from "../provider.ts";
 import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
 import { AwsClients, type AwsClientsOptions } from "./clients.ts";
-import { create } from "./create.ts";
+import { commonInput, create } from "./create.ts";
 import { byIdOrName } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
 import { recentEvents } from "./events.ts";
@@ -64,10 +64,13 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     const hidden = secrets.filter((secret) => secret !== undefined);
     let call = new Call(verb, signal, beforeSend, hidden);
     try {
-      return await withDeadline({ clock, ms: timeoutMs, action: ACTIONS[verb], signal }, (inner) => {
-        call = new Call(verb, inner, beforeSend, hidden);
-        return work(call);
-      });
+      return await withDeadline(
+        { clock, ms: timeoutMs, action: "The request", signal },
+        (inner) => {
+          call = new Call(verb, inner, beforeSend, hidden);
+          return work(call);
+        },
+      );
     } catch (cause) {
       const error = asProviderError(call, cause, now());
       if (error instanceof ProviderError && error.errorClass === "unauthorized") {
@@ -133,6 +136,8 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     async snapshot(name, options) {
       return await perform("get", options, (call) => snapshotByName(clients, call, name));
     },
+    checkCreate: (request) =>
+      Promise.try(() => void commonInput(request, withSettings(parameters, request.settings))),
     async create(request, options) {
       const own = withSettings(parameters, request.settings);
       const work = (call: Call) => create(clients, call, request, own, { now, entropy });

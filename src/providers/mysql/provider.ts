@@ -22,13 +22,14 @@ import { listPage } from "../sql/list.ts";
 import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServersFileOptions } from "../sql/servers_file.ts";
+import { requestedSettings } from "../sql/settings.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { IDLE_SECONDS } from "./session.ts";
-import { PER_DATABASE } from "./settings.ts";
+import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -55,7 +56,6 @@ export function createMysqlProvider(
     const id = parseId(text);
     if (id === undefined || !isManageable(id.name)) {
       throw failure(
-        call,
         "absent",
         "NotFound",
         `id "${text}" does not have the form server/database, or names a system database`,
@@ -91,6 +91,18 @@ export function createMysqlProvider(
     return database;
   }
 
+  /** Validates a create request and chooses its server. */
+  function serverFor(call: Call, request: CreateRequest): Promise<Server> {
+    const engine = request.engine.toLowerCase();
+    if (!Object.hasOwn(PLUGINS, engine)) {
+      throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
+    }
+    validate(request);
+    const { databaseName: chosen } = request;
+    if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
+    return servers.choose(call, request, engine);
+  }
+
   return {
     name: "mysql",
     info: (options) =>
@@ -122,19 +134,15 @@ export function createMysqlProvider(
         return await pool.connectAs(call, id.name, credentials, usersRequireTls)
           .then((required) => required ? stale : undefined, loginRefusal);
       }),
+    checkCreate: (request, options) =>
+      servers.perform("get", options, async (call) => {
+        await serverFor(call, request);
+        requestedSettings(charsetSchema, request);
+      }),
     create: (request, options) =>
       servers.perform("create", options, async (call) => {
-        const engine = request.engine.toLowerCase();
-        if (!Object.hasOwn(PLUGINS, engine)) {
-          throw invalid(
-            call,
-            `engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`,
-          );
-        }
-        validate(call, request);
+        const server = await serverFor(call, request);
         const { databaseName: chosen } = request;
-        if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
-        const server = await servers.choose(call, request, engine);
         const derived = derivedName({ ...request, namespace: request.tags[TAG.namespace] }, prefix);
         const names = chosen === undefined ? { name: derived } : { name: chosen, derived };
         const id = { server: server.info!.identity, ...names };
@@ -144,7 +152,7 @@ export function createMysqlProvider(
       }),
     modify: (id, request, options) =>
       servers.perform("modify", options, async (call) => {
-        validate(call, request);
+        validate(request);
         const modified = await withDatabase(call, id, (database) => database.modify(request));
         return await cachePassword(call, modified, request);
       }),
@@ -153,7 +161,7 @@ export function createMysqlProvider(
         if (options.finalSnapshot !== undefined) {
           const text =
             "the mysql provider does not support snapshots. Back up with mysqldump, then change deletionPolicy";
-          throw failure(call, "rejected", "SnapshotUnsupported", text);
+          throw failure("rejected", "SnapshotUnsupported", text);
         }
         await withDatabase(call, id, (database) => database.delete());
       }),
@@ -173,15 +181,15 @@ export function createMysqlProvider(
   };
 }
 
-function validate(call: Call, { sizeGb, password }: CreateRequest | ModifyRequest): void {
+function validate({ sizeGb, password }: CreateRequest | ModifyRequest): void {
   if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
-    throw invalid(call, `sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
+    throw invalid(`sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
   }
   if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
-    throw invalid(call, "the password must have 1 to 256 printable ASCII characters");
+    throw invalid("the password must have 1 to 256 printable ASCII characters");
   }
 }
 
-function invalid(call: Call, text: string): Error {
-  return failure(call, "rejected", "InvalidParameter", text);
+function invalid(text: string): Error {
+  return failure("rejected", "InvalidParameter", text);
 }

@@ -7,7 +7,6 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { ACTIONS } from "../classify.ts";
 import { type CallOptions, type Copier, type CopyLogin, type Database, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
@@ -60,7 +59,7 @@ export function createCopier(perform: Perform): Copier<Source> {
   const locked = <T>(id: string, options: CallOptions, work: (step: Step) => Promise<T>) =>
     perform(id, options, (server, id, call) =>
       server.run(call, async (session) => {
-        if (!await session.lock(id.name)) throw lockedByAnother(call);
+        if (!await session.lock(id.name)) throw lockedByAnother();
         return await work({ server, id, call, session, read: () => server.get(call, session, id) });
       }));
   return {
@@ -91,7 +90,7 @@ async function openSource(step: Step, login: CopyLogin) {
 }
 
 async function openTarget(step: Step, login: CopyLogin, source: Source) {
-  const { server, call, session, read } = step;
+  const { server, session, read } = step;
   const { attempt } = login;
   let found = await read();
   const { state, copy } = found.database;
@@ -104,7 +103,7 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   }
   // A target that was never opened stays, with any extension that an administrator has installed in it.
   if (found.record!.copy!.stage !== undefined) found = await discard(step, found, login);
-  await completeSteps(server, call, session, { ...found, record: found.record! }, read);
+  await completeSteps(server, session, { ...found, record: found.record! }, read);
   found = await read();
   if (found.record!.obstacle !== undefined) throw cannotCopy(found.record!.obstacle);
   const { skip, notices } = compare(source.contents, await visit(session, found, contentsOf), found);
@@ -135,7 +134,7 @@ async function discard({ session, read }: Step, found: CatalogEntry, { copy, att
   return await read();
 }
 
-async function complete({ call, session, read }: Step, copy: string, attempt: number): Promise<Database> {
+async function complete({ session, read }: Step, copy: string, attempt: number): Promise<Database> {
   let found = await read();
   const { record, database } = found;
   const { stage, attempt: recorded } = record?.copy ?? {};
@@ -145,7 +144,7 @@ async function complete({ call, session, read }: Step, copy: string, attempt: nu
   await dropLogin(session, found, copyLoginName(found.key, copy));
   await resetAccess(session, found = await read());
   await revokeGrants(session, found);
-  const extensions = await installExtensions(call, session, found, []);
+  const extensions = await installExtensions(session, found, []);
   await session.mutate(saveRecord(found, { ...record!, copy: undefined, extensions }));
   return (await read()).database;
 }
@@ -172,7 +171,7 @@ function requireState({ database }: CatalogEntry, owner: string, allowed: boolea
   if (owned && allowed) return;
   const attempt = database.copy === undefined ? "" : `, at attempt ${database.copy.attempt}`;
   const why = owned ? `is in state ${database.providerState}${attempt}` : "now belongs to another resource";
-  throw new ProviderError("busy", `${ACTIONS.modify}: the database ${why}`, {
+  throw new ProviderError("busy", `the database ${why}`, {
     code: owned ? "InvalidState" : "OwnerChanged",
   });
 }

@@ -10,7 +10,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { ACTIONS, printable } from "../classify.ts";
+import { printable } from "../classify.ts";
 import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
@@ -46,11 +46,24 @@ import {
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
-const ACTION = ACTIONS.create;
-
 /** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
 const SYSTEM_NAME =
   /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
+
+/** Throws what {@linkcode create} would for an unsupported name, version, locale or extension. */
+export async function checkCreate(
+  servers: ServerSet<Server>,
+  request: CreateRequest,
+  call: Call,
+  { template }: PostgresParameters,
+): Promise<void> {
+  check(request, template);
+  const server = await servers.choose(call, request);
+  requestedSettings(localeSchema, request);
+  if (template === undefined && request.copyFrom === undefined) {
+    await server.run(call, (session) => requireTrusted(session, request.extensions ?? []));
+  }
+}
 
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
@@ -59,12 +72,8 @@ export async function create(
   call: Call,
   { template, connectionLimit }: PostgresParameters,
 ): Promise<Database> {
-  check(request);
+  check(request, template);
   const { tags, clientToken, password, databaseName: chosen } = request;
-  if (chosen !== undefined) {
-    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
-    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
-  }
   const hashing = password === undefined ? undefined : scramVerifier(password);
   const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
   const identity = server.info!.identity;
@@ -83,10 +92,10 @@ export async function create(
       return found.database;
     }
     if (!locked) {
-      throw new ProviderError("busy", `${ACTION}: ${name} is locked by another session`, { code: "Locked" });
+      throw new ProviderError("busy", `database ${name} is locked by another session`, { code: "Locked" });
     }
     if (found === undefined && chosen !== undefined) await freeName(session, chosen, tags);
-    const first = found?.record ?? await firstRecord(call, session, server, request);
+    const first = found?.record ?? await firstRecord(session, server, request);
     const record = { ...first, verifier: verifier ?? first.verifier };
     if (found === undefined) {
       const role = createRole(owner, server.info!.version.major, verifier);
@@ -102,7 +111,7 @@ export async function create(
         const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked && !record.copy)];
         await session.mutate([...login, saveRecord(found, record)].join("; "));
       }
-      await completeSteps(server, call, session, progress, read);
+      await completeSteps(server, session, progress, read);
     } catch (error) {
       if (!isStatementError(error)) throw error;
       await rollBack(call, session, read, error);
@@ -110,7 +119,7 @@ export async function create(
     }
     const created = await read();
     if (created === undefined) {
-      throw new ProviderError("unknown", `${ACTION}: ${name} was deleted immediately after it was created`, {
+      throw new ProviderError("unknown", `database ${name} was deleted immediately after it was created`, {
         code: "Vanished",
       });
     }
@@ -121,7 +130,6 @@ export async function create(
 /** Runs the steps that follow the creation of the owner role, skipping those that are already done. */
 export async function completeSteps(
   server: Server,
-  call: Call,
   session: Session,
   entry: Pick<CatalogEntry, "key" | "name" | "owner" | "exists"> & { readonly record: DatabaseRecord },
   read: () => Promise<CatalogEntry | undefined>,
@@ -151,7 +159,7 @@ export async function completeSteps(
   if (pendingExtensions === undefined) return;
   const found = await read();
   if (found?.exists !== true) return;
-  const extensions = await installExtensions(call, session, found, pendingExtensions)
+  const extensions = await installExtensions(session, found, pendingExtensions)
     .catch((error: unknown) => {
       // A refused extension does not fail the create, because the database is usable. The operator later
       // detects the missing extension as drift, and reports the error when it tries to install it again.
@@ -211,7 +219,7 @@ export async function finish(
   }
   if (database.providerState !== CREATE_INTERRUPTED || record === undefined) return database;
   try {
-    await completeSteps(server, call, session, { ...found, record }, read);
+    await completeSteps(server, session, { ...found, record }, read);
   } catch (error) {
     if (!isStatementError(error)) throw error;
     return { ...database, state: "Failed", providerState: "CreateRefused" };
@@ -240,7 +248,7 @@ async function rollBack(
     const what = failure instanceof Error ? failure.message : "refused";
     throw new ProviderError(
       "unknown",
-      `${ACTION}: ${printable(what)} (${classifySqlState(state)}; the create could not be rolled back)`,
+      `${printable(what)} (${classifySqlState(state)}; the create could not be rolled back)`,
       { code: state, cause },
     );
   }
@@ -255,15 +263,14 @@ function sameRequest(found: CatalogEntry, request: CreateRequest): void {
   throw new ProviderError(
     "exists",
     found.record === undefined
-      ? `${ACTION}: database ${found.name} already exists and is not managed by this operator`
-      : `${ACTION}: ${found.name} was already created with the same token and different parameters`,
+      ? `database ${found.name} already exists and is not managed by this operator`
+      : `database ${found.name} was already created with the same token and different parameters`,
     { code: found.record === undefined ? "AlreadyExists" : "IdempotencyMismatch" },
   );
 }
 
 /** Checks that the server can host the database, and returns the database's initial metadata. */
 async function firstRecord(
-  call: Call,
   session: Session,
   server: Server,
   request: CreateRequest,
@@ -275,7 +282,7 @@ async function firstRecord(
   if (!satisfies(version, request.version)) {
     throw new ProviderError(
       "retryable",
-      `${ACTION}: the server version changed to ${formatVersion(version)}`,
+      `the server version changed to ${formatVersion(version)}`,
       {
         code: "ServerChanged",
       },
@@ -290,7 +297,7 @@ async function firstRecord(
   }
   // Skip this check if the class has a template, which may already contain extensions that the operator is
   // not allowed to install.
-  if (template === undefined && !isCopy) await requireTrusted(call, session, extensions);
+  if (template === undefined && !isCopy) await requireTrusted(session, extensions);
   return {
     name,
     sizeGb,
@@ -308,9 +315,10 @@ async function firstRecord(
   };
 }
 
-function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): void {
+function check(request: CreateRequest, template: string | undefined): void {
+  const { engine, sizeGb, clientToken, name, password, databaseName: chosen } = request;
   const refuse = (what: string) => {
-    throw new ProviderError("rejected", `${ACTION}: ${what}`, { code: "InvalidParameter" });
+    throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
     refuse(`engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
@@ -318,4 +326,8 @@ function check({ engine, sizeGb, clientToken, name, password }: CreateRequest): 
   if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
   if (clientToken === "" || name === "") refuse("a name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
+  if (chosen !== undefined) {
+    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
+    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
+  }
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { ACTIONS, type CallVerb } from "../classify.ts";
+import type { CallVerb } from "../classify.ts";
 import { type CallOptions, ProviderError } from "../provider.ts";
 
 /** How many calls can use one server at once. */
@@ -42,8 +42,10 @@ export class Call {
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = this.#sent ? "timed out between statements" : "timed out before sending a statement";
-      throw new ProviderError(this.#sent ? "unknown" : "retryable", `${ACTIONS[this.verb]}: ${what}`, {
+      const what = `the request timed out ${
+        this.#sent ? "between statements" : "before sending a statement"
+      }`;
+      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, {
         code: "Timeout",
       });
     }

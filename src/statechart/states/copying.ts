@@ -6,6 +6,7 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import { formatQuantity } from "../../api/quantity.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
+import { causeThen } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import { attemptTime, COPY_RETRY_MS, MAX_COPY_FAILURES } from "../model/copy.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../queries/deadlines.ts";
@@ -120,6 +121,6 @@ function retrying(ctx: Context): ConditionValue {
 
 function failure(ctx: Context, advice: string): ConditionValue {
   const { failures, message = "" } = ctx.object.status?.copy ?? {};
-  const count = `${failures} of ${MAX_COPY_FAILURES} attempts`;
-  return no("CopyFailed", `Cannot copy ${source(ctx)} (${count}): ${message.replace(/\.$/, "")}. ${advice}`);
+  const effect = `Copying ${source(ctx)} failed (${failures} of ${MAX_COPY_FAILURES} attempts).`;
+  return no("CopyFailed", causeThen(message, effect, advice));
 }
