@@ -15,7 +15,8 @@ import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import { API_VERSION, CLASS_KIND } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { View } from "../statechart/view.ts";
+import { parseDuration } from "../api/duration.ts";
+import { DEFAULT_MISSING_GRACE, DEFAULT_POLL_INTERVAL, type View } from "../statechart/view.ts";
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedSecrets } from "./fenced_cluster.ts";
@@ -38,6 +39,7 @@ import type { AccountEnv, OperationEnv } from "../actor/env.ts";
 export type { OperatorDeps } from "./deps.ts";
 
 const MINUTES = 60_000;
+const MISSING_GRACE_MS = parseDuration(DEFAULT_MISSING_GRACE);
 
 /** Reconciles ExternalDatabase resources. */
 export class Operator {
@@ -73,7 +75,7 @@ export class Operator {
     this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#leaderSince = clock.monotonic();
     const settings: AccountSettings = {
-      periodMs: deps.pollIntervalMs ?? 5 * MINUTES,
+      periodMs: deps.pollIntervalMs ?? parseDuration(DEFAULT_POLL_INTERVAL),
       concurrency: deps.concurrency ?? 64,
       ratePerSecond: deps.ratePerSecond ?? 0,
     };
@@ -296,7 +298,7 @@ export class Operator {
   }
 
   #viewOf(uid: string, object: ExternalDatabase | undefined, account: ProviderAccount): View {
-    const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = 5 * MINUTES, allowAdoption } = this.#deps;
+    const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = MISSING_GRACE_MS, allowAdoption } = this.#deps;
     const of = object && this.classes.view(object);
     const standing = this.shard?.standing(account);
     // When a shard starts serving another class, it lists the resources again, and then their Secrets. Until

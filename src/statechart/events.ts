@@ -22,7 +22,7 @@ import {
 } from "./queries/observation.ts";
 import { needsFinalizer, suspensionOf } from "./queries/suspension.ts";
 
-/** The meaning of each event. */
+/** The meaning of each event, in the order in which the classifiers try them. The diagrams use this order. */
 export const EVENTS = {
   "resync": "Cached data changed or a timer fired, so the resource and its database are evaluated again.",
   "resource.specChanged":
@@ -33,25 +33,25 @@ export const EVENTS = {
   "resource.needsFinalizer": "The resource manages a database but lacks the operator's finalizer.",
   "resource.suspended": "The resource is paused or invalid, or its class or provider account is unavailable.",
   "resource.repointed": "spec.providerId names a database other than the one in the status.",
+  "database.unrecorded": "The status has no database ID.",
   "cache.empty": "The status has a database ID, but that database has not been read yet.",
+  "database.renamed": "The database was renamed, or another one took over its name.",
   "cache.stale":
     "The cached read of the database expired or was invalidated, or the last poll did not list the database.",
-  "database.unrecorded": "The status has no database ID.",
+  "database.notFound": "A read by ID did not find the database.",
+  "database.locked":
+    "A resource that is not being deleted records a database that is locked until its purge.",
+  "database.notOwned":
+    "The database lacks the resource's UID tag or this cluster's tag, or has another owner on its server.",
   "database.provisioning": "The database is not usable yet.",
   "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
-  "database.inSync": "The database is available and matches the spec.",
-  "database.drifted": "The database differs from the spec or from the parameters of its class.",
-  "database.modifying": "The provider is changing the database.",
+  "database.deleting": "The provider is deleting the database.",
   "database.failed": "A database that may hold data has failed.",
   "database.unknownState":
     "The provider reports a state that the operator does not recognize, such as stopped.",
-  "database.deleting": "The provider is deleting the database.",
-  "database.notFound": "A read by ID did not find the database.",
-  "database.notOwned":
-    "The database lacks the resource's UID tag or this cluster's tag, or has another owner on its server.",
-  "database.locked":
-    "A resource that is not being deleted records a database that is locked until its purge.",
-  "database.renamed": "The database was renamed, or another database took over its name.",
+  "database.modifying": "The provider is changing the database.",
+  "database.drifted": "The database differs from the spec or from the parameters of its class.",
+  "database.inSync": "The database is available and matches the spec.",
   "secret.outdated": "A connection Secret, its password or its database users must be updated.",
 } as const;
 

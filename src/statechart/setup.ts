@@ -39,6 +39,12 @@ export interface StateMeta {
   readonly operation?: Operation;
   /** Returns when to run the operation. By default, it runs at once. */
   readonly dueAt?: (ctx: Context) => number;
+  /** For the diagrams: how often the state polls or how long it waits. Build it from the timers' constants. */
+  readonly timing?: string;
+  /** For the diagrams: the checks that must all pass before the state ends, in order. */
+  readonly checks?: readonly string[];
+  /** For the diagrams: the state that usually follows. It is not a transition, because a resync decides. */
+  readonly next?: string;
 }
 
 /** The types, actors, actions and guards that the states share. */
@@ -82,15 +88,11 @@ export function waiting({ description, on = {}, ...meta }: Options): StateConfig
 /**
  * Defines a state that runs an operation once it is due and any retry delay has passed.
  *
- * On success, the machine moves to `next`, which must be another operation state. After success or failure,
- * it reevaluates the resource, so a retry must pass the same guards again.
+ * After success or failure, the machine reevaluates the resource, so a retry must pass the same guards again.
  *
  * Events are ignored while a mutation runs. The reevaluation picks up whatever changed in the meantime.
  */
-export function operation(
-  name: Operation,
-  { description, on = {}, next, ...meta }: Options & { readonly next?: string },
-): StateConfig {
+export function operation(name: Operation, { description, on = {}, ...meta }: Options): StateConfig {
   const read = READS.has(name);
   // Most reads start as soon as their timer fires. A search by tag reevaluates the guards first: if an
   // earlier create request can no longer take effect by then, the search is unnecessary.
@@ -115,7 +117,7 @@ export function operation(
         invoke: {
           src: "operation",
           input: ({ context }) => ({ host: context.host, name }),
-          onDone: { target: next === undefined ? "waiting" : `${next}.waiting`, actions: RESYNC },
+          onDone: { target: "waiting", actions: RESYNC },
           onError: { target: "backoff", actions: RESYNC },
         },
         on: { ...(read && { "resource.specChanged": { target: "waiting", actions: RESYNC } }), "*": IGNORE },
@@ -137,8 +139,7 @@ export function choice(
  * resource, such as `database.drifted`, which selects the next state.
  */
 export function classifying(
-  description =
-    "Checks the resource and then its database. The event that describes them selects the next state.",
+  description = "Raises the first event below that applies. The events are in order of priority.",
 ): StateConfig {
   return { description, tags: "choice", entry: "classify" };
 }

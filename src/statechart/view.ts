@@ -159,6 +159,12 @@ export interface View {
   readonly class?: ClassView | undefined;
 }
 
+/** The default of `--poll-interval`. */
+export const DEFAULT_POLL_INTERVAL = "5m";
+
+/** The default of `--missing-grace-period`. */
+export const DEFAULT_MISSING_GRACE = "5m";
+
 /** How often a resource rechecks whether its provider account has been verified, in milliseconds. */
 export const ACCOUNT_WAIT_MS = 500;
 

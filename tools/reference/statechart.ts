@@ -4,13 +4,22 @@
  * @module
  */
 import { diagramStates, flatten } from "../../src/dashboard/chart/chart.ts";
-import { LEGEND, NOTATION } from "../../src/dashboard/chart/labels.ts";
+import { exitLabels, LEGEND, NOTATION } from "../../src/dashboard/chart/labels.ts";
 import { allDiagrams } from "../../src/dashboard/chart/layout.ts";
 import { toSvg } from "../../src/dashboard/chart/svg.tsx";
 import { EVENTS } from "../../src/statechart/events.ts";
 import { code, generatedFrom, page, table } from "./markdown.ts";
 
 const SOURCE = new URL("../../src/statechart/", import.meta.url);
+
+/** Common questions, and the diagrams that answer them. */
+const QUESTIONS = [
+  ["How long is a missing database waited for?", "Drifted.missing", "Deleting.absent"],
+  ["What does deleting a resource, or the CRD, do?", "Deleting", "Deleting.present"],
+  ["How is a deletion undone?", "Deleting.present", "Pending.discovering"],
+  ["What happens if provisioning fails?", "Creating.failed"],
+  ["How is a password rotated?", "connectionSecret"],
+] as const;
 
 /** The path and generator of each statechart diagram's SVG file. */
 export const STATECHART_DIAGRAMS = allDiagrams().map((diagram) => ({
@@ -27,13 +36,23 @@ export function statechartPage(): string {
       "`deno task statechart` prints the overview, and `--state Deleting` opens one state. " +
       "The dashboard shows the same diagrams with live data.",
     `![The six top-level states and their transitions](${fileOf("")})`,
-    [...LEGEND, NOTATION].map((rule) => `- ${rule}`).join("\n"),
-    "The tables at the end define the [events](#events) and [guards](#guards).",
+    table(
+      ["Question", "Diagram"],
+      QUESTIONS.map(([question, ...paths]) => [question, paths.map(linkTo).join(", ")]),
+    ),
+    "The following diagrams show the inside of each state. Their durations are the defaults. " +
+      "The [consistency window](safety.md#terms) depends on the provider.",
+    [...LEGEND, NOTATION, "Events that a state always ignores are not drawn."].map((rule) => `- ${rule}`)
+      .join("\n"),
+    "The tables at the end list the [transitions](#transitions) behind the arrows above, and define the [events](#events) and [guards](#guards).",
     ...diagramStates().slice(1).flatMap(({ path, description }) => [
       `${path.includes(".") ? "###" : "##"} ${path}`,
       `![${description}](${fileOf(path)})`,
     ]),
+    "## Transitions",
+    table(["From", "To", "Event [guard]"], transitionRows()),
     "## Events",
+    "The events from `resource.removed` on are in order of priority.",
     table(["Event", "Meaning"], Object.entries(EVENTS).map(([event, meaning]) => [code(event), meaning])),
     "## Guards",
     table(["Guard", "Meaning"], guardRows()),
@@ -42,6 +61,20 @@ export function statechartPage(): string {
 
 function fileOf(path: string): string {
   return path === "" ? "statechart.svg" : `statechart/${path}.svg`;
+}
+
+function linkTo(path: string): string {
+  return `[${path}](#${path.replaceAll(".", "").toLowerCase()})`;
+}
+
+/** Lists the events and guards behind the overview's arrows. */
+function transitionRows(): string[][] {
+  const root = diagramStates()[0]!;
+  return [...root.states, root].flatMap(({ path, handlers }) =>
+    [...exitLabels(root, handlers)].map((
+      [to, lines],
+    ) => [path || "Any state before Deleting", to, lines.map(code).join(", ")])
+  );
 }
 
 /** Describes each guard with the first paragraph of its doc comment. */
@@ -53,7 +86,9 @@ function guardRows(): string[][] {
     .join("");
   const comments = new Map(
     source.matchAll(/\/\*\*((?:(?!\*\/).)*)\*\/\s+(?:export function (\w+)|(\w+): isDue)/gs)
-      .map(([, text, name, key]) => [name ?? key, text!.split("\n *\n")[0]!.replaceAll("\n *", "").trim()]),
+      .map((
+        [, text, name, key],
+      ) => [name ?? key, text!.replace(/^ *\*/gm, "").split("\n\n")[0]!.replace(/\s+/g, " ").trim()]),
   );
   const guards = diagramStates().flatMap(flatten).flatMap(({ handlers }) => handlers)
     .flatMap(({ branches }) => branches).flatMap(({ guard }) => guard && guard !== "else" ? guard : []);

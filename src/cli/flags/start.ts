@@ -5,6 +5,7 @@
  */
 import type { ListenAddress } from "../../util/address.ts";
 import type { LogLevel } from "../../telemetry/log.ts";
+import { DEFAULT_MISSING_GRACE, DEFAULT_POLL_INTERVAL } from "../../statechart/view.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toHttpOptions } from "./http.ts";
 import { PROVIDER_FLAGS, type ProviderSelection, toProviderSelection } from "./provider.ts";
@@ -104,7 +105,7 @@ export const START_FLAGS: readonly Flag[] = [
   {
     name: "poll-interval",
     value: "duration",
-    default: "5m",
+    default: DEFAULT_POLL_INTERVAL,
     parse: durationBetween("10s", "24h"),
     description: "how often to check each database for drift",
   },
@@ -118,7 +119,7 @@ export const START_FLAGS: readonly Flag[] = [
   {
     name: "missing-grace-period",
     value: "duration",
-    default: "5m",
+    default: DEFAULT_MISSING_GRACE,
     parse: durationBetween("0s", "168h"),
     description: "how long a database must be missing before it is recreated or its finalizer is removed",
   },

@@ -8,7 +8,7 @@ import type { ChartState } from "./chart.ts";
 /** The width of every diagram, which fits a README. */
 export const WIDTH = 900;
 /** The height of a line of text. */
-export const LINE = 16;
+export const LINE = 15;
 
 /** One diagram: either the overview of the top-level states, or the inside of one state. */
 export interface Diagram {
@@ -35,7 +35,11 @@ export interface Box extends Rect {
   readonly title: string;
   readonly note: string;
   readonly lines: readonly string[];
+  /** Lines below the description that say how long the state lasts, and what follows. */
+  readonly details?: readonly string[];
   readonly opens?: string | undefined;
+  /** For a choice with its own diagram, the paths of the states that are drawn only there. */
+  readonly covers?: readonly string[];
 }
 
 /** A line with a label. */
@@ -45,6 +49,8 @@ export interface Arrow {
   /** The path of the target state. Unset for a shared line segment that forks into several arrows. */
   readonly to?: string;
   readonly points: readonly (readonly [x: number, y: number])[];
+  /** Whether the arrow is part of the normal lifecycle. */
+  readonly bold?: boolean;
   readonly label?: {
     readonly x: number;
     readonly y: number;

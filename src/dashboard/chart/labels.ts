@@ -14,7 +14,7 @@ export const LEGEND = [
 
 /** The caption that explains the shapes in the diagram of a single state. */
 export const NOTATION =
-  "A diamond marks a choice: the first numbered [guard] that is true wins. A bold border marks a state that makes a change; its done arrow is taken on success.";
+  "The first numbered [guard] that is true wins. A diamond marks a choice, a bold border a state that makes a change, and a dashed one a state described elsewhere.";
 
 /** Returns the arrow label for an event. A wildcard such as `resource.*` becomes "resource events". */
 export function eventLabel(event: string): string {
@@ -59,12 +59,12 @@ export function exitLabels(root: ChartState, handlers: readonly Handler[]): Map<
 }
 
 /**
- * Returns the initial child of `state`, where the diagram's arrows start. If that child has no transitions,
- * the result has the transitions of `state` instead.
+ * Returns the initial child of `state`, where the diagram's arrows start, with the transitions of `state` added
+ * to its own.
  */
 export function entryOf(state: ChartState): ChartState {
   const initial = state.states.find(({ path }) => path === state.initial)!;
-  return initial.handlers.length > 0 ? initial : { ...initial, handlers: state.handlers };
+  return { ...initial, handlers: [...initial.handlers, ...state.handlers] };
 }
 
 /** Describes what a state does, such as `mutates: create`. */

@@ -1,25 +1,39 @@
 /**
  * Lays out the diagram of one state's children as a tree with three columns: event, guard and target.
  *
- * Each transition has its own row, so guards read from top to bottom in evaluation order.
+ * Each transition has its own row, so events and guards read from top to bottom in evaluation order. A state is
+ * described once. Other arrows to it end at a small box with its name, so that no two arrows merge or cross.
  *
  * @module
  */
 import { EVENTS, type EventType } from "../../statechart/events.ts";
-import { topOf } from "../../statechart/path.ts";
-import { type Branch, type ChartState, diagramStates } from "./chart.ts";
+import { databaseMachine } from "../../statechart/machine.ts";
+import { isWithin, stepOf, topOf } from "../../statechart/path.ts";
+import { equal } from "../../util/equal.ts";
+import {
+  type Branch,
+  type ChartState,
+  diagramStates,
+  eventsOf,
+  flatten,
+  type Handler,
+  targetsOf,
+  toChart,
+} from "./chart.ts";
 import { type Arrow, type Box, type Diagram, LINE, WIDTH, wrap } from "./diagram.ts";
 import { activityLabel, entryOf, eventLabel, guardLabel } from "./labels.ts";
 import { layOutOverview } from "./overview.ts";
 
-const TRUNK_X = 58;
-const EVENT_WIDTH = 216;
-const GUARD_WIDTH = 206;
-const BOX_WIDTH = 348;
-const GAP = 8;
+const MARGIN = 12;
+const TRUNK_X = 24;
+const EVENT_WIDTH = 176;
+/** The length of a `done` or `error` arrow, and its length together with its target. */
+const RESULT_LABEL_WIDTH = 184;
+const RESULT_WIDTH = RESULT_LABEL_WIDTH + 126;
+const NAME_HEIGHT = 17;
+const GAP = 3;
 /** The distance from the top of a box to its incoming arrow. */
-const PORT = 13;
-const LOWER_PORT = 36;
+const PORT = 9;
 
 /** Returns every diagram, starting with the overview. */
 export function allDiagrams(): Diagram[] {
@@ -34,188 +48,194 @@ export function layOut(state: ChartState): Diagram {
 class TreeLayout {
   readonly #boxes: Box[] = [];
   readonly #arrows: Arrow[] = [];
-  readonly #placed = new Map<string, Box>();
+  readonly #root = toChart(databaseMachine).root;
   readonly #entry: ChartState;
-  /** The transitions out of the initial state, as diagram rows. Events with equal transitions share a row. */
-  readonly #rows: { events: string[]; branches: readonly Branch[] }[];
-  /**
-   * Transitions that point to a small "see below" or "see above" box, so that their target is not drawn
-   * twice. If both a `resource.*` event and a `database.*` event lead to a state, the state is drawn in full
-   * only next to the database event.
-   */
-  readonly #deferred: Branch[];
-  readonly #targetX: number;
-  #y = 12;
+  readonly #x: number;
+  readonly #width: number;
+  readonly #gap: number;
+  #y = 4;
 
   constructor(readonly parent: ChartState) {
-    this.#entry = entryOf(parent);
-    this.#rows = [...Map.groupBy(this.#entry.handlers, ({ branches }) => JSON.stringify(branches)).values()]
-      .map((group) => ({ events: group.flatMap(({ event }) => event || []), branches: group[0]!.branches }));
-    const branchesOn = (prefix: string) =>
-      parent.handlers.filter(({ event }) => event.startsWith(prefix)).flatMap(({ branches }) => branches);
-    this.#deferred = branchesOn("resource.").filter((a) =>
-      branchesOn("database.").some((b) => a.target === b.target)
+    const entry = entryOf(parent);
+    // A top-level state inherits the root's transitions for the events that it does not handle itself.
+    const inherited = this.#root.handlers.filter(({ event, branches }) =>
+      this.#root.states.some(({ path }) => path === parent.path) && branches[0]!.target &&
+      !entry.handlers.some((own) => own.event === event)
     );
-    this.#targetX = TRUNK_X + GUARD_WIDTH + (this.#rows[0]!.events.length > 0 ? EVENT_WIDTH : 0);
+    this.#entry = { ...entry, handlers: [...inherited, ...entry.handlers] };
+    const hasEvents = this.#entry.handlers.some(({ event }) => event);
+    const guards = this.#entry.handlers.flatMap(({ branches }) => branches.map(guardLabel));
+    this.#x = TRUNK_X + (hasEvents ? EVENT_WIDTH : 0) +
+      Math.max(166, ...guards.map(({ length }) => length * 7 - 10));
+    this.#gap = hasEvents ? GAP : 3 * GAP;
+    const hasResults = parent.states.some((state) => this.#resultsOf(state).length > 0);
+    this.#width = WIDTH - MARGIN - this.#x - (hasResults ? RESULT_WIDTH : 0);
   }
 
   diagram(): Diagram {
     const { path, description, states } = this.parent;
-    const entry = this.#addState(this.#entry, TRUNK_X - 18);
+    const entry = this.#addState(this.#entry, TRUNK_X + 14, this.#x + this.#width - TRUNK_X - 14);
     this.#arrows.push({
       from: [],
       to: entry.path,
-      points: [[16, entry.y + PORT], [entry.x, entry.y + PORT]],
+      points: [[14, entry.y + PORT], [entry.x, entry.y + PORT]],
     });
-    const start = [TRUNK_X, entry.y + entry.height] as const;
-    for (const { events, branches } of this.#rows) {
-      this.#y += GAP;
-      if (events.length > 0) this.#addEvents(events, branches, start);
-      else this.#addBranches(entry.path, branches, [start]);
+    const port = entry.y + entry.height - PORT;
+    const stem = [[entry.x, port], [TRUNK_X, port]] as const;
+    const { handlers } = this.#entry;
+    this.#y += 6;
+    for (const [index, handler] of handlers.entries()) {
+      // Consecutive events with equal transitions share a row.
+      const differs = (other: Handler) => !equal(other.branches, handler.branches);
+      if (index > 0 && !differs(handlers[index - 1]!)) continue;
+      const end = handlers.findIndex((other, at) => at > index && differs(other));
+      this.#addRow(handlers.slice(index, end < 0 ? undefined : end), stem);
     }
-    for (const state of states) if (!this.#placed.has(state.path)) this.#addState(state);
-    this.#addResults();
-    const resync = path.includes(".")
-      ? ` Each resync goes through ${topOf(path)} again, and can leave this state.`
-      : "";
+    const covered = this.#boxes.flatMap(({ covers = [] }) => covers);
+    for (const state of states) {
+      if (!this.#isDescribed(state.path) && !covered.includes(state.path)) this.#addUnreached(state);
+    }
+    const resync = path.includes(".") ? ` Each resync goes through ${topOf(path)} again.` : "";
     return {
       path,
       description: description + resync,
-      height: this.#y + GAP,
+      height: this.#y + 4,
       boxes: this.#boxes,
       arrows: this.#arrows,
     };
   }
 
-  #addEvents(events: string[], branches: readonly Branch[], start: Arrow["points"][number]): void {
-    const top = this.#y + PORT;
-    this.#y += (events.length - 1) * LINE;
+  #addRow(row: readonly Handler[], stem: Arrow["points"]): void {
+    const { event, branches } = row[0]!;
+    const later = this.#entry.handlers.slice(this.#entry.handlers.indexOf(row.at(-1)!) + 1);
+    if (event === "") return this.#addBranches(branches, later, stem);
+    const top = (this.#y += GAP) + PORT;
+    this.#y += (row.length - 1) * LINE;
     const y = this.#y + PORT;
     const fork = [TRUNK_X + EVENT_WIDTH, y] as const;
-    const notes = wrap(this.#explain(events), EVENT_WIDTH + (branches.length > 1 ? 0 : GUARD_WIDTH));
-    const label = { x: TRUNK_X + 10, y: top - 5, lines: events.map(eventLabel), notes };
-    this.#arrows.push({ from: [this.#entry.path], points: [start, [TRUNK_X, y], fork], label });
-    this.#addBranches(this.#entry.path, branches, [fork]);
-    this.#y = Math.max(this.#y, y + notes.length * LINE + GAP);
+    const notes = wrap(this.#explain(row), branches[0]!.guard ? EVENT_WIDTH : this.#x);
+    const label = { x: TRUNK_X + 8, y: top - 4, lines: row.map(({ event }) => eventLabel(event)), notes };
+    this.#arrows.push({ from: [this.#entry.path], points: [...stem, [TRUNK_X, y], fork], label });
+    this.#addBranches(branches, later, [fork]);
+    this.#y = Math.max(this.#y, y + notes.length * LINE + 10);
   }
 
-  /** Returns the note under an event label: the event's description, or the events that a wildcard covers. */
-  #explain(events: string[]): string {
-    if (!events.includes("database.*")) return events.length > 1 ? "" : EVENTS[events[0] as EventType] ?? "";
-    return Object.keys(EVENTS)
-      .filter((type) =>
-        type.startsWith("database.") && !this.#entry.handlers.some(({ event }) => event === type)
-      )
-      .map((type) => type.replace("database.", ""))
-      .join(", ");
+  /** Returns the note under an event label: the event's meaning, or the events that a wildcard covers. */
+  #explain(row: readonly Handler[]): string {
+    const wildcards = row.filter(({ event }) => event.endsWith("*"));
+    if (row.length === 1 && wildcards.length === 0) return EVENTS[row[0]!.event as EventType] ?? "";
+    return wildcards.flatMap(({ event }) => eventsOf(event, this.#entry.handlers)).map(stepOf).join(", ");
   }
 
-  #addBranches(from: string, branches: readonly Branch[], stem: Arrow["points"]): void {
+  #addBranches(branches: readonly Branch[], later: readonly Handler[], stem: Arrow["points"]): void {
     const [x] = stem.at(-1)!;
     for (const [index, branch] of branches.entries()) {
+      const rest = branches.slice(index);
+      const same = rest.length > 2 && later.find((other) => equal(other.branches.slice(index), rest));
       const y = this.#y + PORT;
+      const text = same ? `${index + 1}.–${branches.length}.` : guardLabel(branch, index);
       this.#arrows.push({
-        from: [from],
-        to: branch.target ?? "",
-        points: [...stem, [x, y], [this.#targetX, y]],
-        label: { x: x + 8, y: y - 5, lines: [guardLabel(branch, index)] },
+        from: [this.#entry.path],
+        to: same ? "" : branch.target ?? "",
+        points: [...stem, [x, y], [this.#x, y]],
+        label: { x: x + 8, y: y - 4, lines: [text] },
       });
-      this.#addTarget(branch);
+      if (same) return this.#addName({ kind: "reference", path: "", title: `as for ${same.event}` });
+      // Describe a state at its last arrow, because the common cases have the lowest priority.
+      const state = this.parent.states.find(({ path }) => path === branch.target);
+      const remaining = [...rest.slice(1), ...later.flatMap(({ branches }) => branches)];
+      if (state && !remaining.some(({ target }) => target === state.path)) this.#addState(state);
+      else this.#addName(this.#nameOf(branch));
     }
   }
 
-  #addTarget(branch: Branch): void {
-    const state = this.parent.states.find(({ path }) => path === branch.target);
-    if (state === undefined || this.#placed.has(state.path) || this.#deferred.includes(branch)) {
-      this.#addBox({ ...this.#reference(branch), path: branch.target ?? "", lines: [] }, 2 * PORT);
-      return;
-    }
-    const box = this.#addState(state);
-    if (state.kind !== "choice") return this.#addSuccessor(state);
-    const y = this.#y + 2;
-    this.#y += 2 * GAP;
-    const stem = [[box.x + 18, box.y + box.height], [box.x + 18, y], [box.x - GUARD_WIDTH + 10, y]] as const;
-    this.#addBranches(state.path, state.handlers[0]!.branches, stem);
-  }
-
-  /**
-   * Draws the state that the machine enters when the operation of `state` ends, directly below `state`. If a
-   * choice also leads to that next state, it is drawn beside the choice instead.
-   */
-  #addSuccessor(state: ChartState): void {
-    const { states } = this.parent;
-    const next = states.find(({ path }) => path === resultsOf(state)[0]?.to);
-    const branches = [this.#entry, ...states].filter(({ kind }) => kind === "choice").flatMap((
-      { handlers },
-    ) => handlers).flatMap(({ branches }) => branches);
-    if (next && !branches.some(({ target }) => target === next.path)) this.#addState(next);
-  }
-
-  #reference({ target, actions }: Branch): Pick<Box, "kind" | "title" | "note" | "opens"> {
-    if (target === undefined) {
-      const note = actions.length > 0 ? "raises a database or cache event" : "";
-      return { kind: "reference", title: actions.join(", ") || "ignored", note };
-    }
-    if (!target.includes(".")) {
-      return { kind: "exit", title: target, note: `leaves ${this.parent.key}`, opens: target };
-    }
-    const title = target.replace(`${this.parent.path}.`, "");
-    const place = title.includes(".") ? topOf(title) : this.#placed.has(target) ? "above" : "below";
-    return { kind: "reference", title, note: `see ${place}` };
-  }
-
-  #addState(state: ChartState, x?: number): Box {
-    const { path, kind, key, opens, description } = state;
-    const lines = wrap(description, BOX_WIDTH - 24);
-    const note = opens ? `see ${opens} ›` : activityLabel(state);
-    const height = 29 + Math.max(lines.length, resultsOf(state).length) * LINE;
-    const box = this.#addBox({ path, kind, title: key, note, lines, opens }, height, x);
-    this.#placed.set(path, box);
-    return box;
-  }
-
-  #addBox(content: Omit<Box, "x" | "y" | "width" | "height">, height: number, x = this.#targetX): Box {
-    const box = { ...content, x, y: this.#y, width: BOX_WIDTH, height };
-    this.#boxes.push(box);
-    this.#y += height + GAP;
-    return box;
-  }
-
-  /**
-   * Draws the `done` and `error` arrows to the right of the boxes. Arrows to one target share a vertical
-   * line.
-   */
-  #addResults(): void {
-    const results = this.parent.states.flatMap(resultsOf);
-    const lanes = this.parent.states.map(({ path }) => path).filter((path) =>
-      results.some(({ to }) => to === path)
+  /** Draws a state that the initial state does not lead to, with the transitions that enter it from outside. */
+  #addUnreached(state: ChartState): void {
+    const outside = flatten(this.#root).filter(({ path }) => !isWithin(path, this.parent.path));
+    const lines = outside.flatMap(({ handlers }) => handlers).flatMap(({ event, branches }) =>
+      branches.filter(({ target }) => target === state.path)
+        .flatMap(({ guard }) => [eventLabel(event), ...guard ? [`[${guard}]`] : []])
     );
-    const x = this.#targetX + BOX_WIDTH;
-    const labelWidth = Math.max(...results.map(({ text }) => text.length)) * 6 + 18;
-    const yOf = (path: string) => this.#placed.get(path)!.y;
-    // Arrows normally enter a box near its top and leave lower down. If all of a box's arrows point upward,
-    // swap those two points so that the arrows do not cross.
-    const rises = (path: string) =>
-      results.every(({ from, to }) => (from !== path && to !== path) || yOf(to) < yOf(from));
-    for (const { from, to, text, index } of results) {
-      const start = yOf(from) + (rises(from) ? PORT : LOWER_PORT) + index * LINE;
-      const end = yOf(to) + (rises(to) ? LOWER_PORT : PORT);
-      const lane = x + labelWidth + lanes.indexOf(to) * Math.min(24, (WIDTH - x - labelWidth) / lanes.length);
-      const label = { x: x + 7, y: start - 4, lines: [text] };
+    this.#y += Math.max(lines.length - 1, 0) * LINE + 2 * GAP;
+    const y = this.#addState(state).y + PORT;
+    if (lines.length === 0) return;
+    const label = { x: TRUNK_X + 8, y: y - 4 - (lines.length - 1) * LINE, lines };
+    this.#arrows.push({ from: [], to: state.path, points: [[TRUNK_X, y], [this.#x, y]], label });
+  }
+
+  #addState(state: ChartState, x = this.#x, width = this.#width): Box {
+    const { path, kind, key, opens, description, checks = [], timing, next } = state;
+    const results = this.#resultsOf(state);
+    const lines = wrap(description, width - 18);
+    const details = [
+      ...checks.map((check, index) => `${index + 1}. ${check}`),
+      [timing, next && `Usually followed by ${next.split(".").at(-1)}.`].filter(Boolean).join(" "),
+    ].flatMap((text) => wrap(text, width - 18));
+    const height = Math.max(
+      20 + (lines.length + details.length) * LINE,
+      results.length * (NAME_HEIGHT + GAP),
+    );
+    const note = opens ? `see ${opens} ›` : activityLabel(state);
+    const covers = kind === "choice" && opens
+      ? targetsOf(state).filter((target) => !targetsOf(this.#entry).includes(target))
+      : [];
+    const box = { path, kind, title: key, note, lines, details, opens, covers, x, y: this.#y, width, height };
+    this.#boxes.push(box);
+
+    // A state that only follows this one is drawn directly below it.
+    const successor = this.parent.states.find((other) =>
+      other.path === results[0]?.target && other.kind !== "final" && !this.#isDescribed(other.path) &&
+      !targetsOf(this.#entry).includes(other.path)
+    );
+    for (const { text, ...branch } of results.slice(successor ? 1 : 0)) {
+      const y = this.#y + PORT;
+      const end = x + width + RESULT_LABEL_WIDTH;
+      const label = { x: x + width + 8, y: y - 4, lines: [text] };
+      this.#arrows.push({ from: [path], to: branch.target ?? "", points: [[x + width, y], [end, y]], label });
+      this.#addName(this.#nameOf(branch), end);
+    }
+    this.#y = box.y + height + this.#gap;
+    if (successor) {
+      this.#y += LINE;
+      const label = { x: x + 32, y: this.#y - PORT, lines: [results[0]!.text] };
       this.#arrows.push({
-        from: [from],
-        to,
-        points: [[x, start], [lane, start], [lane, end], [x, end]],
+        from: [path],
+        to: successor.path,
+        points: [[x + 20, box.y + height], [x + 20, this.#y]],
         label,
       });
+      this.#addState(successor);
     }
+    return box;
   }
-}
 
-function resultsOf({ path, operation, handlers }: ChartState) {
-  return (operation ? handlers : [])
-    .flatMap(({ event, branches }) =>
-      branches.map(({ guard, target }) => ({ to: target!, text: guard ? `${event} [${guard}]` : event }))
-    )
-    .map((result, index) => ({ ...result, from: path, index }));
+  /** Draws a small box that only names its state. */
+  #addName(content: Pick<Box, "kind" | "path" | "title" | "opens">, x = this.#x): void {
+    const width = Math.max(content.title.length * 6 + 24, RESULT_WIDTH - RESULT_LABEL_WIDTH);
+    this.#boxes.push({ ...content, note: "", lines: [], x, y: this.#y, width, height: NAME_HEIGHT });
+    this.#y += NAME_HEIGHT + GAP;
+  }
+
+  #nameOf({ target, actions }: Branch): Pick<Box, "kind" | "path" | "title" | "opens"> {
+    if (target === undefined) {
+      const title = actions.includes("classifyDatabase")
+        ? "raises one of the events below"
+        : actions.join(", ");
+      return { kind: "reference", path: "", title: title || "ignored" };
+    }
+    return target.includes(".")
+      ? { kind: "reference", path: target, title: target.replace(`${this.parent.path}.`, "") }
+      : { kind: "exit", path: target, title: target, opens: target };
+  }
+
+  #isDescribed(path: string): boolean {
+    return this.#boxes.some((box) => box.path === path && box.lines.length > 0);
+  }
+
+  /** Returns the transitions of a state, unless they are drawn as the tree or in the state's own diagram. */
+  #resultsOf({ path, opens, handlers }: ChartState): (Branch & { text: string })[] {
+    return (opens || path === this.#entry.path ? [] : handlers).flatMap(({ event, branches }) =>
+      branches.map((branch) => ({ ...branch, text: branch.guard ? `${event} [${branch.guard}]` : event }))
+    );
+  }
 }

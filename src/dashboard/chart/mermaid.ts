@@ -27,15 +27,20 @@ function* overview(root: ChartState): Generator<string> {
 }
 
 function* opened(parent: ChartState): Generator<string> {
-  const id = (path: string) => path.replace(`${parent.path}.`, "").replaceAll(".", "_");
+  const id = (path: string) =>
+    parent.states.find((state) => state.path === path)?.key ??
+      path.replace(`${parent.path}.`, "").replaceAll(".", "_");
   const entry = entryOf(parent);
   const states = parent.states.map((state) => state.path === entry.path ? entry : state);
   yield "direction LR";
   for (const state of states) {
-    const { key, kind, description } = state;
+    const { key, kind, description, checks = [], timing = [] } = state;
     const activity = activityLabel(state).replace(":", "");
     if (kind === "choice") yield `state ${key} <<choice>>`;
-    else yield* [`${key} : ${key}${activity && ` (${activity})`}`, `${key} : ${description}`];
+    else {yield* [
+        `${key} : ${key}${activity && ` (${activity})`}`,
+        ...[description, checks, timing].flat().map((line) => `${key} : ${line}`),
+      ];}
   }
   yield `[*] --> ${entry.key}`;
   for (const { key, path, handlers } of states) {

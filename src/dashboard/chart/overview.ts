@@ -1,44 +1,69 @@
 /**
- * Lays out the top-level states. Only their positions are fixed; arrows and text come from the machine.
+ * Lays out the top-level states. Their positions and the wording of the arrows are fixed, but which arrows exist
+ * comes from the machine.
  *
  * @module
  */
 import type { TopState } from "../../statechart/vocabulary.ts";
-import type { ChartState, Handler } from "./chart.ts";
+import { type ChartState, targetsOf } from "./chart.ts";
 import { type Arrow, type Box, type Diagram, LINE, type Rect, wrap } from "./diagram.ts";
-import { exitLabels } from "./labels.ts";
 
 /** The position of each top-level state, chosen so that all arrows are straight and none cross. */
 const POSITIONS: Record<TopState, Rect> = {
-  Pending: { x: 44, y: 32, width: 456, height: 92 },
-  Creating: { x: 166, y: 222, width: 334, height: 92 },
-  Available: { x: 44, y: 378, width: 456, height: 92 },
-  Drifted: { x: 734, y: 32, width: 140, height: 438 },
-  Deleting: { x: 44, y: 556, width: 320, height: 92 },
-  Finalized: { x: 606, y: 556, width: 268, height: 92 },
+  Pending: { x: 50, y: 28, width: 470, height: 96 },
+  Creating: { x: 190, y: 190, width: 330, height: 96 },
+  Available: { x: 50, y: 342, width: 470, height: 96 },
+  Drifted: { x: 724, y: 28, width: 148, height: 410 },
+  Deleting: { x: 50, y: 512, width: 470, height: 96 },
+  Finalized: { x: 684, y: 512, width: 188, height: 96 },
 };
 
 /** The dashed frame around the states before deletion. An arrow from the frame applies to all of them. */
-const FRAME: Rect = { x: 12, y: 12, width: 876, height: 478 };
+const FRAME: Rect = { x: 12, y: 10, width: 876, height: 446 };
+
+/** The states that a resource normally passes through, and the position of the vertical arrows between them. */
+const NORMAL_PATH = ["Pending", "Creating", "Available", "Deleting", "Finalized"];
+const NORMAL_X = 214;
+
+/** The label of each arrow, by source and target. The source `*` is the frame. */
+export const ARROW_WORDS: Readonly<Record<string, string>> = {
+  "Pending Creating": "no database yet,\nor one was found",
+  "Pending Available": "restarted\nwhile Available",
+  "Pending Drifted": "restarted while Drifted,\nor spec.providerId changed",
+  "Creating Pending": "create unanswered,\nor must start over",
+  "Creating Available": "database is ready",
+  "Creating Drifted": "differs or went missing",
+  "Available Drifted": "spec edited, or database\nchanged, failed or missing",
+  "Drifted Pending": "lost and to be replaced,\nor finalizer removed",
+  "Drifted Creating": "still being provisioned",
+  "Drifted Available": "matches the spec again",
+  "* Deleting": "resource deleted",
+  "* Finalized": "resource already gone",
+  "Deleting Finalized": "finalizer removed",
+};
 
 /** Returns the overview diagram, which shows the top-level states. */
 export function layOutOverview(root: ChartState): Diagram {
   const rectOf = (path: string) => POSITIONS[path as TopState];
+  const exitsOf = (state: ChartState) => new Set(targetsOf(state).filter(rectOf));
   const live = root.states.filter(({ path }) => rectOf(path).y < FRAME.height);
-  const isShared = (handler: Handler) =>
-    live.every(({ handlers }) => handlers.some((other) => JSON.stringify(other) === JSON.stringify(handler)));
-  const arrowsFrom = (from: string[], rect: Rect, handlers: Handler[]) =>
-    [...exitLabels(root, handlers)].map(([to, lines]) => ({ from, to, ...connect(rect, rectOf(to), lines) }));
+  const shared = live.map(exitsOf).reduce((a, b) => a.intersection(b)).union(exitsOf(root));
+  const arrow = (source: string, from: string[], to: string): Arrow => {
+    const words = ARROW_WORDS[`${source} ${to}`];
+    if (words === undefined) {
+      throw new Error(`The arrow from ${source} to ${to} needs a label in ARROW_WORDS`);
+    }
+    const bold = from.includes(NORMAL_PATH[NORMAL_PATH.indexOf(to) - 1] ?? "");
+    return { from, to, bold, ...connect(rectOf(source) ?? FRAME, rectOf(to), words.split("\n"), bold) };
+  };
 
   const { x, y } = rectOf(root.initial!);
   const arrows: Arrow[] = [
-    { from: [], to: root.initial!, points: [[x - 22, y + 24], [x, y + 24]] },
-    ...arrowsFrom(live.map(({ path }) => path), FRAME, [
-      ...live[0]!.handlers.filter(isShared),
-      ...root.handlers,
-    ]),
-    ...root.states.flatMap(({ path, handlers }) =>
-      arrowsFrom([path], rectOf(path), handlers.filter((handler) => !isShared(handler)))
+    { from: [], to: root.initial!, points: [[x - 24, y + 22], [x, y + 22]] },
+    ...[...shared].map((to) => arrow("*", live.map(({ path }) => path), to)),
+    ...root.states.flatMap((state) =>
+      [...exitsOf(state)].filter((to) => !live.includes(state) || !shared.has(to))
+        .map((to) => arrow(state.path, [state.path], to))
     ),
   ];
   const boxes = root.states.map(({ path, kind, opens, description }): Box => {
@@ -48,7 +73,7 @@ export function layOutOverview(root: ChartState): Diagram {
   return {
     path: "",
     description:
-      "Each line of an arrow's label is an event and the [guard] that must be true. An arrow from the dashed frame applies to every state inside it.",
+      "The bold arrows are the normal path. An arrow from the dashed frame applies to every state inside it.",
     height: Math.max(...boxes.map(({ y, height }) => y + height)) + 12,
     boxes: [{ ...FRAME, kind: "group", path: "", title: "", note: "", lines: [] }, ...boxes],
     arrows,
@@ -56,7 +81,7 @@ export function layOutOverview(root: ChartState): Diagram {
 }
 
 /** Draws a straight arrow from box `a` to box `b`, leaving room for an arrow in the opposite direction. */
-function connect(a: Rect, b: Rect, lines: string[]): Pick<Arrow, "points" | "label"> {
+function connect(a: Rect, b: Rect, lines: string[], bold: boolean): Pick<Arrow, "points" | "label"> {
   const left = Math.max(a.x, b.x);
   const right = Math.min(a.x + a.width, b.x + b.width);
   const top = Math.max(a.y, b.y);
@@ -64,10 +89,12 @@ function connect(a: Rect, b: Rect, lines: string[]): Pick<Arrow, "points" | "lab
   const middle = (top + bottom) / 2;
   const textHeight = lines.length * LINE;
   if (left < right) {
-    const [x, start, end] = a.y < b.y ? [left + 18, bottom, top] : [right - 18, top, bottom];
-    return { points: [[x, start], [x, end]], label: { x: x + 8, y: middle - textHeight / 2 + 16, lines } };
+    const [x, start, end] = a.y < b.y
+      ? [bold ? NORMAL_X : left + 18, bottom, top]
+      : [right - 130, top, bottom];
+    return { points: [[x, start], [x, end]], label: { x: x + 12, y: middle - textHeight / 2 + 11, lines } };
   }
-  const [y, start, end] = a.x < b.x ? [middle - 12, right, left] : [middle + 2, left, right];
-  const label = { x: right + 14, y: a.x < b.x ? y - textHeight + 6 : y + 19, lines };
+  const [y, start, end] = a.x < b.x ? [middle - 7, right, left] : [middle + 7, left, right];
+  const label = { x: right + 16, y: a.x < b.x ? y - textHeight + 7 : y + 17, lines };
   return { points: [[start, y], [end, y]], label };
 }

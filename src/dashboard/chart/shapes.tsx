@@ -14,7 +14,7 @@ export function Shapes({ diagram, wrapBox = (shape) => shape, wrapArrow = (shape
     <g class={overview ? "overview" : "opened"}>
       {diagram.boxes.map((box, index) => (
         <g key={index} class={`${box.kind} ${topOf(box.path)}`} transform={`translate(${box.x} ${box.y})`}>
-          {wrapBox(<BoxShape box={box} titleY={overview ? 27 : 18} />, box)}
+          {wrapBox(<BoxShape box={box} titleY={overview ? 27 : box.lines.length > 0 ? 15 : 13} />, box)}
         </g>
       ))}
       {diagram.arrows.map((arrow, index) => (
@@ -41,34 +41,40 @@ export function Lines({ x, y, lines, class: className }: {
 }
 
 function BoxShape({ box, titleY }: { readonly box: Box; readonly titleY: number }): JSX.Element {
-  const { kind, width, height, title, note, lines } = box;
+  const { kind, width, height, title, note, lines, details = [] } = box;
+  const textY = titleY + (titleY > LINE ? 19 : 14);
   return (
     <>
-      <rect class="shape" width={width} height={height} rx={lines.length > 0 ? 8 : 13} />
-      {kind === "final" && <rect class="shape" x={3} y={3} width={width - 6} height={height - 6} rx={5} />}
-      {kind === "choice" && <path class="solid" d="M18 6l7 7-7 7-7-7z" />}
-      <Lines class="title" x={kind === "choice" ? 31 : 12} y={titleY} lines={[title]} />
-      {note && <text class="note" x={width - 12} y={17} text-anchor="end">{note}</text>}
-      <Lines x={12} y={titleY + 18} lines={lines} />
+      <rect class="shape" width={width} height={height} rx={8} />
+      {kind === "final" && <rect class="shape" x={-3} y={-3} width={width + 6} height={height + 6} rx={11} />}
+      {kind === "choice" && <path class="solid" d="M17 5l5.5 5.5-5.5 5.5-5.5-5.5z" />}
+      <Lines class="title" x={kind === "choice" ? 27 : 12} y={titleY} lines={[title]} />
+      {note && <text class="note" x={width - 12} y={14} text-anchor="end">{note}</text>}
+      <Lines x={12} y={textY} lines={lines} />
+      <Lines class="detail" x={12} y={textY + lines.length * LINE} lines={details} />
     </>
   );
 }
 
-function ArrowShape({ from, to, points, label }: Arrow): JSX.Element {
+function ArrowShape({ from, to, points, bold, label }: Arrow): JSX.Element {
   const [fromX, fromY] = points.at(-2)!;
   const [x, y] = points.at(-1)!;
   const angle = Math.atan2(y - fromY, x - fromX) * 180 / Math.PI;
   return (
-    <>
+    <g class={bold ? "bold" : undefined}>
       <path class="line" d={`M${points.join(" ")}`} />
       {from.length === 0 && <circle class="solid" cx={fromX} cy={fromY} r={5} />}
       {to !== undefined && (
-        <path class="solid" d="M1 0l-10-4.5v9z" transform={`translate(${x} ${y}) rotate(${angle})`} />
+        <path
+          class="solid"
+          d={bold ? "M3 0l-15-7.5v15z" : "M1 0l-9-4v8z"}
+          transform={`translate(${x} ${y}) rotate(${angle})`}
+        />
       )}
       {label && <Lines class="label" {...label} />}
       {label?.notes && (
         <Lines class="note" x={label.x} y={label.y + label.lines.length * LINE + 3} lines={label.notes} />
       )}
-    </>
+    </g>
   );
 }

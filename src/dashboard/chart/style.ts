@@ -19,19 +19,24 @@ export function diagramCss(color: (light: string, dark: string) => string): stri
 .diagram .Drifted { color: ${color("#8f5600", "#f0b450")} }
 .diagram .Deleting { color: ${color("#b8322d", "#ff8b85")} }
 .diagram .heading { font-size: 22px; font-weight: 700 }
-.diagram .title { font-size: 13.5px; font-weight: 700; fill: currentColor }
+.diagram .detail { fill: currentColor }
+.diagram .title { font-size: 13px; font-weight: 700; fill: currentColor }
 .diagram .note { font-size: 11px; fill: ${muted} }
 .diagram .shape { fill: currentColor; fill-opacity: 0.05; stroke: currentColor; stroke-opacity: 0.55 }
 .diagram .mutating .shape { fill-opacity: 0.13; stroke-width: 2.2; stroke-opacity: 1 }
 .diagram .mutating .note { fill: currentColor; font-weight: 700 }
 .diagram .choice .shape { fill-opacity: 0; stroke: ${muted} }
 .diagram .reference .shape, .diagram .group .shape { fill-opacity: 0; stroke-dasharray: 4 3 }
+.diagram .reference .title, .diagram .exit .title { font-size: 12px }
 .diagram .reference .title { font-weight: 400 }
 .diagram .exit .shape { fill-opacity: 0.16; stroke: none }
 .diagram .paper, .diagram .counter text { fill: ${paper} }
 .diagram .line { fill: none; stroke: currentColor; stroke-width: 1.3 }
 .diagram .opened .line { stroke-width: 1; shape-rendering: crispEdges }
 .diagram .solid, .diagram .overview .label { fill: currentColor }
+.diagram .overview .label { font-size: 13px }
+.diagram .overview .bold { font-weight: 700 }
+.diagram .overview .bold .line { stroke-width: 4 }
 .diagram .overview .title { font-size: 19px }
 .diagram .overview .compound .shape { fill-opacity: 0.08; stroke-width: 1.5 }
 `;

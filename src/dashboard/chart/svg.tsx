@@ -5,14 +5,14 @@ import { LEGEND, NOTATION } from "./labels.ts";
 import { Lines, Shapes } from "./shapes.tsx";
 import { diagramCss } from "./style.ts";
 
-/** Returns the SVG text, with a heading and the legend. It follows the viewer's light or dark theme. */
+/** Returns the SVG text, with a heading and a short legend. It follows the viewer's light or dark theme. */
 export function toSvg(diagram: Diagram): string {
   const title = diagram.path || "ExternalDatabase lifecycle";
   const description = wrap(diagram.description, WIDTH - 28);
-  const legend = diagram.path === "" ? LEGEND : [NOTATION, ...LEGEND];
-  const top = 48 + description.length * LINE;
-  const legendY = top + diagram.height + LINE;
-  const height = legendY + legend.length * LINE;
+  const legend = diagram.path === "" ? [] : [NOTATION, LEGEND[0]];
+  const top = 36 + description.length * LINE;
+  const legendY = top + diagram.height + 8;
+  const height = legendY + legend.length * LINE - 5;
   const css = `${diagramCss((light) => light)}@media (prefers-color-scheme: dark) {${
     diagramCss((_, dark) => dark)
   }}`;
@@ -27,8 +27,8 @@ export function toSvg(diagram: Diagram): string {
       <title>{title}</title>
       <style>{css}</style>
       <rect class="paper" width={WIDTH} height={height} rx={8} />
-      <Lines class="heading" x={14} y={34} lines={[title]} />
-      <Lines x={14} y={56} lines={description} />
+      <Lines class="heading" x={14} y={28} lines={[title]} />
+      <Lines x={14} y={46} lines={description} />
       <g transform={`translate(0 ${top})`}>
         <Shapes diagram={diagram} />
       </g>

@@ -10,7 +10,7 @@ import { hasFinalizer, incarnationOf, isEdited, isTerminating, reconcileDue } fr
 import { isManaged, isObserveOnly, observedId, specOf } from "../model/spec.ts";
 import { isAccountConfirmed, isCreatedElsewhere } from "../queries/account.ts";
 import { isSecretInSync, takesPassword } from "../queries/connection_secret.ts";
-import { consistentAt, pollMs } from "../queries/deadlines.ts";
+import { consistentAt, NAME_TAKEN_RETRY_MS, pollMs } from "../queries/deadlines.ts";
 import {
   adoptionTarget,
   discoveredDatabase,
@@ -29,9 +29,6 @@ import { recoveryTarget } from "../queries/recovery.ts";
 import { adoptionRefusal, noOpenServer } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { MAX_OWNERSHIP_AGE_MS } from "../view.ts";
-
-/** Delay before repeating a create whose name was taken, in milliseconds. */
-const NAME_TAKEN_RETRY_MS = 600_000;
 
 /** Number of consecutive provisioning failures after which the operator stops trying. */
 const MAX_PROVISIONING_FAILURES = 3;

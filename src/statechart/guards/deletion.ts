@@ -5,7 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { parseDuration } from "../../api/duration.ts";
-import { type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
+import { exponentialMs } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { forbiddenDeletion } from "../model/class.ts";
 import { candidates, ownership } from "../model/ownership.ts";
@@ -15,7 +15,12 @@ import { hasFinalizer, isTerminating } from "../model/resource.ts";
 import { snapshotOf } from "../model/snapshot.ts";
 import { isObserveOnly, specOf } from "../model/spec.ts";
 import { isAbsenceConfirmed } from "../queries/absence.ts";
-import { consistentAt, repointingSettlesAt } from "../queries/deadlines.ts";
+import {
+  consistentAt,
+  REPEAT_DELETE,
+  repointingSettlesAt,
+  UNKNOWN_STATE_TIMEOUT_MS,
+} from "../queries/deadlines.ts";
 import {
   databaseOf,
   everAvailable,
@@ -28,16 +33,8 @@ import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { supportsRecovery } from "../view.ts";
 import { isNotFound, mayRecreate } from "./drift.ts";
 
-/**
- * How long to wait before deleting a database whose state the operator does not recognize, in milliseconds.
- */
-const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
-
 /** If writing `status.deletingProviderId` fails this many times, the database is deleted anyway. */
 const MAX_INTENT_ATTEMPTS = 3;
-
-/** Backoff for repeating a delete that the provider accepted but did not carry out. */
-const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
 /**
  * The resource disappeared from the cluster while its first database was being created. The actor must still

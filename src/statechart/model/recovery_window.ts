@@ -7,7 +7,8 @@ import { durationMs, parseDuration } from "../../api/duration.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { specOf } from "./spec.ts";
 
-const DEFAULT_WINDOW = "7d";
+/** The recovery window if neither the resource nor its class sets one. */
+export const DEFAULT_WINDOW = "7d";
 const DEFAULT_MAX = "30d";
 
 /** Returns `spec.recoveryWindow` if it is a duration. */

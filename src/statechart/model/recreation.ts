@@ -9,7 +9,7 @@ import type { Context } from "../context.ts";
 import { isEdited, reconcileDue } from "./resource.ts";
 
 /** Delay before recreating a database that went missing again. The first recreation is not delayed. */
-const WAIT: BackoffPolicy = { baseMs: 60_000, capMs: 900_000 };
+export const RECREATION_WAIT: BackoffPolicy = { baseMs: 60_000, capMs: 900_000 };
 
 /** Time without a recreation after which the count resets, in milliseconds. */
 const RESET_AFTER_MS = 4 * 3_600_000;
@@ -31,7 +31,7 @@ export function recreationWaitMs(ctx: Context): number {
   // database is recreated, so also check `backoff.resetAt`, which every such change updates.
   const changedSinceLoss = ctx.backoff.resetAt > ctx.cache.phaseSince;
   if (losses === 0 || changedSinceLoss || reconcileDue(ctx.object) || isEdited(ctx.object)) return 0;
-  const wait = exponentialMs(WAIT, losses - 1);
+  const wait = exponentialMs(RECREATION_WAIT, losses - 1);
   const left = Date.parse(status?.lastRecreateTime ?? "") + wait - ctx.view.wallNow;
   // Ignore a timestamp far in the future, which was written by an incorrect clock.
   return left > 2 * wait ? 0 : Math.max(left, 0);

@@ -5,21 +5,26 @@
  */
 import type { Context } from "../context.ts";
 import { isTerminating, userConfirmedAbsence } from "../model/resource.ts";
-import { consistencyWindowMs, type View } from "../view.ts";
+import { consistencyWindowMs, DEFAULT_MISSING_GRACE, type View } from "../view.ts";
 import { expectedAccount, isAccountConfirmed, isAccountVerifiedSince } from "./account.ts";
 import { clamp, consistentAt, LOOKUP_MIN_MS, nextLookupAt, nextPollAt } from "./deadlines.ts";
 import { isDeleteRequested, observationOf, wasJustDeleted } from "./observation.ts";
 
+/** What dispels each kind of doubt, in the order in which {@linkcode doubtOf} checks. */
+export const ABSENCE_CHECKS = {
+  unchecked: "A read by ID finds nothing, and a search by tag follows it.",
+  listed: "That search does not list the database either.",
+  consistencyWindow:
+    "The provider has had time to apply and show every earlier request (its consistency window).",
+  circuitBreaker: "An unexpected loss is not one of many at once, or a user confirmed it.",
+  gracePeriod: `An unexpected loss has lasted ${DEFAULT_MISSING_GRACE} (--missing-grace-period).`,
+  poll: "A complete poll of the account followed an unexpected loss, or a user confirmed it.",
+  account: "The credentials led to the right account both before and after the read and the search.",
+} as const;
+
 /** A reason not to trust "not found" yet. */
 export interface Doubt {
-  readonly kind:
-    | "unchecked"
-    | "listed"
-    | "consistencyWindow"
-    | "circuitBreaker"
-    | "gracePeriod"
-    | "poll"
-    | "account";
+  readonly kind: keyof typeof ABSENCE_CHECKS;
   /**
    * When to read the database again. Infinity if a read cannot help, for example while waiting for a poll.
    */

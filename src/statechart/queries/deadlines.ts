@@ -7,6 +7,7 @@
  */
 import { isDuration, parseDuration } from "../../api/duration.ts";
 import { POLL_INTERVAL_MS } from "../../api/schema.ts";
+import type { BackoffPolicy } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
 import { consistencyWindowMs, inheritedEffectsEndAt, type PollNeed } from "../view.ts";
@@ -22,6 +23,15 @@ export const SEARCH: PollNeed = { kind: "search", intervalMs: LOOKUP_MIN_MS };
 
 /** Conditions become Unknown after this many poll intervals without a successful read. */
 export const UNREAD_PERIODS = 3;
+
+/** Delay before repeating a create whose name was taken, in milliseconds. */
+export const NAME_TAKEN_RETRY_MS = 600_000;
+
+/** How long to wait before deleting a database in an unrecognized state, in milliseconds. */
+export const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
+
+/** Backoff for repeating a delete that the provider accepted but did not carry out. */
+export const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
 /** Limits a value to a range. The upper bound wins if the bounds cross. */
 export function clamp(value: number, min: number, max: number): number {

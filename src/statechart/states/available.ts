@@ -6,6 +6,7 @@
 import { storedCondition } from "../conditions/condition.ts";
 import { inSyncCondition, pollFailure, readiness, UNREAD } from "../conditions/readiness.ts";
 import { isObserveOnly } from "../model/spec.ts";
+import { UNREAD_PERIODS } from "../queries/deadlines.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { classifying, operation, type StateConfig } from "../setup.ts";
 import { changing, IDLE, refreshing, stillServing, suspended, syncingSecret } from "./shared.ts";
@@ -57,6 +58,7 @@ export const Available: StateConfig = {
     unreachable: operation("observe", {
       ...IDLE,
       description: "Keeps the last known endpoint while the provider does not respond.",
+      timing: `${IDLE.timing} Ready becomes Unknown after ${UNREAD_PERIODS} intervals without a read.`,
       synced: inSyncCondition,
       ready: stillServing,
     }),

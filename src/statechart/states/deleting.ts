@@ -5,16 +5,25 @@
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import type { Database } from "../../providers/provider.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, providerError } from "../conditions/condition.ts";
 import { polledReadiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { isAdoptionUnfinished, keepsDatabase, nothingToCleanUp } from "../guards/deletion.ts";
 import { candidates } from "../model/ownership.ts";
+import { DEFAULT_WINDOW } from "../model/recovery_window.ts";
 import { specOf } from "../model/spec.ts";
 import { accountDoubt, doubtOf } from "../queries/absence.ts";
 import { accountConflict, expectedAccount, isOtherAccount } from "../queries/account.ts";
-import { clamp, consistentAt, nextPollAt, POLL_CAP_MS, repointingSettlesAt } from "../queries/deadlines.ts";
+import {
+  clamp,
+  consistentAt,
+  nextPollAt,
+  POLL_CAP_MS,
+  repointingSettlesAt,
+  UNKNOWN_STATE_TIMEOUT_MS,
+} from "../queries/deadlines.ts";
 import { unprovenOwnership } from "../queries/discovery.ts";
 import {
   databaseOf,
@@ -26,8 +35,19 @@ import {
 } from "../queries/observation.ts";
 import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
-import { ACCOUNT_WAIT_MS } from "../view.ts";
-import { awaitingDeletion, changing, confirmingAbsence, held, removingLogins, renamed } from "./shared.ts";
+import { ACCOUNT_WAIT_MS, DEFAULT_MISSING_GRACE } from "../view.ts";
+import {
+  awaitingDeletion,
+  changing,
+  confirmingAbsence,
+  held,
+  removingLogins,
+  renamed,
+  SLOWING,
+} from "./shared.ts";
+
+/** Longest interval between checks of whether a database's tags were restored, in milliseconds. */
+const OWNER_CHECK_CAP_MS = 300_000;
 
 const resolve = [
   { guard: "nothingToCleanUp", target: ".removingFinalizer" },
@@ -43,7 +63,7 @@ const retained = { guard: "isDatabaseRetained", target: ".removingFinalizer" } a
 export const Deleting: StateConfig = {
   id: "Deleting",
   description:
-    "Deletes the database and confirms that it is gone, locks it for its recovery window, or retains it. Then removes the finalizer.",
+    "Locks, deletes or retains the database, then removes the finalizer. Applying the resource again undoes a lock. Deleting the CRD deletes no database.",
   initial: "resolving",
   on: {
     "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, ...resolve],
@@ -75,7 +95,7 @@ export const Deleting: StateConfig = {
   states: {
     resolving: classifying(),
     present: choice(
-      "Selects the next step in deleting a database that exists and whose deletion policy is Delete or Snapshot.",
+      `Deletes the database. On a SQL server, locks it instead: applying the resource again within ${DEFAULT_WINDOW} (spec.recoveryWindow) undoes the deletion.`,
       [
         { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
         { guard: "isBeingDeleted", target: "awaitingDeletion" },
@@ -89,6 +109,9 @@ export const Deleting: StateConfig = {
     awaitingStableState: operation("confirm", {
       description: "Polls until provisioning or an update finishes, so that the database can be deleted.",
       ...changing(),
+      timing: `${SLOWING} Waits at most ${
+        formatDuration(UNKNOWN_STATE_TIMEOUT_MS)
+      } in an unrecognized state.`,
       synced: busy,
     }),
     blocked: waiting({
@@ -98,7 +121,9 @@ export const Deleting: StateConfig = {
     }),
     locking: operation("lock", {
       description:
-        "Disables the database's logins and records when to purge it. Until then, applying the resource again recovers it.",
+        "Disables the database's logins and records when to purge it. Until then, applying the resource again recovers it in Pending.unlocking. If the CRD is being deleted, changes nothing, and retaining follows.",
+      timing:
+        `The purge is due after ${DEFAULT_WINDOW} (spec.recoveryWindow). The resource does not wait for it.`,
       synced: deleting,
     }),
     recordingIntent: operation("recordIntent", {
@@ -108,7 +133,8 @@ export const Deleting: StateConfig = {
       next: "#Deleting.requesting",
     }),
     requesting: operation("delete", {
-      description: "Sends the delete request.",
+      description:
+        "Sends the delete request. If the CRD is being deleted, sends nothing, and retaining follows.",
       synced: deleting,
       next: "#Deleting.awaitingDeletion",
     }),
@@ -119,17 +145,20 @@ export const Deleting: StateConfig = {
           "Waiting for that to finish.",
       )
     ),
-    absent: choice("No database was found.", [
-      { guard: "hasLeftovers", target: "removingLogins" },
-      { guard: "isAbsenceConfirmed", target: "removingFinalizer" },
-      { guard: "isMassAbsence", target: "held" },
-      { target: "confirmingAbsence" },
-    ]),
+    absent: choice(
+      `No database was found. If it vanished unexpectedly, waits at least ${DEFAULT_MISSING_GRACE} for it to return.`,
+      [
+        { guard: "hasLeftovers", target: "removingLogins" },
+        { guard: "isAbsenceConfirmed", target: "removingFinalizer" },
+        { guard: "isMassAbsence", target: "held" },
+        { target: "confirmingAbsence" },
+      ],
+    ),
     removingLogins: removingLogins(deleting),
     confirmingAbsence: confirmingAbsence(doubtCondition),
     held,
     retaining: operation("retain", {
-      description: "Tags the database as retained, so that it can be adopted later.",
+      description: "The policy is Retain, or the CRD is being deleted. Keeps the database and tags it.",
       synced: () => no("Deleting", "Keeping the database and tagging it as retained."),
     }),
     removingFinalizer: operation("removeFinalizer", {
@@ -137,20 +166,18 @@ export const Deleting: StateConfig = {
       synced: deleting,
     }),
     recordingId: operation("recordId", {
-      description:
-        "Writes the database's ID to the status. The operator deletes or retains only the database named there.",
+      description: "Writes the database's ID to the status. Only that database is deleted or retained.",
       synced: deleting,
     }),
     discovering: operation("lookup", {
-      description:
-        "The status has no database ID. Searches by tag until it finds the one database that the resource owns, or finds none.",
+      description: "Searches by tag until it finds the one database that the resource owns, or finds none.",
       dueAt: nextDiscoveryAt,
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
       synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(ctx),
     }),
     notOwned: operation("confirm", {
-      description:
-        "The database lacks the resource's tags. Waits until the tags return, the database is gone or the abandon annotation is set.",
+      description: "Waits until the tags return, the database is gone or the abandon annotation is set.",
+      timing: `Checks at growing intervals of up to ${formatDuration(OWNER_CHECK_CAP_MS)}.`,
       dueAt: nextOwnerCheckAt,
       synced: (ctx) =>
         isAdoptionUnfinished(ctx) ? deleting(ctx) : no(
@@ -170,7 +197,7 @@ export const Deleting: StateConfig = {
     }),
     suspended: operation("confirm", {
       description:
-        "Changes nothing while the resource is paused, or its policy, class or provider account is unusable.",
+        "Waits while the resource is paused, or its policy, class or provider account is unusable.",
       dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? -Infinity : Infinity,
       wakeAt: repointingSettlesAt,
       synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(ctx),
@@ -207,7 +234,7 @@ function nextDiscoveryAt(ctx: Context): number {
 function nextOwnerCheckAt(ctx: Context): number {
   const { cache: { readAt, phaseSince }, backoff } = ctx;
   if (isAdoptionUnfinished(ctx)) return Math.min(readAt + POLL_CAP_MS, consistentAt(ctx));
-  return readAt + clamp(readAt - Math.max(phaseSince, backoff.resetAt), POLL_CAP_MS, 300_000);
+  return readAt + clamp(readAt - Math.max(phaseSince, backoff.resetAt), POLL_CAP_MS, OWNER_CHECK_CAP_MS);
 }
 
 function busy(ctx: Context): ConditionValue {

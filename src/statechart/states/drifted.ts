@@ -4,6 +4,7 @@
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import { quote, quoteAll, truncateText } from "../../util/text.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import { failureCondition } from "../conditions/failure.ts";
@@ -12,9 +13,9 @@ import type { Context } from "../context.ts";
 import { describeChange, type Drift, driftOf, isEmpty } from "../model/drift.ts";
 import { asksToAdopt, belongsToOther, mayReclaim, ownership, repointTarget } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
-import { recentRecreateCount, recreationWaitMs } from "../model/recreation.ts";
+import { recentRecreateCount, RECREATION_WAIT, recreationWaitMs } from "../model/recreation.ts";
 import { desiredSpec, isObserveOnly, newDatabaseText, specOf } from "../model/spec.ts";
-import { permittedChange } from "../model/update_attempts.ts";
+import { MAX_UPDATE_ATTEMPTS, permittedChange, UPDATE_RETRY_MS } from "../model/update_attempts.ts";
 import { doubtOf } from "../queries/absence.ts";
 import {
   clamp,
@@ -29,9 +30,11 @@ import { recoveryObstacle } from "../queries/recovery.ts";
 import { failedAttempts, unexplainedAttempts } from "../queries/rollback.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
+import { DEFAULT_MISSING_GRACE } from "../view.ts";
 import {
   changing,
   confirmingAbsence,
+  EVERY_POLL,
   held,
   IDLE,
   lockedCondition,
@@ -40,6 +43,7 @@ import {
   refreshing,
   removingLogins,
   renamed,
+  SLOWING,
   stillServing,
   suspended,
   syncingSecret,
@@ -77,6 +81,7 @@ const spec: StateConfig = {
         "The response to an update was lost. Polls until the update shows up or can no longer be applied.",
       dueAt: ({ cache, log }) =>
         cache.readAt + clamp((cache.readAt - log.unknownUpdateAt) / 3, 500, POLL_CAP_MS),
+      timing: SLOWING,
       synced: (ctx) =>
         ctx.backoff.failures.modify ? failureCondition(ctx.backoff.failures.modify) : updating(ctx),
       ready: stillServing,
@@ -91,6 +96,9 @@ const spec: StateConfig = {
       ...IDLE,
       description:
         "Reports drift that cannot be fixed: a downgrade, an engine change, a class limit or an update with no effect. After a rollback, reads the provider's events once.",
+      timing: `After ${MAX_UPDATE_ATTEMPTS} updates with no effect, waits ${
+        formatDuration(UPDATE_RETRY_MS)
+      } before the next.`,
       dueAt: (ctx) => unexplainedAttempts(ctx).length > 0 ? -Infinity : nextIdleReadAt(ctx),
       wakeAt: (ctx) =>
         Math.min(
@@ -104,7 +112,8 @@ const spec: StateConfig = {
 };
 
 const missing: StateConfig = {
-  description: "The database that the status names was not found at the provider.",
+  description:
+    `Reports at once that the database was not found. Waits at least ${DEFAULT_MISSING_GRACE} (--missing-grace-period) for it to return. Only then does spec.onMissing apply.`,
   initial: "detected",
   states: {
     detected: choice("Confirms that the database is really gone, then applies the onMissing policy.", [
@@ -125,6 +134,7 @@ const missing: StateConfig = {
           ctx.cache.readAt + ctx.view.pollMs,
           doubtOf(ctx)?.kind === "account" ? Infinity : doubtOf(ctx)?.recheckAt ?? Infinity,
         ),
+      timing: EVERY_POLL,
       synced: copyFound,
     }),
     reported: operation("observe", {
@@ -137,6 +147,9 @@ const missing: StateConfig = {
     clearingId: operation("clearId", {
       description:
         "The database is gone and onMissing is Recreate. Clears its ID, so that a replacement is created.",
+      timing: `If a replacement disappears too, this step is delayed by ${
+        formatDuration(RECREATION_WAIT.baseMs)
+      } to ${formatDuration(RECREATION_WAIT.capMs)}.`,
       synced: notFound,
     }),
   },
@@ -166,7 +179,8 @@ const notOwned: StateConfig = {
 /** The Drifted state. */
 export const Drifted: StateConfig = {
   id: "Drifted",
-  description: "Repairs or reports a database that differs from the spec, is unhealthy or is missing.",
+  description:
+    `Repairs or reports a database that differs from the spec, is unhealthy or is missing. By default, waits at least ${DEFAULT_MISSING_GRACE} for a missing one to return.`,
   initial: "checking",
   on: {
     "resource.deleting": "Deleting",
@@ -206,6 +220,7 @@ export const Drifted: StateConfig = {
         "Reports a database that is failed, stopped or being deleted. It may hold data, so it is not replaced.",
       dueAt: (ctx) =>
         ["Failed", "Locked"].includes(databaseOf(ctx).state) ? nextIdleReadAt(ctx) : nextStatePollAt(ctx),
+      timing: `${EVERY_POLL} Checks more often while its state may be changing.`,
       synced: unhealthy,
     }),
     repointing: operation("repoint", {

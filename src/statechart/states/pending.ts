@@ -4,6 +4,7 @@
  * @module
  */
 import type { Database } from "../../providers/provider.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, providerError, transient, unknown } from "../conditions/condition.ts";
 import { failureCondition } from "../conditions/failure.ts";
@@ -16,6 +17,7 @@ import {
   clamp,
   consistentAt,
   LOOKUP_MIN_MS,
+  NAME_TAKEN_RETRY_MS,
   nextLookupAt,
   POLL_CAP_MS,
   pollMs,
@@ -33,7 +35,13 @@ import { isOwnPredecessor, recoveryObstacle } from "../queries/recovery.ts";
 import { adoptionRefusal, noOpenServer } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
-import { otherCluster, suspended, unlocking } from "./shared.ts";
+import { EVERY_POLL, otherCluster, SLOWING, suspended, unlocking } from "./shared.ts";
+
+/** How often to search for a database whose name is taken once the consistency window ends, in milliseconds. */
+const NAME_TAKEN_LOOKUP_MS = 60_000;
+
+/** How often to check whether an earlier resource's database was deleted or adopted, in milliseconds. */
+const PREDECESSOR_RECHECK_MS = 5_000;
 
 /** A restarted actor resumes in the state that the status names. */
 const resume = [
@@ -46,7 +54,7 @@ const resume = [
 export const Pending: StateConfig = {
   id: "Pending",
   description:
-    "Adds the finalizer and checks whether the resource already has a database. After a restart, resumes the state that the status names.",
+    "Adds the finalizer and looks for an existing database. Recovers one that a deletion locked. After a restart, resumes the state that the status names.",
   initial: "recovering",
   on: {
     "resource.deleting": "Deleting",
@@ -68,7 +76,7 @@ export const Pending: StateConfig = {
   },
   states: {
     recovering: classifying(
-      "Selects the state to start in from the resource and cached data. Makes no requests.",
+      "Every actor starts here. Raises the first event below that applies, in order of priority.",
     ),
     addingFinalizer: operation("addFinalizer", {
       description: "Adds the finalizer, so that the resource cannot disappear before its database.",
@@ -76,7 +84,7 @@ export const Pending: StateConfig = {
       ready: readiness,
     }),
     discovering: choice(
-      "A database cannot be created yet. Chooses whether to recover, adopt, observe, search or wait instead.",
+      "A database cannot be created yet. Recovers the locked database of a deleted resource with this namespace and name, or adopts, observes, searches or waits.",
       [
         { guard: "foundObserved", target: "recordingObserved" },
         { guard: "observesOnly", target: "observing" },
@@ -94,6 +102,7 @@ export const Pending: StateConfig = {
       description:
         "An earlier create may have succeeded. Searches by tag until the database appears or that create can no longer take effect.",
       dueAt: (ctx) => nextLookupAt(ctx, consistentAt(ctx)),
+      timing: `${SLOWING} Ends with the provider's consistency window.`,
       pollNeed: () => SEARCH,
       synced: ({ backoff: { failures } }) =>
         failures.create
@@ -107,8 +116,8 @@ export const Pending: StateConfig = {
       synced: (ctx) => unknown("Pending", `Adopting database ${quote(adoptionTarget(ctx) ?? "")}.`),
     }),
     checkingTagged: operation("lookup", {
-      description:
-        "A database with the resource's tags exists, but is being deleted or may be a copy. Checks again periodically.",
+      description: "A database with the resource's tags exists, but is being deleted or may be a copy.",
+      timing: `${SLOWING} For a possible copy, follows --poll-interval.`,
       dueAt: (ctx) => ctx.cache.lookedUpAt + taggedIntervalMs(ctx),
       synced: taggedCondition,
     }),
@@ -116,7 +125,11 @@ export const Pending: StateConfig = {
       description:
         "The provider reported that the database already exists. Searches by tag until it appears.",
       dueAt: (ctx) =>
-        ctx.cache.lookedUpAt + (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : 60_000),
+        ctx.cache.lookedUpAt +
+        (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : NAME_TAKEN_LOOKUP_MS),
+      timing: `After the consistency window, checks every ${
+        formatDuration(NAME_TAKEN_LOOKUP_MS)
+      } and repeats the create after ${formatDuration(NAME_TAKEN_RETRY_MS)}.`,
       synced: (ctx) => ({
         ...no(
           "CreateFailed",
@@ -136,9 +149,8 @@ export const Pending: StateConfig = {
     databaseExists: waiting({
       description:
         "Reports that an earlier resource with the same namespace and name left a database behind. Creates nothing.",
-      // Check every five seconds whether the existing database was deleted or adopted. This uses only cached
-      // data.
-      wakeAt: ({ view }) => view.now + 5_000,
+      wakeAt: ({ view }) => view.now + PREDECESSOR_RECHECK_MS,
+      timing: `Checks the cached list of databases every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`,
       synced: databaseExists,
     }),
     blocked: waiting({
@@ -150,6 +162,7 @@ export const Pending: StateConfig = {
       description:
         "Reads the database that an ObserveOnly resource names, and checks that the resource may observe it.",
       dueAt: (ctx) => isObservedMissing(ctx) ? ctx.cache.readAt + pollMs(ctx) : -Infinity,
+      timing: EVERY_POLL,
       synced: (ctx) => {
         const id = quote(observedId(ctx.object) ?? "");
         return isObservedMissing(ctx)

@@ -5,6 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { Database } from "../../providers/provider.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
 import { NO_ENDPOINT, polledReadiness, readiness } from "../conditions/readiness.ts";
@@ -12,13 +13,20 @@ import type { Context } from "../context.ts";
 import { recreationWaitMs } from "../model/recreation.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { doubtOf } from "../queries/absence.ts";
+import { ABSENCE_CHECKS, doubtOf } from "../queries/absence.ts";
 import { isOtherAccount } from "../queries/account.ts";
-import { nextIdleReadAt, nextPollAt, POLL_CAP_MS, SEARCH, unreadAt } from "../queries/deadlines.ts";
+import {
+  nextIdleReadAt,
+  nextPollAt,
+  POLL_CAP_MS,
+  REPEAT_DELETE,
+  SEARCH,
+  unreadAt,
+} from "../queries/deadlines.ts";
 import { databaseOf, isReadDue, presentDatabase, quotedId, successorOf } from "../queries/observation.ts";
 import { suspensionOf } from "../queries/suspension.ts";
 import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
-import { ACCOUNT_WAIT_MS } from "../view.ts";
+import { ACCOUNT_WAIT_MS, DEFAULT_POLL_INTERVAL } from "../view.ts";
 
 /** How often to recheck credentials that belong to the wrong provider account, in milliseconds. */
 export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
@@ -29,11 +37,17 @@ export const ACCOUNT_CONFLICT_RECHECK_MS = 30_000;
  */
 const MAX_SILENT_DELETES = 3;
 
+/** The timing of a state that follows the account-wide poll. */
+export const EVERY_POLL = `Checks every ${DEFAULT_POLL_INTERVAL} (--poll-interval).`;
+
+/** The timing of a state that polls more slowly the longer it waits. */
+export const SLOWING = `Checks at growing intervals of up to ${formatDuration(POLL_CAP_MS)}.`;
+
 /**
  * Timers for an idle state. A resource gets its own provider reads only if `spec.pollInterval` is shorter than
  * the interval of the account-wide poll.
  */
-export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
+export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt, timing: EVERY_POLL };
 
 /**
  * Returns the timers of a state that waits for a database to change. The state reads the database at
@@ -42,7 +56,7 @@ export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt };
  */
 export function changing(
   nextReadAt: (ctx: Context) => number = nextPollAt,
-): Pick<StateMeta, "dueAt" | "pollNeed"> {
+): Pick<StateMeta, "dueAt" | "pollNeed" | "timing"> {
   const pollNeed: StateMeta["pollNeed"] = (ctx) => {
     // A poll cannot replace the read in these cases: polls do not list an ObserveOnly resource's database,
     // and only a read by ID shows that an unlisted database is gone.
@@ -52,6 +66,7 @@ export function changing(
   };
   return {
     pollNeed,
+    timing: SLOWING,
     dueAt: (ctx) =>
       ctx.view.prefersPoll && pollNeed(ctx) ? lastSeenAt(ctx) + ctx.view.pollMs : nextReadAt(ctx),
   };
@@ -113,7 +128,7 @@ export const syncingSecret: StateConfig = {
 /** The state that undoes the deletion of a database. */
 export const unlocking: StateConfig = operation("recover", {
   description:
-    "Recovers a locked database: cancels its purge and tags it as the resource's. Its logins then get new passwords.",
+    "Undoes a deletion: cancels the locked database's purge and tags it as the resource's. Its logins then get new passwords.",
   synced: () => no("Pending", "Recovering the database, which was locked when its resource was deleted."),
 });
 
@@ -132,6 +147,7 @@ export function lockedCondition({ id, lock }: Database, advice: string): Conditi
 export const held: StateConfig = waiting({
   description:
     "Many databases disappeared at once. Waits for them to return, or for a user to confirm the loss.",
+  timing: "Has no time limit.",
   synced: (ctx) =>
     no(
       "MassAbsence",
@@ -143,8 +159,8 @@ export const held: StateConfig = waiting({
 /** Returns the state that rereads a missing database until its absence is confirmed. */
 export function confirmingAbsence(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
-    description:
-      "Keeps looking for the database until a stale response, a brief outage or wrong credentials cannot explain its absence.",
+    description: 'Keeps looking for the database. "Not found" is believed only when all of these hold:',
+    checks: Object.values(ABSENCE_CHECKS),
     dueAt: (ctx) => doubtOf(ctx)?.recheckAt ?? ctx.view.now + recreationWaitMs(ctx),
     // Use a timer while waiting for a poll or for the provider account to be verified, because neither is
     // guaranteed to wake the resource when it completes.
@@ -175,6 +191,9 @@ export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description: "Polls until the provider has deleted the database.",
     ...polling,
+    timing: `${SLOWING} Repeats an ignored delete after ${formatDuration(REPEAT_DELETE.baseMs)} to ${
+      formatDuration(REPEAT_DELETE.capMs)
+    }.`,
     // The first read does not wait, because some providers finish the deletion before they respond.
     dueAt: (ctx) =>
       ctx.cache.observation === undefined && !ctx.view.prefersPoll ? -Infinity : polling.dueAt!(ctx),
@@ -196,7 +215,7 @@ function isDeleteIgnored(ctx: Context): boolean {
 
 /** The state that updates the status after a database rename or a blue/green switchover. */
 export const renamed: StateConfig = {
-  description: "The database was renamed, or another database took over its name in a blue/green switchover.",
+  description: "The database was renamed, or a blue/green switchover gave its name to another one.",
   initial: "checking",
   on: { "secret.outdated": IGNORE },
   states: {
@@ -218,6 +237,7 @@ export const renamed: StateConfig = {
       description:
         "Waits for a blue/green switchover to finish. If the resource is being deleted, a user must decide about the old and new databases.",
       dueAt: ({ cache }) => cache.readAt + POLL_CAP_MS,
+      timing: `Checks every ${formatDuration(POLL_CAP_MS)}.`,
       synced: switchoverConflict,
     }),
   },

@@ -1,21 +1,42 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { drawStatechart } from "../../../src/cli/commands/statechart.ts";
-import { diagramStates, flatten } from "../../../src/dashboard/chart/chart.ts";
-import { WIDTH } from "../../../src/dashboard/chart/diagram.ts";
+import { START_FLAGS } from "../../../src/cli/flags/start.ts";
+import { diagramStates, flatten, toChart } from "../../../src/dashboard/chart/chart.ts";
+import { type Diagram, WIDTH } from "../../../src/dashboard/chart/diagram.ts";
 import { allDiagrams, layOut } from "../../../src/dashboard/chart/layout.ts";
+import { ARROW_WORDS } from "../../../src/dashboard/chart/overview.ts";
 import { toSvg } from "../../../src/dashboard/chart/svg.tsx";
+import { no } from "../../../src/statechart/conditions/condition.ts";
+import { classifyDatabase, classifyResource, EVENTS } from "../../../src/statechart/events.ts";
+import { recoveryWindowOf } from "../../../src/statechart/model/recovery_window.ts";
+import { topOf } from "../../../src/statechart/path.ts";
+import { chart, choice, operation, waiting } from "../../../src/statechart/setup.ts";
+import { statechartPage } from "../../../tools/reference/statechart.ts";
+import { buildResource } from "../../support/builders.ts";
+import { nameOf, STATES } from "../statechart/graph.ts";
 
 const states = diagramStates();
 const diagrams = allDiagrams();
 
-Deno.test("every state is drawn once, with its description and an incoming arrow", () => {
+const diagramOf = (path: string) => diagrams.find((diagram) => diagram.path === path)!;
+
+/** Returns all the text in the box that describes a state. */
+function textOf({ boxes }: Diagram, path: string): string {
+  return boxes.filter((box) => box.path === path).flatMap(({ lines, details = [] }) => [...lines, ...details])
+    .join(" ");
+}
+
+Deno.test("every state is described once, in its parent's diagram or a choice's, and has an incoming arrow", () => {
   for (const parent of states) {
     const { boxes, arrows } = layOut(parent);
-    for (const { path, description, opens } of parent.states) {
-      const drawn = boxes.filter((box) => box.path === path && box.lines.length > 0);
+    for (const { path, description, opens, next } of parent.states) {
+      const holder = boxes.find(({ covers }) => covers?.includes(path));
+      const drawn = (holder ? diagramOf(holder.path).boxes : boxes)
+        .filter((box) => box.path === path && box.lines.length > 0);
       assertEquals(drawn.map(({ lines }) => lines.join(" ")), [description], path);
-      assert(arrows.some(({ to }) => to === path), path);
-      assert(opens === undefined || diagrams.some((diagram) => diagram.path === opens), path);
+      assert(holder || arrows.some(({ to }) => to === path), path);
+      assert(opens === undefined || diagramOf(opens), path);
+      assert(next === undefined || STATES.map(nameOf).includes(next), path);
     }
   }
 });
@@ -28,6 +49,104 @@ Deno.test("every transition has an arrow that names its guard", () => {
       assert(!target || drawn.some(({ label }) => label?.lines[0]?.includes(guard)), `${path} to ${target}`);
     }
   }
+});
+
+Deno.test("the overview has an arrow in plain words for each pair of states that a transition connects, and no other", () => {
+  const live = ["Pending", "Creating", "Available", "Drifted"];
+  const real = STATES.flatMap((state) =>
+    [...state.transitions.values(), state.always ?? []].flat().flatMap(({ target = [] }) => target)
+      .flatMap((to) => (state.parent ? [state.path[0]] : live).map((from) => [from, to.path[0]]))
+  ).filter(([from, to]) => from !== to).map((pair) => pair.join(" "));
+  const arrows = diagramOf("").arrows.filter(({ from }) => from.length > 0);
+  assertEquals(new Set(arrows.flatMap(({ from, to }) => from.map((each) => `${each} ${to}`))), new Set(real));
+  assertEquals(arrows.map(({ label }) => label!.lines.join("\n")).sort(), Object.values(ARROW_WORDS).sort());
+  for (const words of Object.values(ARROW_WORDS)) assertNotMatch(words, /\[|(resource|database|cache)\./);
+  assertEquals(arrows.filter(({ bold }) => bold).map(({ to }) => to).sort(), [
+    "Available",
+    "Creating",
+    "Deleting",
+    "Finalized",
+  ]);
+});
+
+Deno.test("no arrow is drawn for an operation's result that a resync overrides", () => {
+  const operations = STATES.filter(({ meta }) => meta?.operation).map(nameOf);
+  const drawn = diagrams.flatMap(({ arrows }) => arrows).flatMap(({ from }) => from);
+  assertEquals(drawn.filter((path) => operations.includes(path)), []);
+});
+
+Deno.test("events are drawn in the order in which the classifiers try them", () => {
+  const order = Object.keys(EVENTS);
+  const source = `${classifyResource}${classifyDatabase}`;
+  let position = 0;
+  for (const event of order.filter((event) => source.includes(`"${event}"`))) {
+    position = source.indexOf(`"${event}"`, position);
+    assert(position >= 0, `Move ${event} in EVENTS to where the classifier tries it`);
+  }
+  for (const { path, arrows } of diagrams) {
+    const drawn = arrows.filter(({ from, to }) => from.length > 0 && to === undefined)
+      .toSorted((a, b) => a.label!.y - b.label!.y).flatMap(({ label }) => label!.lines)
+      .filter((line) => order.includes(line));
+    assertEquals(drawn, order.filter((event) => drawn.includes(event)), path);
+  }
+});
+
+Deno.test("the diagrams show the default grace period and recovery window, and what deleting the CRD does", () => {
+  const grace = START_FLAGS.find(({ name }) => name === "missing-grace-period")!.default;
+  for (
+    const [diagram, state, text] of [
+      ["Drifted.missing", "Drifted.missing.confirming", ` ${grace} `],
+      ["Deleting.absent", "Deleting.confirmingAbsence", ` ${grace} `],
+      ["Deleting.present", "Deleting.locking", ` ${recoveryWindowOf(buildResource())} `],
+      ["Deleting", "Deleting.retaining", "CRD"],
+    ] as const
+  ) assertStringIncludes(textOf(diagramOf(diagram), state), text);
+});
+
+Deno.test("Deleting fits a screen that is 900 pixels tall", () => {
+  for (const diagram of diagrams.filter(({ path }) => topOf(path) === "Deleting")) {
+    const height = Number(toSvg(diagram).match(/height="(\d+)"/)![1]);
+    assert(height <= 900, `${diagram.path} is ${height} pixels tall`);
+  }
+});
+
+Deno.test("a new nested state is drawn from its definition alone", () => {
+  const synced = () => no("Pending", "");
+  const machine = chart.createMachine({
+    id: "sample",
+    context: ({ input }) => input.context(),
+    initial: "checking",
+    on: { "cache.stale": ".reading" },
+    states: {
+      checking: choice("Chooses.", [{ guard: "hasNoId", target: "resting" }, { target: "reading" }]),
+      resting: waiting({ description: "Rests.", timing: "For 1h.", synced }),
+      reading: operation("observe", { description: "Reads.", synced }),
+    },
+  });
+  const diagram = layOut(toChart(machine).root);
+  assertEquals(["resting", "reading"].map((key) => textOf(diagram, `sample.${key}`)), [
+    "Rests. For 1h.",
+    "Reads.",
+  ]);
+  assertEquals(diagram.arrows.filter(({ to }) => to === "sample.reading").length, 2);
+});
+
+Deno.test("no two arrows merge, and no two boxes overlap", () => {
+  for (const { path, arrows, boxes } of diagrams) {
+    const ends = arrows.map(({ points }) => String(points.at(-1)));
+    assertEquals(ends, [...new Set(ends)], path);
+    for (const a of boxes.filter(({ kind }) => kind !== "group")) {
+      const overlapping = boxes.filter((b) =>
+        b.kind !== "group" && a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height &&
+        b.y < a.y + a.height
+      );
+      assertEquals(overlapping, [a], path);
+    }
+  }
+});
+
+Deno.test("the guard table has no remains of comment syntax", () => {
+  assertNotMatch(statechartPage().split("## Guards")[1]!, /\*|\{@/);
 });
 
 Deno.test("arrows stay inside the diagram and never pass through a state", () => {
@@ -57,7 +176,8 @@ Deno.test("the Mermaid output shows events, ordered guards, choices and collapse
       ["Deleting", "state present <<choice>>"],
       ["Deleting", "resolving --> absent : database.notFound 2. [else]"],
       ["Deleting", "requesting : requesting (mutates delete)"],
-      ["Drifted.spec", "updating --> awaitingUpdate : done"],
+      ["Deleting.present", "present --> locking : 5. [mayLock]"],
+      ["connectionSecret", "settingPassword --> publishing : done 1. [isSecretOutdated]"],
       ["connectionSecret", "writing --> failed : error"],
     ] as const
   ) assertStringIncludes(drawStatechart({ format: "mermaid", state }), line);

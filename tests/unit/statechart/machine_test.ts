@@ -101,10 +101,7 @@ Deno.test("a mutation starts only on entry to its state, so a retry passes the s
   }
 });
 
-/**
- * Returns the guards or events of the transitions that start an operation. Transitions to the operation's
- * `waiting` child state are omitted, because the previous test shows that they cannot start a mutation.
- */
+/** Returns the guards or events of the transitions that start an operation. */
 function waysToRun(operation: string): string[] {
   return unique(EDGES.filter(({ to }) => statesRunning(operation).includes(to)).map(({ cause }) => cause));
 }

@@ -67,10 +67,12 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
   const overview = diagram.path === "";
   const visited = frame ? [frame.from ?? "", ...frame.via, frame.active] : [];
 
-  function wrapBox(shape: JSX.Element, { kind, path, opens, width, height }: Box): JSX.Element {
+  function wrapBox(shape: JSX.Element, { kind, path, opens, covers = [], width, height }: Box): JSX.Element {
     if (kind === "group" || kind === "reference") return shape;
-    const active = frame !== undefined && isWithin(frame.active, path);
-    const total = summary && kind !== "exit" ? countIn(summary, path) : 0;
+    const active = frame !== undefined && [path, ...covers].some((each) => isWithin(frame.active, each));
+    const total = summary && kind !== "exit"
+      ? [path, ...covers].reduce((n, each) => n + countIn(summary, each), 0)
+      : 0;
     const highlight = active ? "active" : visited.some((state) => isWithin(state, path)) ? "visited" : "";
     return (
       <g data-state={path} class={highlight}>
@@ -79,10 +81,13 @@ function LiveDiagram({ diagram, summary, frame }: Live & { readonly diagram: Dia
           <text class="child solid" x={12} y={height - 10}>{displayText(stepOf(frame.active))}</text>
         )}
         {summary && (overview || total > 0) && (
-          <Link href={listPath(path)} label={`${plural(total, "database")} in ${path}`}>
+          <Link
+            href={covers.length > 0 ? `?state=${opens}` : listPath(path)}
+            label={`${plural(total, "database")} in ${path}`}
+          >
             {overview
               ? <text class="total solid" x={width - 12} y={height - 12}>{count(total)}</text>
-              : <Counter x={width / 2 + 8} y={13} value={total} />}
+              : <Counter x={width / 2 + 8} y={10} value={total} />}
           </Link>
         )}
       </g>

@@ -119,6 +119,17 @@ Deno.test("an opened state counts and lists the databases in its nested states",
   assertStringIncludes(show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
 });
 
+Deno.test("a choice that has its own diagram counts and highlights the states drawn there", () => {
+  const row = sampleRow({ state: "Deleting", detail: "Deleting.blocked" });
+  fleet([row]);
+  assertStringIncludes(show("/chart?state=Deleting"), '"1 database in Deleting.present"');
+  assertStringIncludes(show("/chart?state=Deleting.present"), '"1 database in Deleting.blocked"');
+  assertStringIncludes(
+    show("/databases/shop/orders?state=Deleting", sampleDetail(row)),
+    'data-state="Deleting.present" class="active"',
+  );
+});
+
 Deno.test("the database view shows the active state, fields, conditions, next action and history", () => {
   fleet();
   const row = sampleRow({ state: "Drifted", detail: "Drifted.spec.updating" });
