@@ -65,8 +65,8 @@ class TreeLayout {
     this.#entry = { ...entry, handlers: [...inherited, ...entry.handlers] };
     const hasEvents = this.#entry.handlers.some(({ event }) => event);
     const guards = this.#entry.handlers.flatMap(({ branches }) => branches.map(guardLabel));
-    this.#x = TRUNK_X + (hasEvents ? EVENT_WIDTH : 0) +
-      Math.max(166, ...guards.map(({ length }) => length * 7 - 10));
+    const guardWidth = Math.max(hasEvents ? 166 : 196, ...guards.map(({ length }) => length * 6.2));
+    this.#x = TRUNK_X + (hasEvents ? EVENT_WIDTH : 0) + Math.floor(guardWidth);
     this.#gap = hasEvents ? GAP : 3 * GAP;
     const hasResults = parent.states.some((state) => this.#resultsOf(state).length > 0);
     this.#width = WIDTH - MARGIN - this.#x - (hasResults ? RESULT_WIDTH : 0);
@@ -95,14 +95,8 @@ class TreeLayout {
     for (const state of states) {
       if (!this.#isDescribed(state.path) && !covered.includes(state.path)) this.#addUnreached(state);
     }
-    const resync = path.includes(".") ? ` Each resync goes through ${topOf(path)} again.` : "";
-    return {
-      path,
-      description: description + resync,
-      height: this.#y + 4,
-      boxes: this.#boxes,
-      arrows: this.#arrows,
-    };
+    const text = path.includes(".") ? `${description} Each resync goes through ${topOf(path)}.` : description;
+    return { path, description: text, height: this.#y + 4, boxes: this.#boxes, arrows: this.#arrows };
   }
 
   #addRow(row: readonly Handler[], stem: Arrow["points"]): void {
@@ -166,11 +160,11 @@ class TreeLayout {
   #addState(state: ChartState, x = this.#x, width = this.#width): Box {
     const { path, kind, key, opens, description, checks = [], timing, next } = state;
     const results = this.#resultsOf(state);
-    const lines = wrap(description, width - 18);
+    const lines = wrap(description, width - 2 * MARGIN);
     const details = [
       ...checks.map((check, index) => `${index + 1}. ${check}`),
       [timing, next && `Usually followed by ${next.split(".").at(-1)}.`].filter(Boolean).join(" "),
-    ].flatMap((text) => wrap(text, width - 18));
+    ].flatMap((text) => wrap(text, width - 2 * MARGIN));
     const height = Math.max(
       20 + (lines.length + details.length) * LINE,
       results.length * (NAME_HEIGHT + GAP),

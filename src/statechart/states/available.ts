@@ -58,7 +58,7 @@ export const Available: StateConfig = {
     unreachable: operation("observe", {
       ...IDLE,
       description: "Keeps the last known endpoint while the provider does not respond.",
-      timing: `${IDLE.timing} Ready becomes Unknown after ${UNREAD_PERIODS} intervals without a read.`,
+      timing: `${IDLE.timing} Ready is Unknown after ${UNREAD_PERIODS} intervals without a read.`,
       synced: inSyncCondition,
       ready: stillServing,
     }),
