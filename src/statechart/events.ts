@@ -36,8 +36,7 @@ export const EVENTS = {
   "database.unrecorded": "The status has no database ID.",
   "cache.empty": "The status has a database ID, but that database has not been read yet.",
   "database.renamed": "The database was renamed, or another one took over its name.",
-  "cache.stale":
-    "The cached read of the database expired or was invalidated, or the last poll did not list the database.",
+  "cache.stale": "The cached read is out of date, or a poll omitted the database.",
   "database.notFound": "A read by ID did not find the database.",
   "database.locked":
     "A resource that is not being deleted records a database that is locked until its purge.",

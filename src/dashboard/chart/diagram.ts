@@ -8,7 +8,7 @@ import type { ChartState } from "./chart.ts";
 /** The width of every diagram, which fits a README. */
 export const WIDTH = 900;
 /** The height of a line of text. */
-export const LINE = 15;
+export const LINE = 14;
 
 /** One diagram: either the overview of the top-level states, or the inside of one state. */
 export interface Diagram {

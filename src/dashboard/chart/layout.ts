@@ -83,7 +83,7 @@ class TreeLayout {
     const port = entry.y + entry.height - PORT;
     const stem = [[entry.x, port], [TRUNK_X, port]] as const;
     const { handlers } = this.#entry;
-    this.#y += 6;
+    this.#y += GAP;
     for (const [index, handler] of handlers.entries()) {
       // Consecutive events with equal transitions share a row.
       const differs = (other: Handler) => !equal(other.branches, handler.branches);
@@ -111,7 +111,7 @@ class TreeLayout {
     const label = { x: TRUNK_X + 8, y: top - 4, lines: row.map(({ event }) => eventLabel(event)), notes };
     this.#arrows.push({ from: [this.#entry.path], points: [...stem, [TRUNK_X, y], fork], label });
     this.#addBranches(branches, later, [fork]);
-    this.#y = Math.max(this.#y, y + notes.length * LINE + 10);
+    this.#y = Math.max(this.#y, y + notes.length * LINE + PORT);
   }
 
   /** Returns the note under an event label: the event's meaning, or the events that a wildcard covers. */
@@ -125,7 +125,7 @@ class TreeLayout {
     const [x] = stem.at(-1)!;
     for (const [index, branch] of branches.entries()) {
       const rest = branches.slice(index);
-      const same = rest.length > 2 && later.find((other) => equal(other.branches.slice(index), rest));
+      const same = rest.length > 2 && later.find((other) => equal(other.branches.slice(-rest.length), rest));
       const y = this.#y + PORT;
       const text = same ? `${index + 1}.–${branches.length}.` : guardLabel(branch, index);
       this.#arrows.push({
@@ -134,7 +134,8 @@ class TreeLayout {
         points: [...stem, [x, y], [this.#x, y]],
         label: { x: x + 8, y: y - 4, lines: [text] },
       });
-      if (same) return this.#addName({ kind: "reference", path: "", title: `as for ${same.event}` });
+      const title = same && `like the last ${rest.length} of ${same.event}`;
+      if (title) return this.#addName({ kind: "reference", path: "", title });
       // Describe a state at its last arrow, because the common cases have the lowest priority.
       const state = this.parent.states.find(({ path }) => path === branch.target);
       const remaining = [...rest.slice(1), ...later.flatMap(({ branches }) => branches)];

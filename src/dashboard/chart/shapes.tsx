@@ -42,7 +42,7 @@ export function Lines({ x, y, lines, class: className }: {
 
 function BoxShape({ box, titleY }: { readonly box: Box; readonly titleY: number }): JSX.Element {
   const { kind, width, height, title, note, lines, details = [] } = box;
-  const textY = titleY + (titleY > LINE ? 19 : 14);
+  const textY = titleY + (titleY > 20 ? 19 : LINE);
   return (
     <>
       <rect class="shape" width={width} height={height} rx={8} />

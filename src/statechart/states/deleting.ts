@@ -170,7 +170,7 @@ export const Deleting: StateConfig = {
       synced: deleting,
     }),
     discovering: operation("lookup", {
-      description: "Searches by tag until it finds the one database that the resource owns, or finds none.",
+      description: "Searches by tag until it finds the one database that the resource owns, or none.",
       dueAt: nextDiscoveryAt,
       wakeAt: (ctx) => nextDiscoveryAt(ctx) === Infinity ? ctx.view.now + ACCOUNT_WAIT_MS : Infinity,
       synced: (ctx) => isAmbiguous(ctx) ? unprovenOwnership(candidatesOf(ctx)) : deleting(ctx),
@@ -196,8 +196,7 @@ export const Deleting: StateConfig = {
       synced: deleting,
     }),
     suspended: operation("confirm", {
-      description:
-        "Waits while the resource is paused, or its policy, class or provider account is unusable.",
+      description: "Waits while the resource is paused, or its policy, class or account is unusable.",
       dueAt: (ctx) => specOf(ctx.object).paused && isReadDue(ctx) ? -Infinity : Infinity,
       wakeAt: repointingSettlesAt,
       synced: (ctx) => deletionSuspensionOf(ctx) ?? deleting(ctx),
