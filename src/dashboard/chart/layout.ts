@@ -83,7 +83,7 @@ class TreeLayout {
     const port = entry.y + entry.height - PORT;
     const stem = [[entry.x, port], [TRUNK_X, port]] as const;
     const { handlers } = this.#entry;
-    this.#y += GAP;
+    this.#y += 2 * GAP;
     for (const [index, handler] of handlers.entries()) {
       // Consecutive events with equal transitions share a row.
       const differs = (other: Handler) => !equal(other.branches, handler.branches);

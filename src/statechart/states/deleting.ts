@@ -95,7 +95,7 @@ export const Deleting: StateConfig = {
   states: {
     resolving: classifying(),
     present: choice(
-      `Deletes the database. On a SQL server, locks it instead: applying the resource again within ${DEFAULT_WINDOW} (spec.recoveryWindow) undoes the deletion.`,
+      `Deletes the database, or on a SQL server locks it for ${DEFAULT_WINDOW}. Reapplying undoes a lock.`,
       [
         { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
         { guard: "isBeingDeleted", target: "awaitingDeletion" },
