@@ -5,10 +5,18 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { formatQuantity } from "../../api/quantity.ts";
+import { formatDuration } from "../../util/format_duration.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import { causeThen } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
-import { attemptTime, COPY_RETRY_MS, MAX_COPY_FAILURES } from "../model/copy.ts";
+import {
+  attemptTime,
+  COPIES_PER_SERVER,
+  COPY_DEADLINE_MS,
+  COPY_PENDING_MS,
+  COPY_RETRY_MS,
+  MAX_COPY_FAILURES,
+} from "../model/copy.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../queries/deadlines.ts";
 import { quotedId } from "../queries/observation.ts";
 import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } from "../setup.ts";
@@ -22,7 +30,8 @@ const JOB_CHECK_MS = { min: 500, max: 15_000 } as const;
 /** Returns the state that removes an attempt's Job and logins. */
 export function endingAttempt(synced: StateMeta["synced"]): StateConfig {
   return operation("endCopy", {
-    description: "Ends the attempt's sessions, drops both of its logins, and deletes its Job and Secret.",
+    description: "Drops the logins of a failed or unwanted attempt, and deletes its Job.",
+    timing: "After an interrupted start, first waits one consistency window.",
     // An interrupted request could otherwise create a login after its removal.
     dueAt: (ctx) =>
       Math.max(updateSettlesAt(ctx), ctx.object.status?.copy?.phase === "Starting" ? consistentAt(ctx) : 0),
@@ -33,7 +42,7 @@ export function endingAttempt(synced: StateMeta["synced"]): StateConfig {
 /** The state that copies a database. */
 export const copying: StateConfig = {
   description:
-    "Fills the new database from spec.restoreFrom.database with a Job. No Secret is published until the copy is complete.",
+    `Fills the new database with a Job. If that fails halfway, empties the database and starts again, ${MAX_COPY_FAILURES} times in all. Only a complete copy gets a Secret.`,
   initial: "checking",
   on: { "secret.outdated": IGNORE },
   states: {
@@ -49,6 +58,8 @@ export const copying: StateConfig = {
     ]),
     queued: waiting({
       description: "Waits until fewer copies use the source's server and the new database's server.",
+      timing:
+        `A server runs ${COPIES_PER_SERVER.total} copies at once, and ${COPIES_PER_SERVER.perNamespace} for one namespace.`,
       wakeAt: ({ view }) => view.now + QUEUE_CHECK_MS,
       synced: (ctx) =>
         no("CopyQueued", `Other copies are using the server. The copy of ${source(ctx)} starts after them.`),
@@ -56,6 +67,9 @@ export const copying: StateConfig = {
     starting: operation("startCopy", {
       description:
         "Checks access to the source again, empties the new database, creates two temporary logins and starts the Job.",
+      timing: `After a failure, waits ${
+        formatDuration(COPY_RETRY_MS)
+      }, and three times as long after each further one.`,
       dueAt: (ctx) => {
         const { failures = 0 } = ctx.object.status?.copy ?? {};
         if (failures === 0) return -Infinity;
@@ -65,6 +79,9 @@ export const copying: StateConfig = {
     }),
     running: operation("watchCopy", {
       description: "Polls the Job and the size of the new database until the Job succeeds, fails or is lost.",
+      timing: `The Job has ${formatDuration(COPY_PENDING_MS)} to start and ${
+        formatDuration(COPY_DEADLINE_MS)
+      } to finish.`,
       dueAt: (ctx) => {
         const elapsedMs = ctx.cache.readAt - fromWallTime(ctx, attemptTime(ctx.object));
         return ctx.cache.readAt + clamp(elapsedMs / 10, JOB_CHECK_MS.min, JOB_CHECK_MS.max);
