@@ -28,7 +28,7 @@ import { fenced } from "../fenced_cluster.ts";
 import type { Shard } from "../shards/shard.ts";
 import { ClassFinalizer, type ClassUsers } from "./finalizer.ts";
 import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
-import { classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
+import { type ClassState, classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
 import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
@@ -178,6 +178,16 @@ export class ClassRegistry {
   /** Returns a class that this process serves. */
   get(name: string): ExternalDatabaseClass | undefined {
     return this.#runtimes.get(name)?.object;
+  }
+
+  /** Returns what the status of a class is computed from. The class must exist. */
+  stateOf(name: string): ClassState {
+    const runtime = this.#runtimeOf(name);
+    const standing = this.#o.shard?.standing(runtime.account);
+    const isDefault = this.#defaults.includes(name);
+    const newerDefault = isDefault && name !== this.#default ? this.#default : undefined;
+    const conflict = standing?.kind === "conflict" ? standing.message : undefined;
+    return { ...runtime.state({ isDefault, newerDefault }), conflict };
   }
 
   /** Runs `start` once the resource's class, if it has one, has its finalizer. */
@@ -473,10 +483,7 @@ export class ClassRegistry {
     const standing = shard?.standing(runtime.account);
     if (!this.#synced || standing?.kind === "waiting") return;
     const now = clock.monotonic();
-    const isDefault = this.#defaults.includes(name);
-    const newerDefault = isDefault && name !== this.#default ? this.#default : undefined;
-    const conflict = standing?.kind === "conflict" ? standing.message : undefined;
-    const facts = { ...runtime.state({ isDefault, newerDefault }), conflict };
+    const facts = this.stateOf(name);
     const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
     if (patch === undefined) return this.#backoff.upToDate(name, now);
     const fingerprint = statusFingerprint(facts);

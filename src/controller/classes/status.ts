@@ -162,14 +162,16 @@ function configured({ warnings }: ClassState): ConditionFields[] {
     : [{ type, status: "False", reason: "Warning", message: warnings.map(normalize).join(" ") }];
 }
 
+/** Returns the conditions that the state alone decides, starting with Accepted and Ready. */
+export function classConditions(state: ClassState): ConditionFields[] {
+  return [accepted(state), ready(state), ...verified(state), ...configured(state)];
+}
+
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
   return withoutVarying(
     JSON.stringify([
-      accepted(state),
-      ready(state),
-      ...verified(state),
-      ...configured(state),
+      ...classConditions(state),
       state.account?.name,
       serversOf(state, []),
     ]),
@@ -184,7 +186,7 @@ export function classStatusOf(
 ): ClassStatus {
   const resolved = state.account !== undefined && state.warnings === undefined;
   const before = (status.conditions ?? []).filter(({ type }) => !(resolved && type === "Configured"));
-  const own = [accepted(state), ready(state), ...verified(state), ...configured(state)].map(
+  const own = classConditions(state).map(
     (c): Condition => {
       const same = before.find((b) => b.type === c.type);
       const unchanged = same?.status === c.status && same.reason === c.reason &&

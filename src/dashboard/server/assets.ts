@@ -35,7 +35,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 const PRECOMPRESSED: ReadonlySet<string> = new Set(["png", "woff2", "ico"]);
 
 /** Client-side routes, which all receive `index.html`. */
-const ROUTES = /^\/(?:chart|reasons(?:\/[A-Za-z]*)?|orphans|databases\/[^/]+\/[^/]+)?$/;
+const ROUTES = /^\/(?:chart|classes|reasons(?:\/[A-Za-z]*)?|databases\/[^/]+\/[^/]+)?$/;
 
 /** Matches file names with a content hash, such as `main-5f3c9a1b.js`. These can be cached indefinitely. */
 const HASHED = /[-.](?=[\w-]*\d)[\w-]{8,}\.[a-z0-9]+(?:\.map)?$/i;

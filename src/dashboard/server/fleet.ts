@@ -3,7 +3,13 @@
  *
  * @module
  */
-import { primaryCondition } from "../../statechart/conditions/attention.ts";
+import { needsUserAction, primaryCondition } from "../../statechart/conditions/attention.ts";
+
+/** The cause that a condition gives. */
+export interface RowCondition {
+  readonly reason: string;
+  readonly message?: string;
+}
 
 /** A summary of one resource. Timestamps use RFC 3339. */
 export interface FleetRow {
@@ -14,6 +20,10 @@ export interface FleetRow {
   readonly engine: string;
   readonly version: string;
   readonly sizeGb: number;
+  /** The storage in use, as a Kubernetes quantity. Absent if the provider does not measure it. */
+  readonly used?: string | undefined;
+  /** The `WithinQuota` condition, while it is False. */
+  readonly overQuota?: RowCondition | undefined;
   /** Top-level state of the statechart. */
   readonly state: string;
   /** Full state value, such as `Available.inSync`. */
@@ -76,7 +86,7 @@ export interface FleetQuery {
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
   readonly ready?: string | undefined;
-  /** Selects the rows whose displayed condition has this reason. See {@linkcode rowCondition}. */
+  /** See {@linkcode hasReason}. */
   readonly reason?: string | undefined;
   /** The class name. `""` matches resources without a class. */
   readonly className?: string | undefined;
@@ -122,7 +132,7 @@ export function selectFleet(rows: Iterable<FleetRow>, query: FleetQuery): FleetP
       (query.namespace === undefined || row.namespace === query.namespace) &&
       (query.state === undefined || row.state === query.state) &&
       (query.ready === undefined || row.ready === query.ready) &&
-      (query.reason === undefined || rowCondition(row).reason === query.reason) &&
+      (query.reason === undefined || hasReason(row, query.reason)) &&
       (query.className === undefined || (row.className ?? "") === query.className) &&
       (search === undefined || containsText(row, search))
     ) matching.push(row);
@@ -131,11 +141,24 @@ export function selectFleet(rows: Iterable<FleetRow>, query: FleetQuery): FleetP
   return { items: matching.slice(query.offset, query.offset + query.limit), total: matching.length };
 }
 
-/** Returns the condition to display: `Synced` if the database is ready but out of sync, otherwise `Ready`. */
-export function rowCondition(
-  { ready, reason, message, synced }: FleetRow,
-): { readonly reason: string; readonly message?: string } {
-  return primaryCondition({ status: ready, reason, message }, synced);
+/** Whether a database that was in service is not ready, or can no longer be checked. */
+export function isDown({ state, ready, reason }: FleetRow): boolean {
+  return ready !== "True" && (state === "Available" || state === "Drifted") &&
+    !["Pending", "SecretPending", "Paused"].includes(reason);
+}
+
+/** Returns the condition to display: an outage, then whatever needs a person, then work in progress. */
+export function rowCondition(row: FleetRow): RowCondition {
+  const ready = { status: row.ready, reason: row.reason, message: row.message };
+  const urgent = row.attention && !isDown(row)
+    ? [ready, row.synced, row.overQuota].find((each) => each && needsUserAction(each.reason))
+    : undefined;
+  return urgent ?? primaryCondition(ready, row.synced);
+}
+
+/** Whether the row's displayed condition, or its exceeded quota, has this reason. */
+export function hasReason(row: FleetRow, reason: string): boolean {
+  return rowCondition(row).reason === reason || row.overQuota?.reason === reason;
 }
 
 function containsText(

@@ -2,6 +2,7 @@
 import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
 import { ChartView } from "./chart/view.tsx";
+import { ClassesView } from "./classes/view.tsx";
 import { DatabaseView } from "./database/view.tsx";
 import { FleetView } from "./fleet/view.tsx";
 import { Icon } from "./icons.tsx";
@@ -29,6 +30,7 @@ export function App(): JSX.Element {
         </Link>
         <nav aria-label="Views">
           <Link href="/" current={current.view === "fleet"}>Databases</Link>
+          <Link href="/classes" current={current.view === "classes"}>Classes</Link>
           <Link href="/chart" current={current.view === "chart"}>Chart</Link>
           <Link href="/reasons" current={current.view === "reasons"}>Reasons</Link>
         </nav>
@@ -60,7 +62,7 @@ const WITHOUT_DATA = {
 
 function View({ current }: { readonly current: Route }): JSX.Element {
   const phase = summary.value?.phase ?? "leading";
-  if (phase !== "leading" && (current.view === "fleet" || current.view === "database")) {
+  if (phase !== "leading" && current.view !== "reasons" && current.view !== "notFound") {
     return (
       <section class="empty">
         <h1 tabIndex={-1}>{WITHOUT_DATA[phase]}</h1>
@@ -75,6 +77,8 @@ function View({ current }: { readonly current: Route }): JSX.Element {
   switch (current.view) {
     case "fleet":
       return <FleetView />;
+    case "classes":
+      return <ClassesView />;
     case "chart":
       return <ChartView />;
     case "reasons":
@@ -132,6 +136,8 @@ function titleOf(current: Route): string {
   switch (current.view) {
     case "fleet":
       return "External databases";
+    case "classes":
+      return "Classes · External databases";
     case "chart":
       return "Statechart · External databases";
     case "reasons":

@@ -7,7 +7,7 @@
 /** A view and its parameters. */
 export type Route =
   | { readonly view: "fleet" }
-  | { readonly view: "chart" }
+  | { readonly view: "chart" | "classes" }
   | { readonly view: "reasons"; readonly reason?: string }
   | { readonly view: "database"; readonly namespace: string; readonly name: string }
   | { readonly view: "notFound" };
@@ -16,6 +16,7 @@ export type Route =
 export function parseRoute(pathname: string): Route {
   if (pathname === "/") return { view: "fleet" };
   if (/^\/chart\/?$/.test(pathname)) return { view: "chart" };
+  if (/^\/classes\/?$/.test(pathname)) return { view: "classes" };
   const [reasons, reason] = /^\/reasons(?:\/([A-Za-z]*))?$/.exec(pathname) ?? [];
   if (reasons !== undefined) return reason ? { view: "reasons", reason } : { view: "reasons" };
   const [, namespace, name] = /^\/databases\/([^/]+)\/([^/]+)\/?$/.exec(pathname) ?? [];

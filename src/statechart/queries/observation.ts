@@ -16,14 +16,16 @@ import { isEdited, isTerminating } from "../model/resource.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { consistencyWindowMs } from "../view.ts";
 
+type Cached = Pick<Context, "object" | "cache">;
+
 /** Returns the cached read, unless the status records a different ID. */
-export function observationOf({ object, cache: { observation } }: Context): Observation | undefined {
+export function observationOf({ object, cache: { observation } }: Cached): Observation | undefined {
   const id = object.status?.providerId;
   return observation && (id === undefined || id === idOf(observation)) ? observation : undefined;
 }
 
 /** Returns the database if the cached read found it. */
-export function presentDatabase(ctx: Context): Database | undefined {
+export function presentDatabase(ctx: Cached): Database | undefined {
   const observation = observationOf(ctx);
   return observation?.kind === "present" ? observation.database : undefined;
 }
@@ -61,7 +63,7 @@ export function unrecordedDatabase({ object, cache: { observation } }: Context):
  * Returns whether the status may show details of the cached database, such as its endpoint. The resource must
  * own the database or be authorized to observe it.
  */
-export function mayBeShown({ object, cache: { observation } }: Context): boolean {
+export function mayBeShown({ object, cache: { observation } }: Cached): boolean {
   if (observation?.kind !== "present") return false;
   if (observation.onlyObserved && isObserveOnly(object)) return true;
   return observation.database.tags[TAG.uid] === object.metadata.uid &&

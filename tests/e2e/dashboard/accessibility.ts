@@ -49,9 +49,10 @@ const VIEWS: readonly {
     path: "/",
     ready: async (page) => {
       await waitForText(page, "DeletionProtected");
-      await page.click(".attention details summary");
+      await page.click(".attention .more");
     },
   },
+  { name: "classes", path: "/classes", ready: (page) => page.waitForSelector(".recoverable li") },
   {
     name: "chart",
     path: "/chart",
@@ -142,6 +143,18 @@ function brokenWords(page: Page): Promise<string[]> {
   );
 }
 
+/** Returns the counts, links and messages that do not fit the screen or their container. */
+function cutOff(page: Page): Promise<string[]> {
+  return page.$$eval(
+    ".diagram :is(.total, .counter), .bar nav, .attention li p, .lead, .note",
+    (all) =>
+      all.filter((each) =>
+        each.getBoundingClientRect().right > innerWidth ||
+        each instanceof HTMLElement && each.scrollWidth > each.clientWidth
+      ).map((each) => each.textContent),
+  );
+}
+
 async function inspect(browser: BrowserContext, url: string, folder: string | undefined): Promise<string[]> {
   const found: string[] = [];
   for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 2)) {
@@ -155,6 +168,7 @@ async function inspect(browser: BrowserContext, url: string, folder: string | un
       found.push(...(await axeViolations(page)).map((fault) => `${where}: ${fault}`));
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
       if (wide > 0) found.push(`${where}: ${wide} pixels wider than the screen`);
+      found.push(...(await cutOff(page)).map((text) => `${where}: "${text}" is cut off`));
       found.push(...(await brokenWords(page)).map((word) => `${where}: "${word}" is split across lines`));
       if (folder) await page.screenshot({ path: `${folder}/${name}-${display.scheme}-${display.width}.png` });
     }
@@ -168,7 +182,12 @@ browserTest(
   "no view has serious accessibility violations, overflow or broken words in tables",
   async (browser) => {
     const now = Date.now();
-    const row = sampleRow({ uid: "orders", state: "Drifted", detail: "Drifted.spec.updating" });
+    const row = sampleRow({
+      uid: "orders",
+      used: "7.4Gi",
+      state: "Drifted",
+      detail: "Drifted.spec.updating",
+    });
 
     const detail = sampleDetail(row, now);
     const stuck = {

@@ -1,5 +1,6 @@
 /** Runs all browser tests from one module, so that they share one build and one Chromium process. */
 import "./live.ts";
+import "./problems.ts";
 import "./navigation.ts";
 import "./xss.ts";
 import "./accessibility.ts";

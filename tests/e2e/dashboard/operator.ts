@@ -3,12 +3,14 @@
  *
  * @module
  */
-import { customResourceDefinition } from "../../../src/api/crd.ts";
+import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
 import { hostOperator } from "../../../src/cli/runtime/host.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { systemRandom as random } from "../../../src/util/random.ts";
 import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { loadClusterConfig } from "../../../src/kube/config/load.ts";
+import type { Operator } from "../../../src/controller/manager.ts";
+import { createProvider, PROVIDERS } from "../../../src/providers/index.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { DatabaseDetail, FleetSnapshot } from "../../../src/dashboard/server/api/types.ts";
@@ -25,6 +27,10 @@ export interface RunningOperator extends AsyncDisposable {
   /** Fetches `/api/fleet`. */
   fleet(): Promise<FleetSnapshot>;
   detail(name: string): Promise<DatabaseDetail>;
+  /** Sends a request to the Kubernetes API. */
+  kube(method: "POST" | "PATCH" | "DELETE", path: string, body?: unknown): Promise<void>;
+  /** Stops a resource's actor without waiting for the idle period. Returns false if it is busy. */
+  hibernate(uid: string): boolean;
   /** Merge-patches a resource in the `default` namespace. */
   patch(name: string, change: unknown): Promise<void>;
 }
@@ -34,7 +40,8 @@ const SPECS = {
   catalog: { engine: "mysql", version: "8.0", sizeGb: 50 },
   analytics: { engine: "postgres", version: "15.4", sizeGb: 100 },
 };
-const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
+/** The API path of the resources in the `default` namespace. */
+export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
 
 /** Starts the operator with three databases and waits until they are Ready. */
 export async function startOperator(): Promise<RunningOperator> {
@@ -42,7 +49,7 @@ export async function startOperator(): Promise<RunningOperator> {
   const directory = await Deno.makeTempDir({ prefix: "externaldatabase-page-" });
   const served = await serveEmbeddedApi({ hostname: "127.0.0.1", port: 0, clock, random, log });
   const stop = new AbortController();
-  const kube = async (method: "POST" | "PATCH", path: string, body: unknown) => {
+  const kube: RunningOperator["kube"] = async (method, path, body) => {
     const response = await served.api.fetch(
       new Request(`http://embedded${path}?fieldManager=test`, {
         method,
@@ -53,15 +60,22 @@ export async function startOperator(): Promise<RunningOperator> {
     const text = await response.text();
     if (!response.ok) throw new Error(`${method} ${path}: ${text.slice(0, 512)}`);
   };
-  await kube("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", customResourceDefinition());
+  for (const crd of [customResourceDefinition(), classResourceDefinition(PROVIDERS)]) {
+    await kube("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd);
+  }
   const cloud = new SimulatedCloud({ clock, random, provisionMs: 500, account: "demo" });
   cloud.settings.modifyMs = 3_000;
   const kubeconfig = `${directory}/kubeconfig`;
   await Deno.writeTextFile(kubeconfig, served.kubeconfig());
-  const listening = Promise.withResolvers<string>();
+  const listening = Promise.withResolvers<[url: string, Operator]>();
   const running = hostOperator({
     config: await loadClusterConfig({ clock, kubeconfig, env: () => undefined }),
     provider: createSimulatedProvider(cloud, { clock, timeoutMs: 10_000 }),
+    classes: {
+      ownNamespace: "default",
+      createProvider: (request) =>
+        createProvider(request, { clock, random, timeoutMs: 10_000, caller: "page-test" }),
+    },
     identity: "page-test",
     listen: { hostname: "127.0.0.1", port: 0 },
     namespaces: [],
@@ -75,10 +89,10 @@ export async function startOperator(): Promise<RunningOperator> {
     random,
     log,
     signal: stop.signal,
-    onListen: ({ port }) => listening.resolve(`http://127.0.0.1:${port}`),
+    onListen: ({ port }, operator) => listening.resolve([`http://127.0.0.1:${port}`, operator]),
   });
   running.catch(listening.reject);
-  const url = await listening.promise;
+  const [url, { supervisor }] = await listening.promise;
   const get = async (path: string) => await (await fetch(`${url}${path}`)).json();
   for (const [name, spec] of Object.entries(SPECS)) {
     await kube("POST", DATABASES, {
@@ -91,6 +105,8 @@ export async function startOperator(): Promise<RunningOperator> {
   const operator: RunningOperator = {
     url,
     cloud,
+    kube,
+    hibernate: (uid) => supervisor.runner(uid)?.hibernate(0) ?? false,
     fleet: () => get("/api/fleet"),
     detail: (name) => get(`/api/databases/default/${name}`),
     patch: (name, change) => kube("PATCH", `${DATABASES}/${name}`, change),

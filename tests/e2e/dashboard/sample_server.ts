@@ -3,7 +3,7 @@ import type { DatabaseDetail, FleetRow } from "../../../src/dashboard/server/api
 import type { FleetView } from "../../../src/dashboard/server/api/view.ts";
 import { viewOf } from "../../support/fleet_view.ts";
 import { serveView } from "../../support/operator_server.ts";
-import { sampleOrphans, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
+import { sampleKept, sampleOrphans, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
 
 /** Serves `rows`, plus one resource for each of `details`. */
 export async function serveSamples(
@@ -20,6 +20,7 @@ export async function serveSamples(
       row: (uid) => byUid.get(uid),
       detail: (uid) => details.find(({ row }) => row.uid === uid),
       summary: () => sampleSummary([...byUid.values()], Date.now()),
+      kept: () => sampleKept(Date.now()),
       listen(listener) {
         listeners.add(listener);
         return () => listeners.delete(listener);

@@ -182,8 +182,9 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
   const cases: readonly (readonly [string, readonly string[]])[] = [
     ["/", [
       ...[image("engine"), script("version"), image("className"), script("message"), script("synced")],
-      ...[image("account"), script("provider"), image("identity"), image("orphan")],
+      ...[image("account"), image("orphan")],
     ]],
+    ["/classes", [image("account"), script("provider"), image("identity")]],
     ["/chart", ["Available"]],
     ["/databases/shop/orders", [
       ...[image("endpoint"), script("providerId"), image("className")],

@@ -8,7 +8,8 @@
  * @module
  */
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
-import type { FleetRow, OrphanRow } from "../fleet.ts";
+import type { ClassStatus } from "../../../api/class_schema.ts";
+import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
 
 /** Response of `/api/databases`: one page of rows, sorted by namespace and name. */
 export interface DatabaseList {
@@ -56,11 +57,20 @@ export interface TransitionFlow {
   readonly lastMinute: number;
 }
 
-/** The rate limits and current usage of one provider account. */
+/** The health, servers and API usage of one provider account, as of its last check. */
 export interface AccountSummary {
   /** The class name, or `""` for the provider account that `--provider` configures. */
   readonly class: string;
+  readonly isDefault: boolean;
   readonly provider: string;
+  /** Why the account is not ready. */
+  readonly problem?: { readonly reason: string; readonly message: string } | undefined;
+  /** Advice about the configuration, which stops no work. */
+  readonly warnings: readonly string[];
+  /** As in a class's `status.servers`. */
+  readonly servers: NonNullable<ClassStatus["servers"]>;
+  /** The number of locked databases whose purge is due but cannot proceed. */
+  readonly blockedPurges: number;
   readonly identity?: string | undefined;
   /**
    * The number of provider calls that wait for the rate limiter, by priority: `urgent`, `create`, `followUp`
@@ -87,7 +97,7 @@ export interface FieldComparison {
   readonly field: string;
   readonly desired?: string | undefined;
   readonly observed?: string | undefined;
-  /** `unknown` means that the field has not been observed. */
+  /** `unknown` means that the provider has not reported the field. */
   readonly result: "same" | "differs" | "unknown";
 }
 
@@ -107,7 +117,12 @@ export interface DatabaseDetail {
   readonly row: FleetRow;
   /** Active states of the statechart as dotted paths, outermost first: `["Available", "Available.inSync"]`. */
   readonly configuration: readonly string[];
-  readonly suspended: boolean;
+  /** The connection Secrets that have been written. `user` is a name in `spec.users`, or absent for the main user. */
+  readonly secrets: readonly {
+    readonly name: string;
+    readonly user?: string | undefined;
+    readonly access: string;
+  }[];
   readonly fields: readonly FieldComparison[];
   readonly conditions: readonly ConditionView[];
   readonly generation: number;
@@ -159,4 +174,4 @@ export interface StreamEvents {
 /** Minimum interval between batches of changes, in milliseconds. */
 export const STREAM_INTERVAL_MS = 250;
 
-export type { FleetRow, OrphanRow };
+export type { FleetRow, KeptRow, OrphanRow };

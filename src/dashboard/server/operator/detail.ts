@@ -18,9 +18,10 @@ import {
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
 import { policiesOf } from "../../../statechart/model/policies.ts";
-import { usersOf } from "../../../statechart/model/users.ts";
+import { bindingOf, loginOf, usersOf } from "../../../statechart/model/users.ts";
 import { desiredSpec, specOf, specProblem } from "../../../statechart/model/spec.ts";
-import { presentDatabase } from "../../../statechart/queries/observation.ts";
+import { mayBeShown, presentDatabase } from "../../../statechart/queries/observation.ts";
+import type { ConditionType } from "../../../statechart/vocabulary.ts";
 
 /** Returns a resource's state, conditions, policies, failures and history. */
 export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Clock): DatabaseDetail {
@@ -28,9 +29,12 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
   return {
     row: toRow(runner, clock),
     configuration: configurationOf(snapshot?.value, hibernating, object.status?.state),
-    suspended: hibernating,
+    secrets: [undefined, ...usersOf(object).map(({ name }) => name)].flatMap((user) => {
+      const name = bindingOf(object, user)?.name;
+      return typeof name === "string" ? [{ name, user, access: loginOf(object, user).access }] : [];
+    }),
     fields: fieldsOf(runner),
-    conditions: (["Ready", "Synced"] as const).flatMap((type) => conditionOf(runner, type)),
+    conditions: (["Ready", "Synced", "WithinQuota"] as const).flatMap((type) => conditionOf(runner, type)),
     generation: object.metadata.generation,
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
@@ -55,11 +59,11 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
  */
 function configurationOf(
   value: string | object | undefined,
-  suspended: boolean,
+  hibernating: boolean,
   stored: unknown,
 ): readonly string[] {
   const before = typeof stored === "string" ? stored : ""; // The stored status may be invalid.
-  const path = value === undefined ? (suspended ? "Available.inSync" : before) : pathOf(value);
+  const path = value === undefined ? (hibernating ? "Available.inSync" : before) : pathOf(value);
   const keys = path === "" ? [] : path.split(".");
   return keys.map((_, i) => keys.slice(0, i + 1).join("."));
 }
@@ -74,7 +78,7 @@ function cacheOf({ stores }: RunnerView, clock: Clock): DatabaseDetail["cache"] 
   };
 }
 
-function conditionOf(runner: RunnerView, type: "Ready" | "Synced"): ConditionView[] {
+function conditionOf(runner: RunnerView, type: ConditionType): ConditionView[] {
   const stored = storedCondition(runner.object, type);
   const condition = currentCondition(runner, type);
   if (condition === undefined) return [];
@@ -121,9 +125,10 @@ function texts(entries: Record<string, unknown>): Record<string, string> {
 }
 
 /** Compares the spec with the observed database, or with `status.observed` before the first read. */
-function fieldsOf({ object, snapshot }: RunnerView): FieldComparison[] {
+function fieldsOf({ object, stores: { cache } }: RunnerView): FieldComparison[] {
   const spec: Readonly<Record<string, unknown>> = desiredSpec(object) ?? {};
-  const database = snapshot && presentDatabase(snapshot.context);
+  // A resource can name another namespace's database, whose settings its page must not reveal.
+  const database = mayBeShown({ object, cache }) ? presentDatabase({ object, cache }) : undefined;
   const observation: Observed = database ?? observedInStatus(object.status);
   const differing = differences(object, observation);
   return Object.entries(comparedFields(specOf(object), observation)).flatMap(([field, compared]) => {

@@ -13,7 +13,7 @@ import type { ProviderAccount } from "../../../account/account.ts";
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
 import { needsUserAction } from "../../../statechart/conditions/attention.ts";
 import { failureReason, TRANSIENT_ERRORS } from "../../../statechart/conditions/failure.ts";
-import type { Reason } from "../../../statechart/vocabulary.ts";
+import type { ConditionType, Reason } from "../../../statechart/vocabulary.ts";
 import type { ConditionValue } from "../../../statechart/conditions/condition.ts";
 
 /** The parts of an `ActorRunner`, which runs the statechart of one resource, that the dashboard reads. */
@@ -41,7 +41,8 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
   const ready = currentCondition(runner, "Ready");
   const synced = currentCondition(runner, "Synced");
   const replaced = replacementOf(runner);
-  const attention = needsAttention(ready, synced, runner);
+  const quota = currentCondition(runner, "WithinQuota");
+  const attention = needsAttention([ready, synced, quota], runner);
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -49,6 +50,8 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     engine: text(spec?.engine),
     version: text(spec?.version),
     sizeGb: typeof spec?.sizeGb === "number" ? spec.sizeGb : 0,
+    used: optionalText(status?.observed?.used),
+    ...(quota?.status === "False" && { overQuota: { reason: quota.reason, message: quota.message } }),
     state: stateOf(runner),
     detail: runner.queued && !snapshot
       ? "queued"
@@ -91,10 +94,10 @@ const STATUSES = ["True", "False", "Unknown"] as const;
 /** Returns the actor's current condition, falling back to the possibly older one in the status. */
 export function currentCondition(
   { object, snapshot, report }: RunnerView,
-  type: "Ready" | "Synced",
+  type: ConditionType,
 ): ConditionValue | undefined {
   // Use the actor's conditions only while it runs (has a snapshot). After a crash, they are outdated.
-  const now = snapshot && report?.[type === "Ready" ? "ready" : "synced"];
+  const now = snapshot && (type === "Ready" ? report?.ready : type === "Synced" ? report?.synced : undefined);
   if (now !== undefined && now.message !== "") return now;
   const stored = storedCondition(object, type);
   return stored === undefined ? now : {
@@ -107,7 +110,7 @@ export function currentCondition(
 /** Returns a condition from the resource's stored status. */
 export function storedCondition(
   { status }: RunnerView["object"],
-  type: "Ready" | "Synced",
+  type: ConditionType,
 ): Condition | undefined {
   const conditions: unknown = status?.conditions;
   // Check the type, because the status may have been stored before the CRD schema validated it.
@@ -123,15 +126,14 @@ export function storedCondition(
 const FAILURE_REASONS: ReadonlySet<string> = new Set(["CreateFailed", "UpdateFailed", "DeleteFailed"]);
 
 function needsAttention(
-  ready: ConditionValue | undefined,
-  synced: ConditionValue | undefined,
+  conditions: readonly (ConditionValue | undefined)[],
   { stores }: RunnerView,
 ): boolean {
   const isTransient = (reason: Reason) =>
     stores.failures.some((failure) =>
       failureReason(failure) === reason && TRANSIENT_ERRORS.has(failure.errorClass)
     );
-  return [ready, synced].some((condition) =>
+  return conditions.some((condition) =>
     condition !== undefined && condition.status !== "True" && needsUserAction(condition.reason) &&
     !(FAILURE_REASONS.has(condition.reason) && isTransient(condition.reason))
   );

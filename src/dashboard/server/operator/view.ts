@@ -7,6 +7,9 @@ import type { Clock } from "../../../util/clock.ts";
 import type { History } from "../../../actor/history/history.ts";
 import type { Operator } from "../../../controller/manager.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
+import { classConditions, type ClassState } from "../../../controller/classes/status.ts";
+import { NO_PROVIDER } from "../../../providers/none.ts";
+import { maskUrls } from "../../../telemetry/mask.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
 import type { AccountSummary, DatabaseDetail } from "../api/types.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
@@ -50,8 +53,9 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
       return {
         phase: phaseOf(phase(), operator),
         orphans: operator.orphans.orphans.length,
-        accounts: [...operator.accounts()].filter((providerAccount) => providerAccount.client.name !== "none")
-          .map((providerAccount) => accountOf(providerAccount, history, clock)),
+        accounts: [...operator.accounts()].flatMap((account) =>
+          accountOf(account, operator, history, clock) ?? []
+        ),
         configurations: history.configurations(),
         flow: history.flow(),
       };
@@ -67,13 +71,31 @@ function phaseOf(phase: Phase, operator: Operator): OperatorSummary["phase"] {
   return operator.reflector.synced ? "leading" : "starting";
 }
 
-function accountOf(providerAccount: ProviderAccount, history: History, clock: Clock): AccountSummary {
+/** Returns undefined for an account that has neither a class nor a provider. */
+function accountOf(
+  providerAccount: ProviderAccount,
+  { classes }: Operator,
+  history: History,
+  clock: Clock,
+): AccountSummary | undefined {
   const { limiter: scheduler, client: gateway, identity: account, poller: observer, name } = providerAccount;
+  const object = classes.get(name);
+  if (object === undefined && gateway.name === NO_PROVIDER) return undefined;
+  const state = object === undefined ? stateWithoutClass(providerAccount) : classes.stateOf(name);
+  const unmet = classConditions(state).filter(({ status }) => status !== "True");
+  const problem = unmet.find(({ type }) => type === "Accepted" || type === "Ready");
   const tally = history.tally(name);
   const now = clock.monotonic();
   return {
     class: name,
-    provider: gateway.name,
+    isDefault: name === classes.defaultClass,
+    provider: String(object?.spec?.provider ?? gateway.name),
+    problem: problem && { reason: problem.reason, message: maskUrls(problem.message) },
+    warnings: unmet.filter(({ type }) => type !== "Accepted" && type !== "Ready").map((c) => c.message),
+    servers: (state.servers ?? []).map(({ address, version, reachable, databases, problem, closed }) => (
+      { address, version, reachable, databases, message: maskUrls(problem?.message ?? closed ?? "") }
+    )),
+    blockedPurges: providerAccount.kept().filter(({ id }) => providerAccount.purger.obstacle(id)).length,
     identity: account.info?.account,
     queue: scheduler.queue,
     running: scheduler.running,
@@ -85,5 +107,19 @@ function accountOf(providerAccount: ProviderAccount, history: History, clock: Cl
     lastListAt: observer.listedAt === Number.NEGATIVE_INFINITY
       ? undefined
       : wallTime(observer.listedAt, clock),
+  };
+}
+
+function stateWithoutClass({ identity: { info, error, errorClass }, servers }: ProviderAccount): ClassState {
+  return {
+    specError: undefined,
+    isDefault: false,
+    newerDefault: undefined,
+    credentials: undefined,
+    account: info && { name: info.account },
+    servers,
+    insecureServers: info?.insecureServers,
+    warnings: info?.warnings,
+    error: error === undefined ? undefined : { message: error, errorClass },
   };
 }

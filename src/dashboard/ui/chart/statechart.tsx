@@ -51,6 +51,9 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
         ))}
       </nav>
       <p class="muted">{diagram.description}</p>
+      <label class="checkbox zoom">
+        <input type="checkbox" />Enlarge the diagram
+      </label>
       <div class="frame" tabIndex={0} role="group" aria-label="Diagram">
         <LiveDiagram key={diagram.path} diagram={diagram} summary={summary} frame={frame} />
       </div>

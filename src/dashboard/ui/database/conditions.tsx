@@ -1,23 +1,20 @@
-/** The panel that shows a resource's conditions. @module */
+/** The panel that shows a resource's health and the conditions behind it. @module */
 import type { JSX } from "preact";
-import type { ConditionView } from "../../server/api/types.ts";
+import type { DatabaseDetail } from "../../server/api/types.ts";
+import { rowCondition } from "../../server/fleet.ts";
+import { healthOf } from "../health.ts";
 import { helpFor, ReasonHelpText, ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";
 
-/** Props of {@linkcode Conditions}. */
-export interface ConditionsProps {
-  readonly conditions: readonly ConditionView[];
-  /** The resource to name in suggested commands. */
-  readonly resource: ResourceName;
-}
-
-/** Lists conditions with help for each reason. The help is expanded if the user must act. */
-export function Conditions({ conditions, resource }: ConditionsProps): JSX.Element {
+/** Leads with the most urgent message, then lists the conditions. Help is expanded if the user must act. */
+export function Conditions({ row, conditions }: Pick<DatabaseDetail, "row" | "conditions">): JSX.Element {
+  const { label, tone } = healthOf(row);
+  const lead = rowCondition(row).message;
   return (
-    <section class="panel conditions" aria-labelledby="conditions-heading">
-      <h2 id="conditions-heading">Conditions</h2>
-      {conditions.length === 0 && <p class="muted">No conditions yet.</p>}
+    <section class={`panel conditions tone-${tone}`} aria-labelledby="conditions-heading">
+      <h2 id="conditions-heading" class={tone}>{label}</h2>
+      <p class="lead">{displayText(lead)}</p>
       <ul>
         {conditions.map(({ type, status, reason, message, since, unwritten }, index) => (
           <li key={type} class={status}>
@@ -32,10 +29,10 @@ export function Conditions({ conditions, resource }: ConditionsProps): JSX.Eleme
               )}
               {unwritten && <span class="flag">status update pending</span>}
             </p>
-            {message !== "" && <p>{displayText(message)}</p>}
+            {message !== lead && <p class="muted">{displayText(message)}</p>}
             {conditions.findIndex((each) =>
                   each.reason === reason
-                ) === index && <WhatToDo key={reason} reason={reason} resource={resource} />}
+                ) === index && <WhatToDo key={reason} reason={reason} resource={row} />}
           </li>
         ))}
       </ul>

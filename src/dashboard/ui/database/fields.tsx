@@ -4,7 +4,7 @@ import type { FieldComparison } from "../../server/api/types.ts";
 import { ScrollTable } from "../scroll_table.tsx";
 import { displayText } from "../text/safe.ts";
 
-const LABELS = { same: "in sync", differs: "differs", unknown: "unknown" } as const;
+const LABELS = { same: "in sync", differs: "differs", unknown: "not reported" } as const;
 
 /** Props of {@linkcode Fields}. */
 export interface FieldsProps {

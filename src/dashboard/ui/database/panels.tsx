@@ -2,8 +2,10 @@
 import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
 import { now } from "../live/model.ts";
+import { Command } from "../reasons/help.tsx";
+import { Usage } from "../usage.tsx";
 import { displayText } from "../text/safe.ts";
-import { plural, roundedDuration } from "../text/format.ts";
+import { plural, relative } from "../text/format.ts";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
 
 /** Lists failed operations, if there are any. */
@@ -43,30 +45,42 @@ export function Replacement({ row: { replaced } }: Pick<DatabaseDetail, "row">):
   );
 }
 
-/** Shows the age and result of the last read from the provider. */
-export function Cache({ cache }: Pick<DatabaseDetail, "cache">): JSX.Element {
-  const age = cache.readAt === undefined ? cache.ageMs : now.value - Date.parse(cache.readAt);
-  const labels = {
-    present: "Database found",
-    absent: "Database not found",
-    none: "No cached observation",
-  };
+/** Shows storage use, how to connect, and the names of the connection Secrets. */
+export function Access({ row, secrets }: Pick<DatabaseDetail, "row" | "secrets">): JSX.Element {
   return (
-    <section class="panel cache" aria-labelledby="cache-heading">
-      <h2 id="cache-heading">Last observation</h2>
-      <p>
-        {age === undefined ? "" : <b>{roundedDuration(age)} old</b>}{" "}
-        <span class="muted">{labels[cache.kind]}</span>
-      </p>
+    <section class="panel access" aria-label="Storage and access">
+      <h2>Storage</h2>
+      <Usage row={row} />
+      <h2>Connect</h2>
+      {secrets.length > 0
+        ? <Command text={displayText(`kubectl edb connect ${row.name} -n ${row.namespace}`)} />
+        : <p class="muted">The operator has written no connection Secret for this database.</p>}
+      <ul class="long-list">
+        {row.endpoint && (
+          <li>
+            <code>{displayText(row.endpoint)}</code>
+            <span class="muted">Endpoint</span>
+          </li>
+        )}
+        {secrets.map(({ name, user, access }) => (
+          <li key={name}>
+            <code>{displayText(name)}</code>
+            <span class="muted">{displayText(`Secret of ${user ?? "the main user"} (${access})`)}</span>
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }
 
+const READ_RESULTS = { present: "database found", absent: "database not found", none: "none" };
+
 /** Lists the resource's identifiers and policies. */
 export function Properties({ detail }: { readonly detail: DatabaseDetail }): JSX.Element {
-  const { row, policies } = detail;
+  const { row, policies, cache: { kind, readAt } } = detail;
   const properties: readonly (readonly [string, string | undefined])[] = [
-    ["Endpoint", row.endpoint],
+    ["Last observation", `${readAt ? `${relative(readAt, now.value)}, ` : ""}${READ_RESULTS[kind]}`],
+    ["Created", row.createdAt && relative(row.createdAt, now.value)],
     ["Provider ID", row.providerId],
     ["Unmanaged copies", detail.copies?.join(", ") || undefined],
     ["Class", row.className],
@@ -84,14 +98,6 @@ export function Properties({ detail }: { readonly detail: DatabaseDetail }): JSX
               <dd>{displayText(value)}</dd>
             </div>
           )
-        )}
-        {row.createdAt && (
-          <div>
-            <dt>Created</dt>
-            <dd>
-              <RelativeTime at={row.createdAt} />
-            </dd>
-          </div>
         )}
       </dl>
       <p class="muted kubectl">

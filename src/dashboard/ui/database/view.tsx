@@ -1,4 +1,4 @@
-/** The view of one database: its state, conditions and history. @module */
+/** The view of one database: its health and how to connect, then its state and history. @module */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
@@ -10,7 +10,7 @@ import { announcement, database, now } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
-import { Cache, Failures, Properties, Replacement } from "./panels.tsx";
+import { Access, Failures, Properties, Replacement } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
 import { activeOf, detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
@@ -100,9 +100,7 @@ export function DatabaseContent({ detail, gone }: {
               {displayText(row.state)}
               {inner !== "" && <code>{displayText(inner)}</code>}
             </span>
-            {detail.suspended && <span class="flag">suspended</span>}
-            {row.attention && <span class="flag danger">needs attention</span>}
-            {row.replaced && <span class="flag danger">replaced</span>}
+            <span class="muted">{displayText(`${row.engine} ${row.version}`)}</span>
             {gone && <span class="flag">deleted</span>}
             {detail.deletionRequestedAt && (
               <span class="flag">
@@ -115,7 +113,12 @@ export function DatabaseContent({ detail, gone }: {
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
       <div class="columns">
-        <Conditions conditions={detail.conditions} resource={row} />
+        <div class="left">
+          <Conditions row={row} conditions={detail.conditions} />
+          <Replacement row={row} />
+          <Failures failures={detail.failures} />
+        </div>
+        <Access row={row} secrets={detail.secrets} />
         <div class="left">
           <section class="panel chart-panel" aria-labelledby="chart-heading">
             <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
@@ -125,14 +128,11 @@ export function DatabaseContent({ detail, gone }: {
           <History history={history} at={entry?.n} onSelect={setAt} />
         </div>
         <div class="right">
-          <Replacement row={row} />
           <Fields
             fields={detail.fields}
             generation={detail.generation}
             observedGeneration={detail.observedGeneration}
           />
-          <Failures failures={detail.failures} />
-          <Cache cache={detail.cache} />
           <Properties detail={detail} />
         </div>
       </div>

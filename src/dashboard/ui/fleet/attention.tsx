@@ -1,20 +1,18 @@
-/** The panel that lists resources needing attention, replaced databases and orphans. @module */
+/** The panel that lists every problem of classes and databases, worst first. @module */
 import type { JSX } from "preact";
 import type { FleetRow, FleetSummary, OrphanRow } from "../../server/api/types.ts";
 import { rowCondition } from "../../server/fleet.ts";
-import { stateColorClass } from "../state_color.ts";
+import { throttling } from "../classes/api_usage.tsx";
+import { conditionHealth, HEALTH, type Health, isProblem } from "../health.ts";
 import { Icon } from "../icons.tsx";
 import { Link } from "../link.tsx";
+import { now } from "../live/model.ts";
+import { LongList } from "../long_list.tsx";
 import { helpFor } from "../reasons/help.tsx";
 import { databasePath, reasonPath } from "../route.ts";
+import { plural, relative } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
-import { plural } from "../text/format.ts";
-import { RelativeTime } from "../timestamps.tsx";
-import { displayedReason, formatFilter } from "./query.ts";
-
-/** Maximum number of resources listed per reason. */
-const MAX_ROWS_PER_REASON = 2;
-const MAX_REASONS = 6;
+import { formatFilter } from "./query.ts";
 
 /** Props of {@linkcode Attention}. */
 export interface AttentionProps {
@@ -23,131 +21,99 @@ export interface AttentionProps {
   readonly summary: FleetSummary;
 }
 
-/** Groups the resources that need manual intervention by reason. */
-export function Attention({ rows, orphans, summary }: AttentionProps): JSX.Element {
-  const waiting = rows.filter((row) => row.attention);
-  const reasons = [...Map.groupBy(waiting, displayedReason)].sort(([, a], [, b]) => b.length - a.length);
-  const total = waiting.length;
-  const orphanCount = Math.max(orphans.length, summary.orphans);
-  const replaced = rows.filter((row) => row.replaced);
-  if (total === 0 && orphanCount === 0 && replaced.length === 0) {
-    return (
-      <section class="panel attention healthy" aria-labelledby="attention-heading">
-        <h2 id="attention-heading">
-          <Icon name="check" />
-          No action needed
-        </h2>
-        <p class="muted">No database requires manual intervention.</p>
-      </section>
-    );
-  }
+interface Problem {
+  readonly level: Health | typeof CLASS_DOWN;
+  readonly reason: string;
+  readonly subject: string;
+  readonly href?: string;
+  readonly message?: string | undefined;
+  /** Set if `reason` is from a resource's condition, so that it has help and filters the list. */
+  readonly isCondition?: true;
+}
+
+/** A failing class comes first, because it is often the cause of its databases' problems. */
+const CLASS_DOWN = { rank: -1, label: "Class not ready", tone: "danger" } as const;
+
+/** Groups the problems by severity and reason. */
+export function Attention(props: AttentionProps): JSX.Element {
+  const problems = [...problemsOf(props)].sort((a, b) => a.level.rank - b.level.rank);
+  const groups = Map.groupBy(problems, ({ level, reason }) => `${level.rank} ${reason}`);
+  const warnings = props.summary.accounts.flatMap((account) => account.warnings).length;
+  const healthy = problems.length === 0;
   return (
-    <section class="panel attention" aria-labelledby="attention-heading">
+    <section class={`panel attention ${healthy ? "healthy" : ""}`} aria-labelledby="attention-heading">
       <h2 id="attention-heading">
-        <Icon name="warning" />
-        {total > 0
-          ? `${plural(total, "database")} ${total === 1 ? "needs" : "need"} attention`
-          : replaced.length > 0
-          ? `${plural(replaced.length, "database")} replaced`
-          : "Orphaned databases need attention"}
+        <Icon name={healthy ? "check" : "warning"} />
+        {healthy ? "No action needed" : "Needs attention"}
+        {warnings > 0 && <Link href="/classes">{plural(warnings, "class warning")}</Link>}
       </h2>
-      <div class="reason-groups">
-        {replaced.length > 0 && <Replaced rows={replaced} />}
-        {reasons.slice(0, MAX_REASONS).map(([reason, group]) => (
-          <article key={reason}>
-            <h3>
-              <Link href={`/${formatFilter({ reason, attention: true })}`}>{displayText(reason)}</Link>
-              <span class="number">{group.length}</span>
-            </h3>
-            <ul>
-              {group.slice(0, MAX_ROWS_PER_REASON).map((row) => (
-                <li key={row.uid}>
-                  <Link
-                    href={databasePath(row.namespace, row.name)}
-                    class={`resource-link ${stateColorClass(row.state)}`}
-                  >
-                    <i class="dot" aria-hidden="true" />
-                    {displayText(row.namespace)}/{displayText(row.name)}
-                  </Link>
-                  <p class="muted clip">{displayText(rowCondition(row).message)}</p>
-                </li>
-              ))}
-            </ul>
-            <p class="more-links">
-              {helpFor(reason) && (
-                <Link href={reasonPath(reason)} label={`${reason}: what to do`}>What to do</Link>
-              )}
-              {group.length > MAX_ROWS_PER_REASON && (
-                <Link href={`/${formatFilter({ reason, attention: true })}`}>
-                  View all {group.length}
-                </Link>
-              )}
-            </p>
-          </article>
-        ))}
-        {orphanCount > 0 && <Orphans orphans={orphans} total={orphanCount} />}
-      </div>
+      {[...groups].map(([key, group]) => <Group key={key} problems={group} />)}
     </section>
   );
 }
 
-function Replaced({ rows }: Pick<AttentionProps, "rows">): JSX.Element {
-  const newestFirst = rows.toSorted((a, b) => b.replaced!.at.localeCompare(a.replaced!.at));
+function Group({ problems }: { readonly problems: readonly Problem[] }): JSX.Element {
+  const { level, reason, isCondition } = problems[0]!;
   return (
     <article>
-      <h3>
-        <span class="group-title">Replaced</span>
-        <span class="number">{rows.length}</span>
-      </h3>
-      <p class="muted">These databases went missing and were replaced by new ones, without their data.</p>
-      <details open={rows.length <= MAX_ROWS_PER_REASON}>
-        <summary>Resources</summary>
-        <ul>
-          {newestFirst.slice(0, 200).map(({ uid, namespace, name, replaced }) => (
-            <li key={uid}>
-              <Link href={databasePath(namespace, name)}>{displayText(namespace)}/{displayText(name)}</Link>
-              <p class="muted">
-                <RelativeTime at={replaced!.at} />
-              </p>
-            </li>
-          ))}
-        </ul>
-      </details>
+      <header>
+        <h3>
+          {isCondition
+            ? <Link href={`/${formatFilter({ reason, attention: true })}`}>{displayText(reason)}</Link>
+            : displayText(reason)}
+          {problems.length > 1 && <span class="number">{problems.length}</span>}
+        </h3>
+        <span class={`flag ${level.tone}`}>{level.label}</span>
+        {isCondition && helpFor(reason) && (
+          <Link href={reasonPath(reason)} label={`${reason}: what to do`}>What to do</Link>
+        )}
+      </header>
+      <LongList items={problems} first={problems.length > 3 ? 2 : 3}>
+        {({ subject, href, message }) => (
+          <li key={subject}>
+            {href ? <Link href={href}>{displayText(subject)}</Link> : <code>{displayText(subject)}</code>}
+            <p>{displayText(message)}</p>
+          </li>
+        )}
+      </LongList>
     </article>
   );
 }
 
-function Orphans(
-  { orphans, total }: { readonly orphans: readonly OrphanRow[]; readonly total: number },
-): JSX.Element {
-  return (
-    <article>
-      <h3>
-        <span class="group-title">
-          <Icon name="database" />
-          Orphans
-        </span>
-        <span class="number">{total}</span>
-      </h3>
-      <p class="muted">
-        These databases no longer have a resource, and the operator never deletes them. Delete them at the
-        provider, or adopt them with <code>spec.providerId</code>.
-      </p>
-      <details>
-        <summary>Databases</summary>
-        <ul>
-          {orphans.slice(0, 200).map((each) => (
-            <li key={each.providerId}>
-              <code>{displayText(each.providerId)}</code>
-              <p class="muted">
-                {`${displayText(each.engine)} ${displayText(each.version)}, ${each.sizeGb} GiB, ${
-                  displayText(each.state)
-                }; created for ${displayText(each.namespace)}/${displayText(each.name)}`}
-              </p>
-            </li>
-          ))}
-        </ul>
-      </details>
-    </article>
-  );
+function* problemsOf({ rows, orphans, summary }: AttentionProps): Iterable<Problem> {
+  const level = HEALTH.warning;
+  for (const account of summary.accounts) {
+    const about = { level, subject: account.class || "Default account", href: "/classes" };
+    if (account.problem) yield { ...about, ...account.problem, level: CLASS_DOWN };
+    const message = throttling(account);
+    if (message) yield { ...about, reason: "Throttled", message };
+    if (account.blockedPurges > 0) {
+      const message = `The operator cannot purge ${plural(account.blockedPurges, "deleted database")}.`;
+      yield { ...about, reason: "PurgeBlocked", message };
+    }
+  }
+  for (const row of rows) {
+    const { namespace, name, overQuota, replaced } = row;
+    const health = conditionHealth(row);
+    if (!isProblem(health) && !replaced) continue;
+    const about = { subject: `${namespace}/${name}`, href: databasePath(namespace, name) };
+    const shown = rowCondition(row);
+    if (isProblem(health)) yield { ...about, ...shown, level: health, isCondition: true };
+    if (overQuota && overQuota !== shown) yield { ...about, ...overQuota, level, isCondition: true };
+    if (replaced) {
+      const message = `Went missing, and was replaced without its data ${relative(replaced.at, now.value)}.`;
+      yield { ...about, level: HEALTH.replaced, reason: "Data lost", message };
+    }
+  }
+  const advice = "Delete it at the provider, or adopt it with spec.providerId.";
+  for (const { providerId, engine, version, sizeGb, state, namespace, name } of orphans) {
+    const message =
+      `${engine} ${version}, ${sizeGb}Gi, ${state}. Its resource ${namespace}/${name} is gone. ${advice}`;
+    yield { level, reason: "Orphans", subject: providerId, message };
+  }
+  // The count is live, while the list is polled.
+  if (summary.orphans > orphans.length) {
+    const subject = plural(summary.orphans - orphans.length, "database");
+    yield { level, reason: "Orphans", subject, message: "The details have not been loaded yet." };
+  }
 }

@@ -4,7 +4,8 @@
  * @module
  */
 import { isWithin } from "../../../statechart/path.ts";
-import { compare, type FleetRow, rowCondition } from "../../server/fleet.ts";
+import { compare, type FleetRow, hasReason, rowCondition } from "../../server/fleet.ts";
+import { healthOf, isProblem } from "../health.ts";
 
 /** The available sort orders. */
 export const SORTS = ["attention", "name", "state", "next", "age"] as const;
@@ -76,17 +77,14 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
     (filter.namespace === undefined || row.namespace === filter.namespace) &&
     (filter.state === undefined || row.state === filter.state) &&
     (filter.detail === undefined || isWithin(row.detail ?? "", filter.detail)) &&
-    (filter.reason === undefined || displayedReason(row) === filter.reason) &&
+    (filter.reason === undefined || hasReason(row, filter.reason)) &&
     (filter.class === undefined || (row.className ?? "") === filter.class) &&
-    (!filter.attention || row.attention === true) &&
+    (!filter.attention || isProblem(healthOf(row))) &&
     words.every((word) => matches(row, word))
   );
   switch (filter.sort ?? "attention") {
-    case "attention": {
-      const ranks: FleetRow[][] = [[], [], [], []];
-      for (const row of selected) ranks[rank(row)]?.push(row);
-      return ranks.flat();
-    }
+    case "attention":
+      return selected.sort((a, b) => healthOf(a).rank - healthOf(b).rank);
     case "name":
       return selected;
     case "state":
@@ -105,12 +103,6 @@ function matches(row: FleetRow, word: string): boolean {
   return `${namespace}/${name}\n${engine} ${version}\n${message}\n${endpoint}\n${providerId}\n${uid}`
     .toLowerCase()
     .includes(word);
-}
-
-/** Ranks a row by urgency: needs attention, not ready, unknown, then ready. */
-function rank(row: FleetRow): number {
-  if (row.attention) return 0;
-  return row.ready === "False" ? 1 : row.ready === "Unknown" ? 2 : 3;
 }
 
 /** Counts rows by `key`, most frequent first. */

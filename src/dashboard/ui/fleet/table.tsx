@@ -10,6 +10,8 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import type { JSX } from "preact";
 import type { FleetRow } from "../../server/api/types.ts";
 import { stateColorClass } from "../state_color.ts";
+import { healthOf, isProblem } from "../health.ts";
+import { Usage } from "../usage.tsx";
 import { follow } from "../link.tsx";
 import { databasePath } from "../route.ts";
 import { displayText } from "../text/safe.ts";
@@ -18,8 +20,8 @@ import { rowCondition } from "../../server/fleet.ts";
 import { type RowWindow, rowWindow, Slots } from "./window.ts";
 
 /** Row heights in pixels for wide and narrow screens. They must match fleet.css. */
-const ROW_HEIGHT = 48;
-const TALL_ROW_HEIGHT = 76;
+const ROW_HEIGHT = 60;
+const TALL_ROW_HEIGHT = 104;
 const NARROW = "(max-width: 760px)";
 const PAGE_ROWS = 12;
 
@@ -105,7 +107,7 @@ export function Table({ rows }: TableProps): JSX.Element {
     <div class="table" role="table" aria-label="Databases" aria-rowcount={count + 1}>
       <div role="rowgroup" class="thead">
         <div role="row" aria-rowindex={1} class="tr">
-          {["Name", "State", "Condition", "Spec", "Next action", "Age"].map((text) => (
+          {["Name", "State", "Health", "Storage", "Next action", "Age"].map((text) => (
             <span key={text} role="columnheader">{text}</span>
           ))}
         </div>
@@ -154,20 +156,14 @@ function Row({ row, index, height, isTabStop, onFocus }: {
   const path = databasePath(row.namespace, row.name);
   const inner = row.detail?.startsWith(`${row.state}.`) ? row.detail.slice(row.state.length + 1) : row.detail;
   const { reason, message } = rowCondition(row);
-  const health = row.attention || row.replaced
-    ? "danger"
-    : row.ready === "True"
-    ? "success"
-    : row.ready === "False"
-    ? "warning"
-    : "neutral";
+  const health = healthOf(row);
   return (
     <div
       ref={element}
       role="row"
       aria-rowindex={index + 2}
       data-row={index}
-      class={`tr ${row.attention ? "needs-attention" : ""}`}
+      class={`tr ${isProblem(health) ? `problem-${health.tone}` : ""}`}
       onClick={(event) => {
         if (!(event.target instanceof Element && event.target.closest("a"))) follow(event, path);
       }}
@@ -182,25 +178,26 @@ function Row({ row, index, height, isTabStop, onFocus }: {
           <span class="muted">{displayText(row.namespace)}/</span>
           {displayText(row.name)}
         </a>
+        <small>
+          {displayText([`${row.engine} ${row.version}`, row.className].filter(Boolean).join(" · "))}
+        </small>
       </span>
       <span role="cell" class={`c-state ${stateColorClass(row.state)}`}>
         <span class="badge">
           <i class="dot" aria-hidden="true" />
           {displayText(row.state)}
         </span>
-        {inner && inner !== row.state && <code>{displayText(inner)}</code>}
+        {inner && inner !== row.state && <small>{displayText(inner)}</small>}
       </span>
       <span role="cell" class="c-condition">
-        <b class={health}>
-          {row.ready === "True" ? "Ready" : row.ready === "False" ? "Not ready" : "Unknown"}
+        <b class={health.tone}>
+          {health.label}
           {reason !== "Available" && ` · ${displayText(reason)}`}
-          {row.replaced && " · Replaced"}
         </b>
-        <span class="muted clip">{displayText(message)}</span>
+        {reason !== "Available" && <small title={displayText(message)}>{displayText(message)}</small>}
       </span>
-      <span role="cell" class="c-spec">
-        {`${displayText(row.engine)} ${displayText(row.version)}`}{" "}
-        <span class="muted">{`${row.sizeGb} GiB`}</span>
+      <span role="cell" class="c-storage">
+        <Usage row={row} />
       </span>
       <span role="cell" class="c-next">
         <Countdown at={row.nextTryAt} />

@@ -1,9 +1,8 @@
-/** The overview: counts by state, problems, provider usage and the database list. @module */
+/** The overview: counts by state, problems and the database list. @module */
 import type { JSX } from "preact";
 import { filter, orphans, rows, selected, summary } from "../live/model.ts";
 import { plural } from "../text/format.ts";
 import { Attention } from "./attention.tsx";
-import { ProviderUsage } from "./provider_usage.tsx";
 import { Filters } from "./filters.tsx";
 import { isFiltered } from "./query.ts";
 import { States } from "./states.tsx";
@@ -28,10 +27,7 @@ export function FleetView(): JSX.Element {
         <h1 tabIndex={-1}>{plural(all.length, "database")}</h1>
         <States rows={all} filter={filter.value} />
       </div>
-      <div class="panels">
-        <Attention rows={all} orphans={orphans.value} summary={totals} />
-        <ProviderUsage accounts={totals.accounts} />
-      </div>
+      <Attention rows={all} orphans={orphans.value} summary={totals} />
       <section class="list" aria-labelledby="list-heading">
         <h2 id="list-heading" class="sr-only">All databases</h2>
         <Filters filter={filter.value} />

@@ -8,7 +8,7 @@ import { formatFilter } from "../fleet/query.ts";
 import type { FleetFilter } from "../fleet/query.ts";
 import { parseRoute } from "../route.ts";
 import type { Diagram } from "../../chart/diagram.ts";
-import type { OrphanRow } from "../../server/api/types.ts";
+import type { KeptRow, OrphanRow } from "../../server/api/types.ts";
 import { Feed } from "./feed.ts";
 import * as model from "./model.ts";
 import { NameOrder } from "./order.ts";
@@ -16,7 +16,7 @@ import { PausableInterval } from "./interval.ts";
 
 /** Request timeout in milliseconds. */
 const REQUEST_TIMEOUT_MS = 20_000;
-/** How often to fetch orphaned databases (those without a resource). The event stream omits them. */
+/** How often to fetch the databases that have no resource. The event stream omits them. */
 const ORPHANS_MS = 30_000;
 
 const order = new NameOrder();
@@ -60,7 +60,7 @@ export function start(): void {
     database: (detail) => model.database.value = detail,
     connection: (connection) => model.connection.value = connection,
   });
-  orphanPoll = new PausableInterval(ports, () => void loadOrphans(), ORPHANS_MS);
+  orphanPoll = new PausableInterval(ports, () => void Promise.all([loadOrphans(), loadKept()]), ORPHANS_MS);
   syncVisibility();
   syncRoute();
 }
@@ -105,6 +105,7 @@ function syncRoute(): void {
   if (JSON.stringify(route) !== JSON.stringify(before)) {
     model.database.value = undefined;
     model.route.value = route;
+    if (document.visibilityState !== "hidden") void loadKept();
   }
   if ((route.view === "chart" || route.view === "database") && !chartRequested) void loadChart();
   feed?.follow(route.view === "database" ? `${route.namespace}/${route.name}` : undefined);
@@ -130,5 +131,15 @@ async function loadOrphans(): Promise<void> {
     model.orphans.value = items;
   } catch {
     // Keep the previous list of orphans. The header already shows when the operator is unreachable.
+  }
+}
+
+async function loadKept(): Promise<void> {
+  if (model.route.value.view !== "classes") return;
+  try {
+    const lists = await Promise.all([getJson("/api/recoverable"), getJson("/api/retained")]);
+    model.kept.value = { state: "loaded", value: (lists as { items: KeptRow[] }[]).flatMap((l) => l.items) };
+  } catch (error) {
+    model.kept.value = { state: "failed", error: messageOf(error) };
   }
 }

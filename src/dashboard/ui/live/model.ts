@@ -5,13 +5,13 @@
  */
 import { computed, signal } from "@preact/signals";
 import type { Diagram } from "../../chart/diagram.ts";
-import type { DatabaseDetail, FleetRow, FleetSummary, OrphanRow } from "../../server/api/types.ts";
+import type { DatabaseDetail, FleetRow, FleetSummary, KeptRow, OrphanRow } from "../../server/api/types.ts";
 import type { FleetFilter } from "../fleet/query.ts";
 import { countBy, displayedReason, parseFilter, selectRows } from "../fleet/query.ts";
 import type { Route } from "../route.ts";
 import type { Connection } from "./feed.ts";
 
-/** The state of a one-time request. */
+/** The state of a request. */
 export type Loaded<T> =
   | { readonly state: "loading" }
   | { readonly state: "loaded"; readonly value: T }
@@ -35,6 +35,8 @@ export const database = signal<DatabaseDetail | null | undefined>(undefined);
 export const chart = signal<Loaded<readonly Diagram[]>>({ state: "loading" });
 /** Databases whose resource no longer exists. */
 export const orphans = signal<readonly OrphanRow[]>([]);
+/** The recoverable and retained databases. Loaded only for the view of classes. */
+export const kept = signal<Loaded<readonly KeptRow[]>>({ state: "loading" });
 /** The text of the live region for screen readers. */
 export const announcement = signal("");
 

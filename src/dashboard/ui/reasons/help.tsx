@@ -59,12 +59,17 @@ export function ReasonHelpText({ help, resource }: {
           <Prose text={help.user} />
         </dd>
       </dl>
-      {commands.map((command) => (
-        <div key={command} class="command">
-          <pre><code>{command}</code></pre>
-          <CopyButton text={() => command} label="Copy" />
-        </div>
-      ))}
+      {commands.map((command) => <Command key={command} text={command} />)}
+    </div>
+  );
+}
+
+/** A shell command with a button that copies it. */
+export function Command({ text }: { readonly text: string }): JSX.Element {
+  return (
+    <div class="command">
+      <pre><code>{text}</code></pre>
+      <CopyButton text={() => text} label="Copy" />
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
 import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/operator/rows.ts";
+import { TAG } from "../../../../src/api/constants.ts";
 import { buildDatabase, buildResource } from "../../../support/builders.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 
@@ -129,16 +130,29 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
   };
   const database = buildDatabase({
     settings: { instanceClass: { actual: "db.a" } },
-    tags: { a: "1", b: "2" },
+    tags: { a: "1", b: "2", [TAG.uid]: object.metadata.uid },
     userTags: { a: "1", b: "2" },
     parameterDrift: { multiAz: { desired: "true", actual: "false", action: "report" } },
   });
   const cache = { observation: { kind: "present", database, sentAt: 0 } };
-  const runner = { object, stores, snapshot: { value: "Drifted", context: { object, cache } } };
+  const runner = { object, stores: { ...stores, cache } };
   const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
   assertEquals(fields.slice(-3), [
     { field: "instanceClass", desired: "db.b", observed: "db.a", result: "differs" },
     { field: "tags", desired: '{"a":"1","b":"2"}', observed: '{"a":"1","b":"2"}', result: "same" },
     { field: "parameters.multiAz", desired: "true", observed: "false", result: "differs" },
   ]);
+});
+
+Deno.test("reveals no settings of a database that belongs to another resource", () => {
+  const database = buildDatabase({ databaseName: "theirs", tags: { [TAG.uid]: "another" } });
+  const cache = { observation: { kind: "present", database, sentAt: 0 } };
+  const object = buildResource();
+  const runner = {
+    object,
+    stores: { ...stores, cache },
+    snapshot: { value: "Pending", context: { object, cache } },
+  };
+  const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
+  assertEquals(fields.map(({ observed }) => observed), [undefined, undefined, undefined]);
 });

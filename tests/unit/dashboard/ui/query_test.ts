@@ -38,7 +38,7 @@ Deno.test("sorts by urgency and then by name", () => {
     sampleRow({ name: "z", attention: true }),
     sampleRow({ name: "a" }),
   ];
-  assertEquals(selectRows(byName(rows), {}).map((row) => row.name), ["z", "b", "c", "a", "d"]);
+  assertEquals(selectRows(byName(rows), {}).map((row) => row.name), ["b", "c", "z", "a", "d"]);
   assertEquals(rows[0]?.name, "d");
 });
 

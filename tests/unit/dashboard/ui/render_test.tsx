@@ -8,7 +8,7 @@ import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.
 import { REASON_MEANINGS } from "../../../../src/statechart/conditions/reasons.ts";
 import { REASONS, TOP_STATES } from "../../../../src/statechart/vocabulary.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
-import { NOW, sampleFleet, sampleOrphans, sampleRow, sampleSummary } from "./samples.ts";
+import { NOW, sampleFleet, sampleKept, sampleOrphans, sampleRow, sampleSummary } from "./samples.ts";
 import { validateSpec } from "../../../../src/api/validate.ts";
 import { escapeUnsafe, quote, withoutUnsafe } from "../../../../src/util/text.ts";
 import { displayText } from "../../../../src/dashboard/ui/text/safe.ts";
@@ -48,6 +48,7 @@ function poisoned<T>(value: T): T {
     "since",
     "createdAt",
     "nextTryAt",
+    "purgeAt",
     "result",
     "kind",
     "status",
@@ -82,6 +83,8 @@ Deno.test("escapes every field of rows, orphans and accounts", () => {
   model.summary.value = poisoned(sampleSummary(rows));
   model.orphans.value = poisoned(sampleOrphans);
   assertHarmless(show("/"));
+  model.kept.value = { state: "loaded", value: poisoned(sampleKept()) };
+  assertHarmless(show("/classes"));
 });
 
 Deno.test("escapes every field of a database and its history", () => {
@@ -133,7 +136,7 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
       "sizeGb is 20 and is being changed to 40",
       "status update pending",
       "in 42 s",
-      "9 s old",
+      "9 s ago",
       "differs",
       "Rate exceeded",
     ]
@@ -239,11 +242,13 @@ Deno.test("only a running leader shows an all-clear or reports a resource as mis
   fleet([]);
   model.orphans.value = [];
   for (const phase of ["standby", "starting", "stopping", "leading"] as const) {
-    model.summary.value = { ...sampleSummary([]), orphans: 0, phase };
+    model.summary.value = { ...sampleSummary([]), orphans: 0, accounts: [], phase };
     const claims = [
       /attention healthy/.test(show("/")),
       /not found/.test(show(databasePath("a", "b"), null)),
+      /No class exists/.test(show("/classes")),
+      /Databases by state/.test(show("/chart")),
     ];
-    assertEquals(claims, [phase === "leading", phase === "leading"], phase);
+    assertEquals(claims, claims.map(() => phase === "leading"), phase);
   }
 });

@@ -60,7 +60,10 @@ export function sampleDetail(
   return {
     row,
     configuration: [row.state, row.detail ?? row.state],
-    suspended: false,
+    secrets: [
+      { name: `${row.name}-connection`, access: "Owner" },
+      { name: `${row.name}-reports`, user: "reports", access: "ReadOnly" },
+    ],
     fields: [
       { field: "engine", desired: row.engine, observed: row.engine, result: "same" },
       { field: "version", desired: row.version, observed: row.version, result: "same" },

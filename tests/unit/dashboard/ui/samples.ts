@@ -4,6 +4,7 @@ import type {
   AccountSummary,
   FleetRow,
   FleetSummary,
+  KeptRow,
   OrphanRow,
 } from "../../../../src/dashboard/server/api/types.ts";
 import { topOf } from "../../../../src/statechart/path.ts";
@@ -111,6 +112,7 @@ export function sampleFleet(count: number, now = NOW): FleetRow[] {
       engine: number % 3 === 0 ? "mysql" : "postgres",
       version: number % 3 === 0 ? "8.0" : number % 2 === 0 ? "16" : "14.2",
       sizeGb: 10 * (1 + number % 20),
+      used: number % 4 === 0 ? undefined : `${1 + number % 9}Gi`,
       className: number % 4 === 0 ? "europe" : undefined,
       providerId: `db-${String(index).padStart(6, "0")}`,
       createdAt: at(-60 * (number % 40_000), now),
@@ -120,13 +122,22 @@ export function sampleFleet(count: number, now = NOW): FleetRow[] {
   });
 }
 
-/** Two accounts, one of them throttled. */
+/** Two accounts, one with an unreachable server and one throttled. */
 function sampleAccounts(now = NOW): AccountSummary[] {
   return [
     {
       class: "",
-      provider: "http",
-      identity: "account-7",
+      isDefault: false,
+      provider: "postgres",
+      problem: { reason: "ProviderUnavailable", message: "Server pg-2.example:5432 refused the connection." },
+      warnings: [
+        "Connections to pg-1.example:5432 are unverified. Set sslmode=verify-full in each server's URL",
+      ],
+      servers: [
+        { address: "pg-1.example:5432", version: "16.4", reachable: true, databases: 212 },
+        { address: "pg-2.example:5432", reachable: false, message: "The connection was refused." },
+      ],
+      blockedPurges: 1,
       queue: { urgent: 0, create: 3, followUp: 1, poll: 12 },
       running: 6,
       concurrency: 64,
@@ -137,7 +148,11 @@ function sampleAccounts(now = NOW): AccountSummary[] {
     },
     {
       class: "europe",
+      isDefault: true,
       provider: "aws-rds",
+      warnings: [],
+      servers: [],
+      blockedPurges: 0,
       identity: "123456789012/eu-west-1",
       queue: { urgent: 2, create: 18, followUp: 7, poll: 44 },
       running: 0,
@@ -194,3 +209,20 @@ export const sampleOrphans: readonly OrphanRow[] = [{
   state: "Available",
   createdAt: at(-86_400 * 40),
 }];
+
+/** Returns a retained database and two locked ones, of which one cannot be purged. */
+export function sampleKept(now = NOW): KeptRow[] {
+  const retained = { ...sampleOrphans[0]!, class: "" };
+  const locked = { ...retained, state: "Locked" };
+  return [
+    { ...retained, providerId: "db-1", name: "archive" },
+    { ...locked, providerId: "db-2", name: "invoices", purgeAt: at(5 * 86_400, now) },
+    {
+      ...locked,
+      providerId: "db-3",
+      name: "carts",
+      purgeAt: at(-60, now),
+      purgeBlocked: "Login backup has a session.",
+    },
+  ];
+}

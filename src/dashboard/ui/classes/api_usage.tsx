@@ -1,9 +1,9 @@
-/** The panel that shows API usage for each provider account. @module */
+/** The API usage of one provider account. @module */
 import type { JSX } from "preact";
 import type { AccountSummary } from "../../server/api/types.ts";
 import { now } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
-import { count, plural, relative, roundedDuration } from "../text/format.ts";
+import { count, relative, roundedDuration } from "../text/format.ts";
 
 /** Display names of call priorities, highest first. */
 const PRIORITY_LABELS: ReadonlyMap<string, string> = new Map([
@@ -12,50 +12,23 @@ const PRIORITY_LABELS: ReadonlyMap<string, string> = new Map([
   ["followUp", "follow-up"],
   ["poll", "poll"],
 ]);
-/** Number of accounts shown before the rest are collapsed. */
-const MAX_EXPANDED = 3;
 
-/** Shows each account's call rate, queue and failures. */
-export function ProviderUsage({ accounts }: { readonly accounts: readonly AccountSummary[] }): JSX.Element {
-  // Show throttled and failing accounts first.
-  const sorted = [...accounts].sort((a, b) => severity(b) - severity(a));
-  return (
-    <section class="panel usage" aria-labelledby="usage-heading">
-      <h2 id="usage-heading">Provider API usage</h2>
-      {sorted.length === 0 && <p class="muted">No provider accounts are in use.</p>}
-      <Accounts accounts={sorted.slice(0, MAX_EXPANDED)} />
-      {sorted.length > MAX_EXPANDED && (
-        <details>
-          <summary>{plural(sorted.length - MAX_EXPANDED, "more account")}</summary>
-          <Accounts accounts={sorted.slice(MAX_EXPANDED)} />
-        </details>
-      )}
-    </section>
-  );
+/** Says when calls resume, if the provider is throttling the account. */
+export function throttling({ pausedUntil }: AccountSummary): string | undefined {
+  const ms = pausedUntil === undefined ? 0 : Date.parse(pausedUntil) - now.value;
+  return ms > 0 ? `The provider is throttling calls. They resume in ${roundedDuration(ms)}.` : undefined;
 }
 
-function Accounts({ accounts }: { readonly accounts: readonly AccountSummary[] }): JSX.Element {
-  return <div class="accounts">{accounts.map((each) => <Account key={each.class} account={each} />)}</div>;
-}
-
-function Account({ account }: { readonly account: AccountSummary }): JSX.Element {
-  const { provider, identity, queue, running, concurrency, ratePerSecond, pausedUntil, lastListAt } = account;
-  const paused = pausedUntil !== undefined && Date.parse(pausedUntil) > now.value;
+/** Shows an account's call rate, queue and failures. */
+export function ApiUsage({ account }: { readonly account: AccountSummary }): JSX.Element {
+  const { queue, running, concurrency, ratePerSecond, lastListAt } = account;
   const calls = formatCounts(account.callsLastMinute);
   const failures = formatCounts(account.failuresLastMinute);
   const waiting = total(queue);
   const limit = ratePerSecond > 0 ? `of ${count(ratePerSecond * 60)}` : "no limit";
   return (
-    <article class={paused ? "account paused" : "account"}>
-      <h3>
-        {displayText(account.class) || "Default account"}
-        <span class="muted">{displayText(provider)}{identity ? ` · ${displayText(identity)}` : ""}</span>
-      </h3>
-      {paused && (
-        <p class="throttled">
-          Throttled. Calls resume in {roundedDuration(Date.parse(pausedUntil) - now.value)}
-        </p>
-      )}
+    <section>
+      <h3>Provider API usage</h3>
       <dl class="stats">
         <div>
           <dt>Calls per minute</dt>
@@ -82,8 +55,8 @@ function Account({ account }: { readonly account: AccountSummary }): JSX.Element
       </dl>
       {waiting > 0 && <QueueBar queue={queue} total={waiting} />}
       {calls !== "" && <p class="muted verbs">{calls}</p>}
-      {failures !== "" && <p class="failures">Failed: {failures}</p>}
-    </article>
+      {failures !== "" && <p class="danger verbs">Failed: {failures}</p>}
+    </section>
   );
 }
 
@@ -133,11 +106,6 @@ function QueueBar({ queue, total }: {
 function queuesByPriority(queue: AccountSummary["queue"]) {
   const queues = new Set([...PRIORITY_LABELS.keys(), ...Object.keys(queue)]);
   return [...queues].map((priority) => ({ priority, calls: queue[priority] ?? 0 }));
-}
-
-function severity(account: AccountSummary): number {
-  return (account.pausedUntil === undefined ? 0 : 1e9) + total(account.failuresLastMinute) * 1e3 +
-    total(account.queue);
 }
 
 function total(counts: Readonly<Record<string, number>>): number {

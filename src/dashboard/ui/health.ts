@@ -1,0 +1,37 @@
+/**
+ * Rates the health of a database, so that every view ranks and names it alike.
+ *
+ * @module
+ */
+import { type FleetRow, isDown } from "../server/fleet.ts";
+
+/** The levels of health, worst first. `tone` is a CSS class. */
+export const HEALTH = {
+  down: { rank: 0, label: "Unavailable", tone: "danger" },
+  unchecked: { rank: 1, label: "Cannot be checked", tone: "danger" },
+  replaced: { rank: 2, label: "Replaced", tone: "danger" },
+  blocked: { rank: 3, label: "Blocked", tone: "warning" },
+  warning: { rank: 4, label: "Needs attention", tone: "warning" },
+  waiting: { rank: 5, label: "Not ready", tone: "neutral" },
+  ready: { rank: 6, label: "Ready", tone: "success" },
+} as const;
+
+/** One of {@linkcode HEALTH}. */
+export type Health = (typeof HEALTH)[keyof typeof HEALTH];
+
+/** Rates a row by its conditions alone. */
+export function conditionHealth(row: FleetRow): Health {
+  if (isDown(row)) return row.ready === "False" ? HEALTH.down : HEALTH.unchecked;
+  if (row.ready === "True") return row.attention ? HEALTH.warning : HEALTH.ready;
+  return row.attention ? HEALTH.blocked : HEALTH.waiting;
+}
+
+/** Rates a row by its conditions, or by the loss of an earlier database if that is worse. */
+export function healthOf(row: FleetRow): Health {
+  return row.replaced && !isDown(row) ? HEALTH.replaced : conditionHealth(row);
+}
+
+/** Whether a person should look at a database with this health. */
+export function isProblem({ rank }: Health): boolean {
+  return rank <= HEALTH.warning.rank;
+}
