@@ -145,9 +145,9 @@ function statusMessage(
 }
 
 function actorLines(detail: DatabaseDetail, now: number): string[] {
-  const { row, conditions, fields, failures, history, configuration, suspended } = detail;
+  const { row, conditions, fields, failures, history, configuration } = detail;
   return [
-    `${row.namespace}/${row.name}  ${configuration.at(-1) ?? row.state}${suspended ? " (suspended)" : ""}`,
+    `${row.namespace}/${row.name}  ${configuration.at(-1) ?? row.state}`,
     ...conditions.map(({ type, status, reason, message, since, unwritten }) => {
       const age = since === undefined ? "" : ` for ${formatDuration(now - Date.parse(since))}`;
       return `  ${type} is ${status} (${reason})${age}: ${message}${unwritten ? " (not written yet)" : ""}`;

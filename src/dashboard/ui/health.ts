@@ -11,7 +11,7 @@ export const HEALTH = {
   unchecked: { rank: 1, label: "Cannot be checked", tone: "danger" },
   replaced: { rank: 2, label: "Replaced", tone: "danger" },
   blocked: { rank: 3, label: "Blocked", tone: "warning" },
-  warning: { rank: 4, label: "Needs attention", tone: "warning" },
+  warning: { rank: 4, label: "Warning", tone: "warning" },
   waiting: { rank: 5, label: "Not ready", tone: "neutral" },
   ready: { rank: 6, label: "Ready", tone: "success" },
 } as const;

@@ -170,7 +170,12 @@ async function inspect(browser: BrowserContext, url: string, folder: string | un
       if (wide > 0) found.push(`${where}: ${wide} pixels wider than the screen`);
       found.push(...(await cutOff(page)).map((text) => `${where}: "${text}" is cut off`));
       found.push(...(await brokenWords(page)).map((word) => `${where}: "${word}" is split across lines`));
-      if (folder) await page.screenshot({ path: `${folder}/${name}-${display.scheme}-${display.width}.png` });
+      if (folder) {
+        await page.screenshot({
+          fullPage: name === "stuck",
+          path: `${folder}/${name}-${display.scheme}-${display.width}.png`,
+        });
+      }
     }
     found.push(...errors);
     await page.close();
@@ -190,10 +195,15 @@ browserTest(
     });
 
     const detail = sampleDetail(row, now);
-    const stuck = {
-      ...sampleDetail({ ...row, uid: "stuck", name: "stuck" }, now),
-      conditions: detail.conditions.map((each) => ({ ...each, reason: "SecretConflict" })),
-    };
+    const stuck = sampleDetail({
+      ...row,
+      uid: "stuck",
+      name: "stuck",
+      ready: "False",
+      reason: "SecretConflict",
+      message: "Secret stuck-connection exists and belongs to something else.",
+      attention: true,
+    }, now);
     await using operator = await serveSamples(sampleFleet(4_000, now), [detail, stuck]);
     assertEquals(await inspect(browser, operator.url, Deno.env.get("DASHBOARD_SCREENSHOTS")), []);
   },

@@ -1,6 +1,5 @@
 /** Tests that the dashboard shows every problem with its cause, and invents none. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { GIB } from "../../../src/api/quantity.ts";
 import type { FleetRow } from "../../../src/dashboard/server/api/types.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
@@ -136,7 +135,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
   await step("a database over its quota, or with an unsupported engine, needs attention", async () => {
     await page.goto(operator.url);
     await page.waitForSelector(".attention.healthy");
-    operator.cloud.edit((await operator.detail("orders")).row.providerId!, { usedBytes: 21 * GIB });
+    operator.cloud.edit((await operator.detail("orders")).row.providerId!, { usedGb: 21 });
     await createDatabase("typo", { engine: "postgress" });
     for (const text of ["QuotaExceeded", "postgress"]) await waitForText(page, text, ".attention");
     await waitForText(page, "postgress", '[data-row="0"] .c-condition');

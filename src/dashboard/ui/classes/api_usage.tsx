@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import type { AccountSummary } from "../../server/api/types.ts";
 import { now } from "../live/model.ts";
+import { StackedBar } from "../stacked_bar.tsx";
 import { displayText } from "../text/safe.ts";
 import { count, relative, roundedDuration } from "../text/format.ts";
 
@@ -27,7 +28,7 @@ export function ApiUsage({ account }: { readonly account: AccountSummary }): JSX
   const waiting = total(queue);
   const limit = ratePerSecond > 0 ? `of ${count(ratePerSecond * 60)}` : "no limit";
   return (
-    <section>
+    <section class="api-usage">
       <h3>Provider API usage</h3>
       <dl class="stats">
         <div>
@@ -53,7 +54,7 @@ export function ApiUsage({ account }: { readonly account: AccountSummary }): JSX
           <dd>{relative(lastListAt, now.value)}</dd>
         </div>
       </dl>
-      {waiting > 0 && <QueueBar queue={queue} total={waiting} />}
+      {waiting > 0 && <QueueBar queue={queue} />}
       {calls !== "" && <p class="muted verbs">{calls}</p>}
       {failures !== "" && <p class="danger verbs">Failed: {failures}</p>}
     </section>
@@ -67,29 +68,11 @@ function formatCounts(counts: Readonly<Record<string, number>>): string {
 }
 
 /** Shows queued calls by priority as a stacked bar with a legend. */
-function QueueBar({ queue, total }: {
-  readonly queue: AccountSummary["queue"];
-  readonly total: number;
-}): JSX.Element {
-  let x = 0;
+function QueueBar({ queue }: Pick<AccountSummary, "queue">): JSX.Element {
   const queues = queuesByPriority(queue).filter(({ calls }) => calls > 0);
   return (
     <div class="queue">
-      <svg viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">
-        {queues.map(({ priority, calls }) => {
-          const width = calls / total * 100;
-          x += width;
-          return (
-            <rect
-              key={priority}
-              class={priority}
-              x={x - width}
-              width={Math.max(0.5, width - 0.4)}
-              height="6"
-            />
-          );
-        })}
-      </svg>
+      <StackedBar parts={queues.map(({ priority, calls }) => [priority, calls])} />
       <ul aria-label="Queued calls by priority">
         {queues.map(({ priority, calls }) => (
           <li key={priority}>

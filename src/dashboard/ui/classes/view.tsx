@@ -1,6 +1,6 @@
 /** The view of classes: their health, their servers and the databases that outlived a resource. @module */
 import type { JSX } from "preact";
-import type { AccountSummary, KeptRow } from "../../server/api/types.ts";
+import type { AccountSummary } from "../../server/api/types.ts";
 import { compare } from "../../server/fleet.ts";
 import { formatFilter } from "../fleet/query.ts";
 import { Link } from "../link.tsx";
@@ -10,6 +10,9 @@ import { plural } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 import { Countdown } from "../timestamps.tsx";
 import { ApiUsage, throttling } from "./api_usage.tsx";
+
+/** The name shown for the account that `--provider` configures. */
+export const NO_CLASS = "No class (--provider)";
 
 /** The view at `/classes`. Failing classes come first. */
 export function ClassesView(): JSX.Element {
@@ -31,7 +34,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
   return (
     <article class="panel class">
       <header>
-        <h2>{displayText(name) || "Default account"}</h2>
+        <h2>{displayText(name) || NO_CLASS}</h2>
         <span class={`flag ${problem ? "danger" : "success"}`}>
           {displayText(problem?.reason ?? "Ready")}
         </span>
@@ -71,12 +74,13 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
         <Kept
           title="Recoverable"
           hint="Apply the resource again to get its data back."
-          select={(row) => row.class === name && row.purgeAt !== undefined}
+          account={account}
+          locked
         />
         <Kept
           title="Retained"
-          hint="Kept until it is adopted, or deleted at the provider."
-          select={(row) => row.class === name && row.purgeAt === undefined}
+          hint="Kept until adopted, or deleted at the provider."
+          account={account}
         />
         <ApiUsage account={account} />
       </div>
@@ -85,18 +89,21 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
 }
 
 /** Lists kept databases, starting with the next to be purged. */
-function Kept({ title, hint, select }: {
+function Kept({ title, hint, account, locked = false }: {
   readonly title: string;
   readonly hint: string;
-  readonly select: (row: KeptRow) => boolean;
+  readonly account: AccountSummary;
+  readonly locked?: boolean;
 }): JSX.Element {
   const list = kept.value;
-  const items = (list.state === "loaded" ? list.value : []).filter(select)
+  const items = (list.state === "loaded" ? list.value : []).filter((row) =>
+    row.class === account.class && (row.purgeAt !== undefined) === locked
+  )
     .sort((a, b) => compare(a.purgeAt ?? "", b.purgeAt ?? ""));
   const empty = list.state === "failed"
     ? `Cannot load: ${list.error}`
-    : list.state === "loading"
-    ? "Loading…"
+    : list.state === "loading" || account.lastListAt === undefined
+    ? "Not listed yet."
     : "None found.";
   return (
     <section class={title.toLowerCase()}>

@@ -280,3 +280,14 @@ Deno.test("a caller that has been inactive for long shares the untrusted rate li
     assertEquals(await status("/metrics", "Bearer good"), expected);
   }
 });
+
+Deno.test("a caller who may read one namespace's databases is denied all that spans namespaces", async () => {
+  const { cluster, status } = setup();
+  cluster.mayGet = (_, path) => Promise.resolve(path.startsWith("/externaldatabases/api/databases/shop/"));
+  assertEquals(await status("/api/databases/shop/orders", "Bearer good"), 200);
+  for (
+    const path of ["fleet", "stream", "recoverable", "retained", "databases/shop/%2e%2e/%2e%2e/retained"]
+  ) {
+    assertEquals(await status(`/api/${path}`, "Bearer good"), 403, path);
+  }
+});

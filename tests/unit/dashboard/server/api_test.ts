@@ -57,6 +57,16 @@ Deno.test("returns a resource's state, fields, conditions, policies, cache and h
     }
   }));
 
+Deno.test("the data for the view of classes costs no provider call", () =>
+  withApi(async ({ world, get }) => {
+    await fleet(world, 2);
+    const before = world.cloud.ledger.calls().length;
+    const { summary } = await get("/api/fleet");
+    for (const path of ["/api/recoverable", "/api/retained"]) await get(path);
+    await world.run(1);
+    assertEquals([summary.accounts.length, world.cloud.ledger.calls().length], [1, before]);
+  }));
+
 Deno.test("reports drift in the detail, the row and the summary", () =>
   withApi(async ({ world, get }) => {
     await fleet(world, 3, { driftPolicy: "Report" });
