@@ -10,7 +10,7 @@ import type { FleetRow } from "../../../src/dashboard/server/api/types.ts";
 import { buildDashboard } from "../../../tools/build_dashboard.ts";
 import { openBrowser, openPage } from "./browser.ts";
 
-const MYSQL = { engine: "mysql", version: "8.4", className: "mysql" };
+const MYSQL = { engine: "mysql", version: "8.4", className: "legacy" };
 const DATABASES: Record<string, Partial<FleetRow>> = {
   "billing/invoices": { used: "31Gi", sizeGb: 50 },
   "billing/ledger": { className: "rds", sizeGb: 400 },
@@ -43,7 +43,7 @@ const rows = Object.entries(DATABASES).map(([uid, change], n) => {
     namespace,
     name,
     version: "17",
-    className: "postgres",
+    className: "standard",
     createdAt,
     nextTryAt: undefined,
     ...change,
@@ -56,7 +56,7 @@ await using operator = await serveSamples(rows, [], {
   orphans: () => [],
 });
 await using browser = await openBrowser();
-const { page } = await openPage(browser, { width: 1_280, height: 920 });
+const { page } = await openPage(browser, { width: 1_280, height: 930 });
 await page.emulateMediaFeatures([{ name: "prefers-reduced-motion", value: "reduce" }]);
 await page.goto(operator.url);
 await page.waitForSelector(".connection.live");

@@ -131,7 +131,8 @@ export function Table({ rows }: TableProps): JSX.Element {
 /** Returns the range of rows to render at the current scroll position. */
 function visibleRange(body: HTMLElement, count: number, height: number): RowWindow {
   const { top } = body.getBoundingClientRect();
-  return rowWindow(count, height, top, innerHeight - Math.max(0, top));
+  // Fill a whole screen, because the table moves up without a scroll event when a problem above it clears.
+  return rowWindow(count, height, top, innerHeight);
 }
 
 function Row({ row, index, height, isTabStop, onFocus }: {
