@@ -49,9 +49,10 @@ const VIEWS: readonly {
     path: "/",
     ready: async (page) => {
       await waitForText(page, "DeletionProtected");
-      await page.click(".attention details summary");
+      await page.click(".attention .more");
     },
   },
+  { name: "classes", path: "/classes", ready: (page) => page.waitForSelector(".recoverable li") },
   {
     name: "chart",
     path: "/chart",
@@ -142,6 +143,18 @@ function brokenWords(page: Page): Promise<string[]> {
   );
 }
 
+/** Returns the counts, links and messages that do not fit the screen or their container. */
+function cutOff(page: Page): Promise<string[]> {
+  return page.$$eval(
+    ".diagram :is(.total, .counter), .bar nav, .attention li p, .lead, .note",
+    (all) =>
+      all.filter((each) =>
+        each.getBoundingClientRect().right > innerWidth ||
+        each instanceof HTMLElement && each.scrollWidth > each.clientWidth
+      ).map((each) => each.textContent),
+  );
+}
+
 async function inspect(browser: BrowserContext, url: string, folder: string | undefined): Promise<string[]> {
   const found: string[] = [];
   for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 2)) {
@@ -155,8 +168,14 @@ async function inspect(browser: BrowserContext, url: string, folder: string | un
       found.push(...(await axeViolations(page)).map((fault) => `${where}: ${fault}`));
       const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
       if (wide > 0) found.push(`${where}: ${wide} pixels wider than the screen`);
+      found.push(...(await cutOff(page)).map((text) => `${where}: "${text}" is cut off`));
       found.push(...(await brokenWords(page)).map((word) => `${where}: "${word}" is split across lines`));
-      if (folder) await page.screenshot({ path: `${folder}/${name}-${display.scheme}-${display.width}.png` });
+      if (folder) {
+        await page.screenshot({
+          fullPage: name === "stuck",
+          path: `${folder}/${name}-${display.scheme}-${display.width}.png`,
+        });
+      }
     }
     found.push(...errors);
     await page.close();
@@ -168,13 +187,23 @@ browserTest(
   "no view has serious accessibility violations, overflow or broken words in tables",
   async (browser) => {
     const now = Date.now();
-    const row = sampleRow({ uid: "orders", state: "Drifted", detail: "Drifted.spec.updating" });
+    const row = sampleRow({
+      uid: "orders",
+      used: "7.4Gi",
+      state: "Drifted",
+      detail: "Drifted.spec.updating",
+    });
 
     const detail = sampleDetail(row, now);
-    const stuck = {
-      ...sampleDetail({ ...row, uid: "stuck", name: "stuck" }, now),
-      conditions: detail.conditions.map((each) => ({ ...each, reason: "SecretConflict" })),
-    };
+    const stuck = sampleDetail({
+      ...row,
+      uid: "stuck",
+      name: "stuck",
+      ready: "False",
+      reason: "SecretConflict",
+      message: "Secret stuck-connection exists and belongs to something else.",
+      attention: true,
+    }, now);
     await using operator = await serveSamples(sampleFleet(4_000, now), [detail, stuck]);
     assertEquals(await inspect(browser, operator.url, Deno.env.get("DASHBOARD_SCREENSHOTS")), []);
   },
