@@ -311,8 +311,8 @@ export const statusSchema = z.object({
     passwordSecret: z.string().max(1024).optional().describe(
       "Where the provider keeps a password that it manages. On RDS, the ARN of a Secrets Manager secret.",
     ),
-    usedGb: z.int32().optional().describe(
-      "Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.",
+    used: z.string().max(32).optional().describe(
+      "Used storage as a quantity, such as 11Mi. It is rounded up, and updated when it changes by a tenth or crosses sizeGb. Set only for providers that do not enforce sizeGb.",
     ),
   }).optional().describe("Properties of the database as last reported by the provider."),
   updateAttempts: z.array(updateAttemptSchema).max(32).meta({

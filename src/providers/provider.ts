@@ -94,10 +94,8 @@ export interface Database {
   readonly version: string;
   /** Size in GiB. */
   readonly sizeGb: number;
-  /**
-   * The space in use, in GiB rounded up. Reported only by providers that do not enforce `sizeGb` as a limit.
-   */
-  readonly usedGb?: number | undefined;
+  /** Reported only by providers that do not enforce `sizeGb` as a limit. */
+  readonly usedBytes?: number | undefined;
   readonly state: DatabaseState;
   /**
    * The provider's raw status, such as `backing-up`, shown as `status.providerState`. Defaults to `state`.

@@ -12,7 +12,7 @@ import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
 import { policiesOf, rememberedPolicies } from "../../statechart/model/policies.ts";
-import { quotaCondition } from "../../statechart/model/quota.ts";
+import { quotaCondition, usageToReport } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { grantedAccess } from "../../statechart/model/users.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "../../statechart/model/spec.ts";
@@ -66,18 +66,19 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     if (shown) {
       if (database.endpoint !== undefined) status.endpoint = database.endpoint;
       status.providerState = database.providerState;
-      const { engine, version, sizeGb, settings, passwordSecret, usedGb } = database;
+      const { engine, version, sizeGb, settings, passwordSecret } = database;
+      const used = usageToReport(database, before.observed?.used);
       status.observed = {
         engine,
         version,
         sizeGb,
         ...(passwordSecret && { passwordSecret }),
-        ...(usedGb !== undefined ? { usedGb } : {}),
+        ...(used && { used }),
       };
       for (const name of SETTING_FIELDS) if (settings?.[name]) status.observed[name] = settings[name].actual;
+      const quota = quotaCondition(used, sizeGb);
+      if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }
-    const quota = shown ? quotaCondition(database) : undefined;
-    if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
       drop(status, "provisioningFailures");
       drop(status, "deletingProviderId");

@@ -5,6 +5,7 @@
  */
 import { z } from "zod";
 import { clientTokenOf } from "../../api/constants.ts";
+import { GIB } from "../../api/quantity.ts";
 import { accessOf } from "../access.ts";
 import { printable } from "../classify.ts";
 import { INFO_FIELDS, UNKNOWN_ACCOUNT } from "../info.ts";
@@ -95,7 +96,7 @@ const databaseBody = z.object({
   engine: z.string().min(1).max(253),
   version: z.string().min(1).max(253),
   sizeGb: z.int32().min(0),
-  usedGb: z.int32().min(0).nullish().catch(undefined),
+  usedGb: z.number().min(0).max(2 ** 31).nullish().catch(undefined),
   state: z.string().min(1).max(253),
   endpoint: optionalText(1024),
   tags: z.record(z.string(), z.string()).nullish().transform((v) => v ?? {}),
@@ -133,7 +134,7 @@ function toDatabase(
   const { version, sizeGb } = pending ?? {};
   return {
     ...rest,
-    ...(usedGb === undefined || usedGb === null ? {} : { usedGb }),
+    ...(usedGb === undefined || usedGb === null ? {} : { usedBytes: Math.ceil(usedGb * GIB) }),
     ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(rest.tags) }),
     ...toState(state),
     providerState: printable(state, 253),

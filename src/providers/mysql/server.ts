@@ -5,6 +5,7 @@
  */
 import { LRUCache } from "lru-cache";
 import { clientTokenOf } from "../../api/constants.ts";
+import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
@@ -289,7 +290,7 @@ export class Server extends SqlServer<ServerInfo> {
         FROM information_schema.tables WHERE table_schema IN (${names.map(literal)}) GROUP BY table_schema`),
       );
       for (const name of names) this.#sizes.set(name, 0);
-      for (const { name, bytes } of rows) this.#sizes.set(name, Math.ceil(Number(bytes) / 2 ** 30));
+      for (const { name, bytes } of rows) this.#sizes.set(name, Number(bytes));
     } catch (error) {
       if (errorNumber(error) === undefined) throw error;
       this.#measureAfter = clock.monotonic() + UNMEASURED_MS;
@@ -306,7 +307,7 @@ export class Server extends SqlServer<ServerInfo> {
     const taken = record?.marked === true && collation !== undefined && collation !== MARKER_COLLATION;
     const exists = collation !== undefined && !taken;
     this.refuseCopy(record?.address);
-    const usedGb = taken ? undefined : this.#sizes.get(name);
+    const usedBytes = taken ? undefined : this.#sizes.get(name);
     const tags = record?.tags ?? {};
     const state = stateOf(record, exists, row?.locked === 1);
     const database: Database = {
@@ -317,8 +318,8 @@ export class Server extends SqlServer<ServerInfo> {
       databaseName: name,
       engine: info.engine,
       version: info.version,
-      sizeGb: record?.sizeGb ?? usedGb ?? 0,
-      ...(record === undefined || usedGb === undefined ? {} : { usedGb }),
+      sizeGb: record?.sizeGb ?? Math.ceil((usedBytes ?? 0) / GIB),
+      ...(record === undefined || usedBytes === undefined ? {} : { usedBytes }),
       ...state,
       ...(record?.notice === undefined ? {} : { notices: [record.notice] }),
       ...(exists && collation !== MARKER_COLLATION

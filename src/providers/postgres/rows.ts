@@ -4,6 +4,7 @@
  * @module
  */
 import { clientTokenOf, TAG } from "../../api/constants.ts";
+import { GIB } from "../../api/quantity.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
 import { describeLogins } from "../sql/logins.ts";
@@ -59,7 +60,7 @@ export interface CatalogRow extends ServerInfoRow {
   readonly extensions?: readonly number[];
   /** Whether another session holds the operator's advisory lock for this database. */
   readonly locked: boolean | null;
-  /** Size on disk in GiB, rounded up. Null if it was not measured. */
+  /** Size on disk in bytes. Null if it was not measured. */
   readonly size: number | null;
 }
 
@@ -103,10 +104,13 @@ SELECT 1 FROM ${RECORDS} JOIN pg_roles ON rolname = owner::name WHERE database =
  */
 export const MEASURE_SECONDS = 2;
 
-/** SQL for a database's size in GiB. It yields NULL if time is up or the database is inaccessible. */
+/**
+ * SQL for a database's size in bytes. It is rounded up to whole MiB, because even connecting changes the exact
+ * size. It yields NULL if time is up or the database is inaccessible.
+ */
 const SIZE = `CASE WHEN clock_timestamp() < statement_timestamp() + interval '${MEASURE_SECONDS} s'
     AND d.datallowconn AND d.datconnlimit <> ${HALF_DROPPED} AND has_database_privilege(d.oid, 'CONNECT')
-    THEN ceil(pg_database_size(d.oid) / 1073741824.0)::int END AS size`;
+    THEN ceil(pg_database_size(d.oid) / 2 ^ 20) * 2 ^ 20 END AS size`;
 
 const sizeOf = (measured: boolean) => measured ? SIZE : "NULL::int AS size";
 
@@ -237,9 +241,9 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(record === undefined ? {} : { extensions: installedExtensions(record, row.extensions ?? []) }),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
-      sizeGb: record?.sizeGb ?? row.size ?? 0,
+      sizeGb: record?.sizeGb ?? Math.ceil((row.size ?? 0) / GIB),
       // Report usage only for managed databases. The others have no requested size to compare it with.
-      ...(record === undefined || row.size === null ? {} : { usedGb: row.size }),
+      ...(record === undefined || row.size === null ? {} : { usedBytes: row.size }),
       ...(conflict === undefined ? {} : { conflict }),
       ...(record?.notice === undefined ? {} : { notices: [record.notice] }),
       ...(exists && row.settings ? { settings: immutableSettings(row.settings) } : {}),

@@ -4,6 +4,7 @@
  * @module
  */
 import { clientTokenOf } from "../../api/constants.ts";
+import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
@@ -113,9 +114,10 @@ function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): u
 }
 
 function toDatabase(view: DatabaseView): Database {
-  const { updatedAt: _updatedAt, state, clientToken, ...rest } = view;
+  const { updatedAt: _updatedAt, state, clientToken, usedGb, ...rest } = view;
   return {
     ...rest,
+    ...(usedGb === undefined ? {} : { usedBytes: Math.ceil(usedGb * GIB) }),
     ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(view.tags) }),
     ...(state === "Locked" ? { state } : toState(state)),
     providerState: state,

@@ -46,7 +46,7 @@ onEachEngine("an adopted database gets a login for exactly its own name", async 
     assertEquals((await failure(f.provider.modify(id, { password: PASSWORD }, CALL))).code, "NotManaged");
     await f.provider.modify(id, { tags: { owner: "a" } }, CALL);
     const database = await f.provider.modify(id, { password: PASSWORD }, CALL);
-    assertEquals([database.original, database.usedGb], [false, 1]);
+    assertEquals([database.original, database.usedBytes], [false, 16_384]);
     using tenant = await f.login(database);
     assertEquals(await tenant.sql("SELECT n FROM t"), [{ n: "kept" }]);
     assertEquals((await tenant.sql("SHOW DATABASES LIKE 'db%'")).flatMap(Object.values), [name]);

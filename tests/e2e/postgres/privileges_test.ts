@@ -253,7 +253,7 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     assertEquals(await sql(server, "SELECT x FROM t", within), [{ x: 1 }]);
     const asOperator = { ...within, ...operator };
     assertEquals(await sql(server, "SELECT x FROM t", asOperator).catch((error) => error.code), "42501");
-    assertEquals(made.usedGb, 1);
+    assert(made.usedBytes! > 0);
     // Without ADMIN OPTION, the operator loses control of the role after pg_upgrade to version 16.
     const admin = `SELECT 1 FROM pg_auth_members WHERE roleid = '${tenant.user}'::regrole AND admin_option`;
     assertEquals((await sql(server, admin)).length, 1);

@@ -133,14 +133,15 @@ for (const major of MAJORS) {
     const password = "tenant-0123456789abcdef";
     const request = requestFor(server, { sizeGb: 1, password });
     const { id, access, ...made } = await provider.create(request, CALL);
-    assertEquals([made.sizeGb, made.usedGb], [1, 1]);
+    assertEquals(made.sizeGb, 1);
+    assert(made.usedBytes! > 2 ** 20 && made.usedBytes! < 2 ** 24, "an empty database uses a few MiB");
     const tenant = { user: access!.username, database: access!.database, password };
     const used = async () => {
       const { items: [listed] } = await listAll(provider, request.tags);
       const read = await provider.get(id, CALL);
       assertEquals(listed, read);
       assertEquals(read.state, "Available");
-      return read.usedGb;
+      return (read.usedBytes! / 2 ** 30).toFixed(1);
     };
     // A sparse file counts toward the size without using disk space.
     const [place] = await sql<{ path: string }>(
@@ -150,10 +151,10 @@ for (const major of MAJORS) {
     );
     await Deno.writeFile(place!.path, new Uint8Array());
     await Deno.truncate(place!.path, 1.2 * 2 ** 30);
-    assertEquals(await used(), 2, "above the quota");
+    assertEquals(await used(), "1.2", "above the quota");
     await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant); // The quota is not enforced.
     await Deno.remove(place!.path);
-    assertEquals(await used(), 1);
+    assertEquals(await used(), "0.0");
     await provider.delete(id, CALL);
     assertEquals(await leftovers(server), []);
   });
@@ -165,8 +166,8 @@ Deno.test("slow size queries are skipped without hiding databases", async () => 
   const hasty = providerOn(server.urlOf(OPERATOR), { timeoutMs: 8_000 });
   const request = requestFor(server);
   try {
-    const { id, usedGb } = await provider.create(request, CALL);
-    assertEquals(usedGb, 1);
+    const { id, usedBytes } = await provider.create(request, CALL);
+    assert(usedBytes! > 0);
     // Simulate a tenant with millions of files.
     await sql(
       server,
@@ -177,12 +178,12 @@ Deno.test("slow size queries are skipped without hiding databases", async () => 
       STORE,
     );
     const { items, unreadable } = await listAll(hasty, request.tags);
-    assertEquals([items.map((item) => [item.id, item.state, item.usedGb]), unreadable], [
+    assertEquals([items.map((item) => [item.id, item.state, item.usedBytes]), unreadable], [
       [[id, "Available", undefined]],
       [],
     ]);
     const started = performance.now();
-    assertEquals((await hasty.get(id, CALL)).usedGb, undefined);
+    assertEquals((await hasty.get(id, CALL)).usedBytes, undefined);
     assert(performance.now() - started < 4_000, "measuring should be paused");
     await hasty.delete(id, CALL);
   } finally {

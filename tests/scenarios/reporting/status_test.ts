@@ -308,7 +308,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
 
     setUsage(world, 20);
     await world.waitFor(() => quota(world) === "True/WithinQuota", 2 * POLL_INTERVAL);
-    assertEquals(world.get("orders")?.status?.observed?.usedGb, 20);
+    assertEquals(world.get("orders")?.status?.observed?.used, "20Gi");
     assertEquals(quotaEvents(world), []);
 
     setUsage(world, 21);
@@ -317,7 +317,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
     assertEquals(world.condition("orders", "Ready"), "True/Available", "the database is still usable");
     assertEquals(world.condition("orders", "Synced"), "True/Available", "exceeding the quota is not drift");
     setUsage(world, 35);
-    await world.waitFor(() => world.get("orders")?.status?.observed?.usedGb === 35, 2 * POLL_INTERVAL);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.used === "35Gi", 2 * POLL_INTERVAL);
     assertEquals(quotaEvents(world), ["Warning QuotaExceeded"]);
     await assertQuiet(world, 20 * POLL_INTERVAL);
 
@@ -331,7 +331,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
     assertEquals(quotaEvents(world), ["Warning QuotaExceeded", "Normal WithinQuota"]);
     setUsage(world, undefined);
     await world.waitFor(() => quota(world) === "none", 2 * POLL_INTERVAL);
-    assertEquals(world.get("orders")?.status?.observed?.usedGb, undefined);
+    assertEquals(world.get("orders")?.status?.observed?.used, undefined);
   }));
 
 Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>

@@ -422,7 +422,7 @@ class StubServer {
 
   async listed(): Promise<(number | undefined)[]> {
     const { rows, identity } = await this.server.page(newCall(), "", 100, []);
-    return rows.map((row) => toEntry(row, { identity, endpoint: "pg:5432" })?.database.usedGb);
+    return rows.map((row) => toEntry(row, { identity, endpoint: "pg:5432" })?.database.usedBytes);
   }
 
   async read(name: string) {
@@ -445,7 +445,7 @@ Deno.test("the previous size is reported when a measurement times out", async ()
   assertEquals(await stub.listed(), [4, 5], "the skipped database keeps its size");
   stub.canceled = true;
   assertEquals(await stub.listed(), [4, 5]);
-  assertEquals((await stub.read("db_b"))?.usedGb, 5);
+  assertEquals((await stub.read("db_b"))?.usedBytes, 5);
   await stub.clock.advance(11 * MINUTE);
   stub.canceled = false;
   stub.slow = undefined;
@@ -461,6 +461,7 @@ Deno.test("an unmanaged database is measured even while measuring is paused", as
   stub.recorded = false;
   await assertRejects(() => stub.read("db_a"), Error, "canceling statement");
   stub.canceled = false;
+  stub.sizes = { db_a: 2.5 * 2 ** 30 };
   const sizeQueries = stub.sizeQueries;
   assertEquals((await stub.read("db_a"))?.sizeGb, 3);
   assertEquals(stub.sizeQueries, sizeQueries + 1);

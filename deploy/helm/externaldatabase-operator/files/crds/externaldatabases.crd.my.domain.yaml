@@ -473,10 +473,10 @@ spec:
                       description: Where the provider keeps a password that it manages. On RDS, the ARN of a Secrets Manager secret.
                       type: string
                       maxLength: 1024
-                    usedGb:
-                      description: Used storage in GiB, rounded up. Set only for providers that do not enforce sizeGb.
-                      type: integer
-                      format: int32
+                    used:
+                      description: Used storage as a quantity, such as 11Mi. It is rounded up, and updated when it changes by a tenth or crosses sizeGb. Set only for providers that do not enforce sizeGb.
+                      type: string
+                      maxLength: 32
                 updateAttempts:
                   description: Updates that were sent to the provider and have not taken effect yet.
                   maxItems: 32
