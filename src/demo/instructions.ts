@@ -5,7 +5,7 @@
  */
 import type { FleetRow } from "../dashboard/server/fleet.ts";
 import type { DemoCloud } from "./cloud.ts";
-import { alignColumns } from "./columns.ts";
+import { alignColumns } from "../util/columns.ts";
 
 /** The URLs and credential files of a running demo. */
 export interface DemoEndpoints {

@@ -5,6 +5,7 @@ import { PROVIDERS } from "../../src/providers/index.ts";
 
 /** The folders of `src/`. Each can import only from itself and from those after it. */
 const LAYERS = [
+  "plugin",
   "cli",
   "demo",
   "dashboard",
@@ -37,6 +38,12 @@ Deno.test("src/ folders import only from lower layers", () => {
     targets.filter((target) => layerOf(target) < layerOf(file)).map((target) => `${file} -> ${target}`)
   );
   assertEquals(upward, []);
+});
+
+Deno.test("the kubectl plugin imports only the API types, the Kubernetes client and utilities", () => {
+  const targets = [...imports].flatMap(([file, targets]) => file.startsWith("plugin/") ? targets : []);
+  assert(targets.length > 0);
+  assertEquals(targets.filter((target) => !/^(plugin|api|kube|util)\//.test(target)), []);
 });
 
 Deno.test("src/ has no import cycles", () => {

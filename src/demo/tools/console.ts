@@ -6,7 +6,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { Database } from "../../providers/provider.ts";
-import { alignColumns } from "../columns.ts";
+import { alignColumns } from "../../util/columns.ts";
 import { readDemoFile, type ToolEnvironment } from "./tool.ts";
 
 const USAGE =

@@ -9,7 +9,7 @@ import { delay } from "@std/async";
 import { parseAllDocuments, stringify } from "yaml";
 import { parseDuration } from "../../api/duration.ts";
 import { messageOf } from "../../util/text.ts";
-import { alignColumns } from "../columns.ts";
+import { alignColumns } from "../../util/columns.ts";
 import { ApiError } from "../kube_api/errors.ts";
 import { queryJsonPath } from "../kube_api/jsonpath.ts";
 import { BUILT_IN } from "../kube_api/resources/builtin.ts";

@@ -7,7 +7,7 @@
 import pg from "pg";
 import { API_VERSION, PLURAL } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { alignColumns } from "../columns.ts";
+import { alignColumns } from "../../util/columns.ts";
 import { DemoClient, type ToolEnvironment } from "./tool.ts";
 
 /** Runs `demo psql` with the given arguments. */

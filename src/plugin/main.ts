@@ -1,0 +1,37 @@
+/**
+ * The entry point of the `kubectl edb` plugin. See docs/kubectl-plugin.md.
+ *
+ * The plugin loads no packages, so it installs without a registry.
+ *
+ * @module
+ */
+import { systemClock } from "../util/clock.ts";
+import { escapeUnsafe, messageOf } from "../util/text.ts";
+import { parseCommand, USAGE } from "./arguments.ts";
+import { connect } from "./connect.ts";
+import { Kubectl, KubectlFailed } from "./kubectl.ts";
+import { reconcile, rotate } from "./requests.ts";
+import { status } from "./status.ts";
+
+const COMMANDS = { status, connect, rotate, reconcile };
+
+/** Returns the exit code: 1 after any error, as in kubectl, or that of the database client. */
+async function main(args: readonly string[]): Promise<number> {
+  // Tenants control much of the text, which must not control the reader's terminal.
+  const print = (line: string) => console.log(escapeUnsafe(line));
+  try {
+    const command = parseCommand(args);
+    if (command === undefined) {
+      console.log(USAGE);
+      return 0;
+    }
+    const kubectl = new Kubectl(command.kubectlFlags, command.timeoutMs, systemClock);
+    return await COMMANDS[command.verb]({ ...command, kubectl, clock: systemClock, print }) ?? 0;
+  } catch (error) {
+    if (error instanceof KubectlFailed) return error.code;
+    console.error(`error: ${escapeUnsafe(messageOf(error))}`);
+    return 1;
+  }
+}
+
+if (import.meta.main) Deno.exit(await main(Deno.args));

@@ -1,0 +1,72 @@
+/**
+ * `kubectl edb status` summarizes a resource. It reads no Secret, so the role `view` is enough.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../api/schema.ts";
+import { alignColumns } from "../util/columns.ts";
+import { formatDuration } from "../util/format_duration.ts";
+import type { Invocation } from "./invocation.ts";
+import type { CoreEvent } from "./kubectl.ts";
+import { usersOf } from "./resource.ts";
+
+const MAX_EVENTS = 10;
+
+/** Prints the summary. An unhealthy database is not an error, as in `kubectl describe`. */
+export async function status({ kubectl, name, clock, print }: Invocation): Promise<void> {
+  const table = (rows: string[][]) => alignColumns(rows).forEach((line) => print(line.trimEnd()));
+  const section = (header: string[], rows: string[][]) => {
+    if (rows.length === 0) return;
+    print("");
+    table([header, ...rows]);
+  };
+  const database = await kubectl.database(name);
+  table(summary(database));
+  section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
+  section(["LAST SEEN", "TYPE", "REASON", "MESSAGE"], eventRows(await kubectl.events(database), clock.now()));
+}
+
+function summary({ metadata, spec, status = {} }: ExternalDatabase): string[][] {
+  const { observed = {}, conditions = [] } = status;
+  const rows = [["Name:", `${metadata.namespace}/${metadata.name}`], ["State:", status.state ?? "Pending"]];
+  for (const type of ["Ready", "Synced", "WithinQuota"]) {
+    const condition = conditions.find((c) => c.type === type);
+    if (condition === undefined || (type === "WithinQuota" && condition.status === "True")) continue;
+    const { status, reason, message } = condition;
+    rows.push([`${type}:`, status === "True" ? status : `${status} (${reason})`]);
+    // Ready and Synced often have the same cause.
+    if (status !== "True" && !rows.some(([, text]) => text === message)) rows.push(["", message]);
+  }
+  if (status.observedGeneration !== metadata.generation) {
+    rows.push(["", "The operator has not seen the current spec yet. If this lasts, ask an administrator."]);
+  }
+  const size = `${observed.sizeGb ?? spec.sizeGb}Gi`;
+  return [
+    ...rows,
+    ["Engine:", `${observed.engine ?? spec.engine} ${observed.version ?? spec.version}`],
+    ["Class:", status.className ?? spec.className ?? "<none>"],
+    ["Endpoint:", status.endpoint ?? "<none>"],
+    observed.used === undefined ? ["Size:", size] : ["Usage:", `${observed.used} of ${size}`],
+  ];
+}
+
+function userRows(database: ExternalDatabase, now: number): string[][] {
+  const until = (time?: string) => time === undefined ? NaN : Date.parse(time) - now;
+  return usersOf(database).flatMap(({ name, access, binding }) => {
+    if (name === undefined && binding === undefined) return [];
+    const [next, overlap] = [until(binding?.nextRotationTime), until(binding?.overlapEndTime)];
+    const rotation = Number.isNaN(next) ? "<none>" : next > 0 ? `in ${formatDuration(next)}` : "due";
+    const note = overlap > 0 ? ` (the previous login works for ${formatDuration(overlap)})` : "";
+    return [[name ?? "<main>", access, binding?.name ?? "<none>", rotation + note]];
+  });
+}
+
+function eventRows(events: readonly CoreEvent[], now: number): string[][] {
+  const seenAt = ({ series, eventTime, metadata }: CoreEvent) =>
+    Date.parse(series?.lastObservedTime ?? eventTime ?? metadata.creationTimestamp);
+  return events.toSorted((a, b) => seenAt(a) - seenAt(b)).slice(-MAX_EVENTS).map((event) => {
+    const { series, type = "", reason = "", message = "" } = event;
+    const age = formatDuration(Math.max(0, now - seenAt(event)));
+    return [series ? `${age} (x${series.count})` : age, type, reason, message];
+  });
+}
