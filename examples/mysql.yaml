@@ -1,4 +1,4 @@
-# A class for existing MySQL or MariaDB servers, and a database. Prepare the servers as in docs/providers.md, then run:
+# A class for existing MySQL or MariaDB servers, and a database. Prepare the servers as in docs/providers/mysql.md, then run:
 #   kubectl -n externaldatabase-system create secret generic mysql-servers --from-file=servers --from-file=ca.crt
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass

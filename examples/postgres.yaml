@@ -1,5 +1,5 @@
 # A class for existing PostgreSQL servers, and a database with a chosen name and extensions.
-# Prepare the servers and the template as in docs/providers.md, then run:
+# Prepare the servers and the template as in docs/providers/postgres.md, then run:
 #   kubectl -n externaldatabase-system create secret generic postgres-servers --from-file=servers --from-file=ca.crt
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass

@@ -51,7 +51,7 @@ awsRds:
   credentialsSecret: { name: "", key: credentials }
   # Overrides the regional endpoint.
   endpointUrl: ""
-  # Settings for new instances, such as { instanceClass: db.t4g.micro, subnetGroup: databases }. See docs/providers.md.
+  # Settings for new instances, such as { instanceClass: db.t4g.micro, subnetGroup: databases }. See docs/providers/aws-rds.md.
   parameters: {}
 
 # The host:port of every server that a class uses, such as ["rds.eu-west-1.amazonaws.com:443"].

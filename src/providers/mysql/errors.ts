@@ -100,8 +100,8 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (isError(error, "interrupted") || isError(error, "transient")) return failure(call, lost, code, text);
   if (isError(error, "unauthorized")) return failure(call, "unauthorized", code, text);
   if (isError(error, "lockTimeout")) {
-    return failure(call, "busy", code, `${text} (to find the lock, see MySQL limits in docs/providers.md)`);
+    return failure(call, "busy", code, `${text} (to find the lock, see docs/limits.md)`);
   }
-  const hint = isError(error, "forbidden") ? " (see the grants in docs/providers.md)" : "";
+  const hint = isError(error, "forbidden") ? " (see the grants in docs/providers/mysql.md)" : "";
   return failure(call, "rejected", code, text + hint);
 }

@@ -274,7 +274,7 @@ export class Server extends SqlServer<ServerInfo> {
       if (isError(error, "missing")) return undefined;
       if (!isError(error, "forbidden")) throw error;
       const text = `the operator has no privileges on database "${name}". ` +
-        "Ask an administrator to grant them as described in docs/providers.md";
+        "Ask an administrator to grant them as described in docs/providers/mysql.md";
       throw failure(session.call, "rejected", "NotVisible", text);
     }
     return (await this.#existing(session, [name])).get(name);

@@ -1,50 +1,106 @@
 /** Runs the how-to guides with the real kubectl, in the demo or on real API servers. @module */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
-import { read } from "../../docs/support.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
+import { applyAll, parseManifests, succeeds } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, type Kube, startKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
+import { installPlugin } from "../support/plugin.ts";
+import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 
-const ENV = shellEnv(dirname(await findBinary("kubectl")));
+const MIGRATION = parseManifests(codeBlocks(await read("docs/how-to/run-migrations.md"))[0]!.text)[0]!;
 
-/** The guides for each of the demo's clouds. They use different resources, so they can run concurrently. */
-const DEMO_GUIDES = {
-  simulated: [
-    "docs/how-to/adopt.md",
-    "docs/how-to/observe-only.md",
-    "docs/how-to/pause.md",
-    "docs/how-to/retain.md",
-    "docs/how-to/rotate-password.md",
-    "docs/how-to/snapshot.md",
-  ],
-  postgres: ["docs/how-to/undo-deletion.md"],
-};
-
-for (const [cloud, guides] of Object.entries(DEMO_GUIDES)) {
-  Deno.test(`the guides for database owners work in the demo (${cloud})`, async () => {
-    await using stack = new AsyncDisposableStack();
-    const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
-    const shell = { directory, env: { ...ENV, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
-    stack.use(await startDemo(shell, cloud));
-    const results = await Promise.allSettled(
-      guides.map(async (path) => runDocument(path, await read(path), shell)),
-    );
-    assertEquals(results.flatMap((result) => result.status === "rejected" ? [`${result.reason}`] : []), []);
-  });
+/** Copies the sources to a temporary directory, and returns a shell there that has the plugin. */
+async function workspace(stack: AsyncDisposableStack) {
+  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const env = shellEnv(await installPlugin(directory), dirname(await findBinary("kubectl")));
+  return { directory, env: { ...env, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
 }
+
+/** These use different resources, so they can run concurrently. */
+const SIMULATED_GUIDES = [
+  "docs/how-to/adopt.md",
+  "docs/how-to/observe-only.md",
+  "docs/how-to/pause.md",
+  "docs/how-to/retain.md",
+  "docs/how-to/snapshot.md",
+];
+
+Deno.test("the guides for database owners work in the demo's simulated cloud", async () => {
+  await using stack = new AsyncDisposableStack();
+  const shell = await workspace(stack);
+  stack.use(await startDemo(shell));
+  const results = await Promise.allSettled(
+    SIMULATED_GUIDES.map(async (path) => runDocument(path, await read(path), shell)),
+  );
+  assertEquals(results.flatMap((result) => result.status === "rejected" ? [`${result.reason}`] : []), []);
+});
+
+Deno.test("the guides for application developers work in the demo", async (t) => {
+  const step = inOrder(t);
+  await using stack = new AsyncDisposableStack();
+  const shell = await workspace(stack);
+  stack.use(await startDemo(shell, "postgres"));
+  const follow = async (path: string) => await runDocument(path, await read(path), shell);
+  const kubectl = (...args: string[]) => succeeds(run("kubectl", args, { env: shell.env }));
+  const query = (sql: string, ...flags: string[]) =>
+    kubectl("edb", "connect", "my-database", ...flags, "--", "-Atc", sql);
+  const secret = async (name = "my-database-connection", key = "uri") =>
+    atob(await kubectl("get", "secret", name, `-o=jsonpath={.data.${key}}`));
+  const tables = () => query("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'");
+
+  await step("create and connect", async () => {
+    await follow("docs/how-to/create.md");
+    await follow("docs/how-to/connect.md");
+    await follow("docs/how-to/see-usage.md");
+  });
+  await step("the Job's command migrates, and the added user reads its table", async () => {
+    // The demo runs no pods, so do what the kubelet would.
+    const { command, env: [{ name, valueFrom: { secretKeyRef } }] } =
+      MIGRATION.spec.template.spec.containers[0];
+    const uri = await secret(secretKeyRef.name, secretKeyRef.key);
+    const [program, ...args] = command.map((word: string) => word.replace(`$(${name})`, uri));
+    await succeeds(run(program, args));
+    await follow("docs/how-to/add-user.md");
+    await follow("docs/how-to/debug.md");
+    assertEquals(await query("SELECT count(*) FROM orders", "--db-user", "reports"), "0\n");
+  });
+  await step("rotating changes the password", async () => {
+    const before = await secret();
+    await follow("docs/how-to/rotate-password.md");
+    assertNotEquals(await secret(), before);
+  });
+  await step("undoing a deletion brings the table back, unless the data was erased", async () => {
+    await kubectl("delete", "edb", "my-database");
+    await follow("docs/how-to/undo-deletion.md");
+    assertEquals(await tables(), "1\n");
+    await follow("docs/how-to/delete.md");
+    await kubectl("delete", "edb", "my-database");
+    await follow("docs/how-to/undo-deletion.md");
+    assertEquals(await tables(), "0\n");
+  });
+  await step("ifExists: Create starts empty instead", async () => {
+    await query("CREATE TABLE orders ()");
+    await kubectl("delete", "edb", "my-database");
+    const stdin = `${await read("examples/database.yaml")}  ifExists: Create\n`;
+    await succeeds(run("kubectl", ["apply", "-f-"], { env: shell.env, stdin }));
+    await kubectl("edb", "reconcile", "my-database");
+    assertEquals(await tables(), "0\n");
+  });
+});
 
 Deno.test("the guides for administrators work on real clusters", async (t) => {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
-  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const { directory, env: baseEnv } = await workspace(stack);
   const [cloud, newCloud] = [fastCloud({ account: "old" }), fastCloud({ account: "new" })];
   const classes = {
     "standard": stack.adopt(serveCloud(cloud), (server) => server.close()).url,
@@ -59,7 +115,10 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
   const second = await startCluster(stack, directory, classes);
 
   async function follow(path: string, env: Record<string, string> = { KUBECONFIG: first.kubeconfig }) {
-    await runDocument(path, await read(path), { directory, env: { ...ENV, ...env } });
+    await runDocument(path, await read(path), {
+      directory,
+      env: { ...baseEnv, KUBECONFIG: "/nonexistent", ...env },
+    });
   }
   async function move(guide: string, from: Kube, to: Kube) {
     await follow(guide, { OLD: from.kubeconfig, NEW: to.kubeconfig });
@@ -68,7 +127,8 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
     assert(await passwordIn(to) === password && cloud.loginWorks(id, password), "the password is unchanged");
   }
 
-  await step("the example classes are valid", async () => {
+  await step("the example classes and the migration Job are valid", async () => {
+    await applyAll(first, [MIGRATION], "--dry-run=server");
     await kubectl(first, "apply", "--dry-run=server", "-f", `${directory}/examples/classes.yaml`);
   });
   await step("the same manifest in a new cluster reports the existing database", async () => {
@@ -97,7 +157,7 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
   await step("abandoning a protected resource keeps its database", async () => {
     await create(first, "my-database", { deletionProtection: true });
     const before = databases();
-    await follow("docs/how-to/debug.md");
+    await follow("docs/how-to/abandon.md");
     assertEquals(await kubectl(first, "get", "edb", "my-database", "--ignore-not-found"), "");
     assertEquals(databases(), before);
     assertStringIncludes(

@@ -1,4 +1,4 @@
-/** Runs the test suite that all providers share, with only the MySQL privileges in docs/providers.md. */
+/** Runs the test suite that all providers share, with only the MySQL privileges in docs/providers/mysql.md. */
 import { providerContract } from "../../contract/provider/suite.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { fixture, MUTATES } from "./support.ts";

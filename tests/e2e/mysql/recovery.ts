@@ -35,7 +35,7 @@ export async function temporarily({ server }: Fixture, now: string, later: strin
   return { [Symbol.asyncDispose]: async () => void await server.sql(later) };
 }
 
-/** Gives the operator the optional grants of docs/providers.md. */
+/** Gives the operator the optional grants of docs/providers/mysql.md. */
 export async function optionalGrants(f: Fixture): Promise<AsyncDisposable> {
   const grants = await setupSql(f.server.engine, true);
   return await temporarily(f, grants, grants.replaceAll("GRANT", "REVOKE").replaceAll(" TO ", " FROM "));

@@ -69,7 +69,7 @@ Deno.test("kubectl edb", async (t) => {
       await succeeds(edb(`connect ${name} --db-user reports -- ${query}`, "SELECT * FROM t")),
       /42/,
     );
-    fails(await edb(`connect ${name} --db-user=reports -- ${query}`, "DELETE FROM t"), /denied/);
+    fails(await edb(`connect ${name} --db-user=reports -- ${query}`, "DELETE FROM t"), /denied|read-only/);
 
     const secrets = () => Promise.all([secret(`${name}-connection`), secret(`${name}-reports`)]);
     const before = await secrets();

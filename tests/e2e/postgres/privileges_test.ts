@@ -230,11 +230,10 @@ Deno.test("an interrupted create is Failed while the server rejects the remainin
 
 const PASSWORD = "operator-0123456789";
 
-/** Returns the SQL blocks of docs/providers.md. */
+/** Returns the SQL blocks of docs/providers/postgres.md. */
 async function documented(): Promise<string[]> {
-  const text = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
-  const section = text.split(/^## /m).find((part) => part.startsWith("postgres"))!;
-  return [...section.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
+  const text = await Deno.readTextFile(new URL("../../../docs/providers/postgres.md", import.meta.url));
+  return [...text.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
 }
 
 for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertNotEquals, assertRejects, assertStringInclu
 import { TAG } from "../../../src/api/constants.ts";
 import type { Login, ModifyRequest } from "../../../src/providers/provider.ts";
 import { SLOTS } from "../../../src/providers/sql/logins.ts";
+import { read } from "../../docs/support.ts";
 import {
   ALTERNATE,
   MAIN,
@@ -189,13 +190,13 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
   },
 };
 
-/** Runs the command in docs/providers.md that starts with `start`, and returns whether it succeeded. */
+/** Runs the command in docs/how-to/dump.md that starts with `start`, and returns whether it succeeded. */
 export async function runDocumented(
   start: string,
   cwd: string,
   env: Record<string, string>,
 ): Promise<boolean> {
-  const page = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
+  const page = await read("docs/how-to/dump.md");
   const command = page.split("\n").find((line) => line.startsWith(`${start} -`))!;
   const { code, stderr } = await new Deno.Command("sh", { args: ["-c", command], cwd, env }).output();
   assertNotEquals(code, 127, new TextDecoder().decode(stderr));

@@ -1,4 +1,4 @@
-/** Starts MySQL and MariaDB servers on loopback, and prepares them with the SQL in docs/providers.md. */
+/** Starts MySQL and MariaDB servers on loopback, and prepares them with the SQL in docs/providers/mysql.md. */
 import mysql, { type ConnectionOptions } from "mysql2/promise";
 import { waitFor } from "../../support/provider_calls.ts";
 import { makeCertificates } from "./certificates.ts";
@@ -29,8 +29,8 @@ export async function connect(options: ConnectionOptions) {
 
 /** Returns the documented statements that are required, or those that are optional. */
 export async function setupSql(engine: Engine, optional = false): Promise<string> {
-  const page = await Deno.readTextFile(new URL("../../../docs/providers.md", import.meta.url));
-  const [, block] = /^## mysql$.*?```sql(.*?)```/ms.exec(page)!;
+  const page = await Deno.readTextFile(new URL("../../../docs/providers/mysql.md", import.meta.url));
+  const [, block] = /```sql(.*?)```/s.exec(page)!;
   const other = engine === "mysql" ? "-- MariaDB only" : "-- MySQL only";
   return block!.split("\n").filter((line) =>
     !line.endsWith(other) && line.endsWith("-- Optional") === optional
