@@ -5,7 +5,9 @@
  */
 import { parseArgs } from "node:util";
 import { parseDuration } from "../api/duration.ts";
+import type { Clock } from "../util/clock.ts";
 import { quote } from "../util/text.ts";
+import type { Kubectl } from "./kubectl.ts";
 
 /** The output of `kubectl edb --help`. */
 export const USAGE = `Work with an ExternalDatabase.
@@ -50,6 +52,14 @@ export interface Command {
   readonly kubectlFlags: readonly string[];
   /** The arguments after `--`. */
   readonly clientArgs: readonly string[];
+}
+
+/** A command line and the means to carry it out. */
+export interface Invocation extends Command {
+  readonly kubectl: Kubectl;
+  readonly clock: Clock;
+  /** Prints one line, with control characters escaped. */
+  readonly print: (line: string) => void;
 }
 
 /** Returns `undefined` if the arguments ask for help, and throws if they are invalid. */

@@ -8,7 +8,7 @@
  * @module
  */
 import { escapeUnsafe, quote } from "../util/text.ts";
-import type { Invocation } from "./invocation.ts";
+import type { Invocation } from "./arguments.ts";
 import { runInForeground, spawn } from "./programs.ts";
 import { missingSecret, usersOf } from "./resource.ts";
 

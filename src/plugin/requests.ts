@@ -7,7 +7,7 @@ import { ANNOTATION } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import { sleep } from "../util/wait.ts";
-import type { Invocation } from "./invocation.ts";
+import type { Invocation } from "./arguments.ts";
 import { currentCondition, missingSecret, problemOf, usersOf } from "./resource.ts";
 
 const POLL_MS = { first: 250, max: 2_000 };
@@ -40,6 +40,7 @@ export async function rotate(invocation: Invocation): Promise<void> {
   const before = await unpaused(invocation);
   if (before.metadata.deletionTimestamp) throw new Error(`${name} is being deleted.`);
   if (bindingsOf(before).length === 0) throw missingSecret(before);
+  if (isStalled(before, UPDATE_PROBLEMS)) throw new Error(`${name} is stalled. ${problemOf(before)}`);
   for (const { overlapEndTime: end } of bindingsOf(before)) {
     if (end === undefined || Date.parse(end) < clock.now() + timeoutMs) continue;
     throw new Error(
@@ -75,6 +76,11 @@ export async function reconcile(invocation: Invocation): Promise<void> {
   invocation.print(`${name} is ${after === undefined ? "deleted" : "ready and synced"}`);
 }
 
+function isStalled(database: ExternalDatabase, despite: readonly string[]): boolean {
+  const stalled = currentCondition(database, "Stalled");
+  return stalled !== undefined && !despite.includes(stalled.reason);
+}
+
 async function unpaused({ kubectl, name }: Invocation): Promise<ExternalDatabase> {
   const database = await kubectl.database(name);
   if (database.spec.paused) throw new Error(`${name} is paused. Set spec.paused to false to resume.`);
@@ -101,8 +107,7 @@ async function send(
     if (step !== shown) print(shown = step);
 
     const now = clock.monotonic();
-    const stalled = currentCondition(database, "Stalled");
-    if (stalled === undefined || despite.includes(stalled.reason)) progressAt = now;
+    if (!isStalled(database, despite)) progressAt = now;
     const failure = now - progressAt >= STALLED_MS
       ? "The operator cannot continue"
       : now - start >= timeoutMs && `Timed out after ${formatDuration(timeoutMs)}`;

@@ -6,7 +6,7 @@
 import type { ExternalDatabase } from "../api/schema.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
-import type { Invocation } from "./invocation.ts";
+import type { Invocation } from "./arguments.ts";
 import type { CoreEvent } from "./kubectl.ts";
 import { usersOf } from "./resource.ts";
 

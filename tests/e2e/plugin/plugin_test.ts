@@ -92,11 +92,14 @@ Deno.test("kubectl edb", async (t) => {
       fails(await edb("rotate typo"), /InvalidSpec/);
       assertEquals(await requested("typo"), undefined);
     },
-    "leaves no request behind during an overlap or a pause": async () => {
+    "leaves no request behind during an overlap, a stall or a pause": async () => {
       await succeeds(create("payments", { rotation: { interval: "30d", overlap: "1h" } }));
       await succeeds(edb("rotate payments"));
       const first = await requested("payments");
       fails(await edb("rotate payments"), /spec\.rotation\.overlap/);
+      await patch("edb/payments", { spec: { instanceClass: "db.t4g.micro" } });
+      await admin("wait", "--for=condition=Stalled", "edb/payments", "--timeout=60s");
+      fails(await edb("rotate payments"), /InvalidSpec/);
       await patch("edb/payments", { spec: { paused: true } });
       fails(await edb("rotate payments"), /spec\.paused/);
       assertEquals(await requested("payments"), first);
