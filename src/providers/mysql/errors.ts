@@ -95,10 +95,10 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (isError(error, "interrupted") || isError(error, "transient")) return failure(lost, code, text);
   if (isError(error, "unauthorized")) return failure("unauthorized", code, text);
   if (isError(error, "lockTimeout")) {
-    return failure("busy", code, `${text} (to find the lock, see MySQL limits in docs/providers.md)`);
+    return failure("busy", code, `${text} (to find the lock, see docs/limits.md)`);
   }
   const hint = isError(error, "forbidden")
-    ? " (an administrator must check the grants in docs/providers.md)"
+    ? " (an administrator must check the grants in docs/providers/mysql.md)"
     : "";
   return failure("rejected", code, text + hint);
 }
