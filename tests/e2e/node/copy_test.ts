@@ -49,7 +49,7 @@ Deno.test("copies on a real node", async (t) => {
     });
   const follow = async (page: string, part?: string) => {
     const env = { ...shellEnv(dirname(kube.kubectlBin)), KUBECONFIG: kube.kubeconfig, HOME: kube.dir };
-    await runDocument(page, part ?? await read(`docs/how-to/${page}`), { directory: kube.dir, env });
+    await runDocument(page, part ?? await read(page), { directory: kube.dir, env });
   };
   const assertNothingLeft = async () => {
     await until(
@@ -165,7 +165,7 @@ Deno.test("copies on a real node", async (t) => {
   await step("the guide to moving upgrades the database and keeps its Secret", async () => {
     const rows = await query("orders-connection", "TABLE shop.totals");
     await admin.ok(`apply -f ${ROOT}examples/quickstart/app.yaml`);
-    await follow("move.md");
+    await follow("docs/how-to/move.md");
     const facts = "SELECT current_setting('server_version_num')::int / 10000, items FROM shop.totals";
     assertEquals(await query("orders-connection", facts), `17|${rows}`);
     await namespace.ready("orders");
@@ -174,15 +174,15 @@ Deno.test("copies on a real node", async (t) => {
   await step("the guide to a safety copy undoes a migration", async () => {
     const before = (await namespace.get("orders"))?.status?.providerId;
     const [copying, goingBack] = (await read("docs/how-to/safety-copy.md")).split("## Go back");
-    await follow("safety-copy.md", copying);
+    await follow("docs/how-to/safety-copy.md", copying);
     await query("orders-connection", "DROP SCHEMA shop CASCADE");
-    await follow("safety-copy.md", goingBack);
+    await follow("docs/how-to/safety-copy.md", goingBack);
     assertEquals(await query("orders-connection", "SELECT count(*) > 2000 FROM shop.items"), "t");
     assertNotEquals((await namespace.ready("orders")).status?.providerId, before);
   });
 
   await step("the guide to copying gives a pull request its own database", async () => {
-    await follow("copy.md");
+    await follow("docs/how-to/copy.md");
     assert(await query("orders-copy-connection", "TABLE shop.totals"));
     assertEquals(
       await psql(kube, adminUri(17), "SELECT datname FROM pg_database WHERE datname ~ 'pr_123'"),

@@ -110,7 +110,7 @@ function accountOf(
   };
 }
 
-function stateWithoutClass({ identity: { info, error, errorClass }, servers }: ProviderAccount): ClassState {
+function stateWithoutClass({ identity: { info, failure }, servers }: ProviderAccount): ClassState {
   return {
     specError: undefined,
     isDefault: false,
@@ -120,6 +120,6 @@ function stateWithoutClass({ identity: { info, error, errorClass }, servers }: P
     servers,
     insecureServers: info?.insecureServers,
     warnings: info?.warnings,
-    error: error === undefined ? undefined : { message: error, errorClass },
+    error: failure,
   };
 }

@@ -86,7 +86,7 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   if (key === undefined || (id !== undefined && !world.copying?.isIncomplete(id))) return false;
   const synced = condition(object, "Synced");
   if ((status?.copy?.failures ?? 0) >= MAX_COPY_FAILURES) return synced === "False/CopyFailed";
-  const source = world.store.find({ namespace: metadata.namespace, ...key });
+  const source = world.store.find({ name: key.name, namespace: key.namespace ?? metadata.namespace });
   const sourceId = source?.status?.providerId;
   if (
     source?.metadata.namespace !== metadata.namespace || source.metadata.deletionTimestamp !== undefined ||
