@@ -19,6 +19,7 @@ const QUESTIONS = [
   ["How is a deletion undone?", "Deleting.present", "Pending.discovering"],
   ["What happens if provisioning fails?", "Creating.failed"],
   ["How is a password rotated?", "connectionSecret"],
+  ["What happens if a copy fails halfway?", "Creating.copying"],
 ] as const;
 
 /** The path and generator of each statechart diagram's SVG file. */

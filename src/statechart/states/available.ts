@@ -20,7 +20,7 @@ export const Available: StateConfig = {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": "Drifted",
     "resource.suspended": ".suspended",
-    "resource.copying": "Creating",
+    "resource.copying": "Drifted",
     "resource.repointed": "Drifted",
     "database.inSync": [{ guard: "isUnreachable", target: ".unreachable" }, { target: ".inSync" }],
     "database.drifted": "Drifted",

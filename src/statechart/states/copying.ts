@@ -31,7 +31,6 @@ const JOB_CHECK_MS = { min: 500, max: 15_000 } as const;
 export function endingAttempt(synced: StateMeta["synced"]): StateConfig {
   return operation("endCopy", {
     description: "Drops the logins of a failed or unwanted attempt, and deletes its Job.",
-    timing: "After an interrupted start, first waits one consistency window.",
     // An interrupted request could otherwise create a login after its removal.
     dueAt: (ctx) =>
       Math.max(updateSettlesAt(ctx), ctx.object.status?.copy?.phase === "Starting" ? consistentAt(ctx) : 0),
