@@ -13,7 +13,14 @@ import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import { force } from "./access.ts";
 import { dropLogin, resetAccess, revokeGrants } from "./copy_access.ts";
-import { cannotCopy, checkSource, compare, type Contents, contentsOf } from "./copy_fidelity.ts";
+import {
+  cannotCopy,
+  checkSource,
+  compare,
+  type Contents,
+  contentsOf,
+  missingExtensions,
+} from "./copy_fidelity.ts";
 import { type Connection, copyProgram, routeTo } from "./copy_program.ts";
 import { completeSteps } from "./create.ts";
 import { lockedByAnother } from "./errors.ts";
@@ -102,12 +109,22 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
       `the source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
     );
   }
+  const prepare = async (again: boolean, template: string | undefined) => {
+    if (again) found = await discard(step, found, login, template);
+    await completeSteps(server, call, session, { ...found, record: found.record! }, read);
+    found = await read();
+    if (found.record!.obstacle !== undefined) throw cannotCopy(found.record!.obstacle);
+    return await visit(session, found, contentsOf);
+  };
   // A target that was never opened stays, with any extension that an administrator has installed in it.
-  if (found.record!.copy!.stage !== undefined) found = await discard(step, found, login);
-  await completeSteps(server, call, session, { ...found, record: found.record! }, read);
-  found = await read();
-  if (found.record!.obstacle !== undefined) throw cannotCopy(found.record!.obstacle);
-  const { skip, notices } = compare(source.contents, await visit(session, found, contentsOf), found);
+  let contents = await prepare(found.record!.copy!.stage !== undefined, found.record!.template);
+  // The class's template can provide such extensions too, unless it also has objects that could collide.
+  const { template } = server.parameters;
+  if (template !== found.record!.template && missingExtensions(source.contents, contents).length > 0) {
+    contents = await prepare(true, template);
+  }
+  if (found.record!.template !== undefined && !contents.empty) contents = await prepare(true, undefined);
+  const { skip, notices } = compare(source.contents, contents, found);
   const opened = saveRecord(found, { ...found.record!, copy: { attempt, stage: "opened" } });
   return copyProgram({
     source: source.connection,
@@ -119,10 +136,15 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   }, server.parameters.copyImage);
 }
 
-/** Drops what an earlier attempt restored, and returns the target as a create that has only made its role. */
-async function discard({ session, read }: Step, found: CatalogEntry, { copy, attempt }: CopyLogin) {
+/** Drops the target, and returns it as a create from `template` that has only made the owner role. */
+async function discard(
+  { session, read }: Step,
+  found: CatalogEntry,
+  { copy, attempt }: CopyLogin,
+  template: string | undefined,
+) {
   const { key, name, owner, row } = found;
-  const record = found.record!;
+  const record = { ...found.record!, template };
   await session.mutate(saveRecord(found, { ...record, copy: { attempt, stage: "discarding" } }));
   const usable = { ...found, exists: found.exists && row.limit !== HALF_DROPPED };
   await dropLogin(session, usable, copyLoginName(key, copy));

@@ -94,6 +94,8 @@ export interface Contents {
   readonly bytes: number;
   readonly encoding: string;
   readonly locale: string;
+  /** Whether it has no relations, functions or types besides those of extensions. */
+  readonly empty: boolean;
   /** `tables` are the extension's tables and sequences whose data `pg_dump` dumps, as `schema name`. */
   readonly extensions: readonly { name: string; version: string; schema: string; tables: string[] }[];
   /** The schemas that hold extensions, and `public`. `comment` is a hash. */
@@ -104,6 +106,10 @@ export interface Contents {
 
 const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_char(encoding) AS encoding,
   concat_ws('/', datctype, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', nullif(datcollate, datctype))) AS locale,
+  NOT EXISTS (SELECT 1 FROM ${RELATIONS} AND relkind <> 'i' UNION ALL SELECT 1 FROM pg_proc o WHERE ${
+  dumped("pg_proc")
+}
+    UNION ALL SELECT 1 FROM pg_type o WHERE ${dumped("pg_type")}) AS empty,
   array(SELECT json_build_object('name', extname, 'version', extversion, 'schema', nspname, 'tables',
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)))
     FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
@@ -140,25 +146,36 @@ function listed(names: readonly string[]): string {
     (names.length > 3 ? " and more" : "");
 }
 
+/** Returns the source's extensions that the target neither has in the same schema nor can install. */
+export function missingExtensions(source: Contents, target: Contents): Contents["extensions"] {
+  return source.extensions.filter(({ name, schema }) => {
+    const present = target.extensions.find((each) => each.name === name);
+    return present === undefined ? !Object.hasOwn(target.trusted, name) : present.schema !== schema;
+  });
+}
+
 /** Returns how to restore a source into the empty target. Throws `rejected` if the target cannot hold it. */
 export function compare(
   source: Contents,
   target: Contents,
   { name: database }: CatalogEntry,
 ): Pick<CopyPlan, "skip" | "notices"> {
-  const skip = ["EVENT TRIGGER -", "COMMENT - EVENT TRIGGER"];
+  const missing = missingExtensions(source, target);
+  if (missing.length > 0) {
+    const create = missing.map(({ name, schema }) =>
+      `CREATE EXTENSION ${identifier(name)} SCHEMA ${identifier(printable(schema))}`
+    );
+    throw cannotCopy(
+      "the source has extensions that the target's server lacks or does not mark as trusted. " +
+        askToRun(create.join("; "), `in database ${database}`),
+    );
+  }
+  const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The copy has the ${key} ${target[key]}, and its source has ${source[key]}.`);
-  for (const { name, version, schema, tables } of source.extensions) {
+  for (const { name, version, tables } of source.extensions) {
     const present = target.extensions.find((each) => each.name === name);
     const gets = present?.version ?? target.trusted[name];
-    if (gets === undefined || (present !== undefined && present.schema !== schema)) {
-      const create = `CREATE EXTENSION ${identifier(name)} SCHEMA ${identifier(printable(schema))}`;
-      throw cannotCopy(
-        `the source has the extension ${name}, which the target's server lacks or does not mark as trusted. ` +
-          askToRun(create, `in database ${database}`),
-      );
-    }
     if (gets !== version) {
       notices.push(`The copy has version ${gets} of ${name}, and its source has ${version}.`);
     }

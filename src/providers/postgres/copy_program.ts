@@ -115,7 +115,7 @@ if dump | restore 2> restore.log; then
 fi
 # A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
 cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' watchdog.log dump.log restore.log |
-  grep -av 'Broken pipe' | head -n 2 | cut -c 1-400)
+  grep -av 'output file: Broken pipe' | head -n 2 | cut -c 1-400)
 echo "\${cause:=pg_dump or pg_restore was ended without an error message.}" >&2
 echo "$cause" 2> /dev/null > /dev/termination-log
 exit 1`;
@@ -128,7 +128,7 @@ export interface CopyPlan extends Pick<CopyProgram, "notices"> {
   readonly encoding: string;
   /** The role that gets the restored objects. */
   readonly owner: string;
-  /** The entries that are not restored, as the start of what `pg_restore --list` prints after the OIDs. */
+  /** What is not restored besides event triggers, as `pg_restore --list` prints it between OIDs and owner. */
   readonly skip: readonly string[];
 }
 
@@ -143,7 +143,7 @@ export function copyProgram(plan: CopyPlan, image = OFFICIAL_IMAGE): CopyProgram
       ...variables("TARGET", plan.target),
       ENCODING: plan.encoding,
       OWNER: plan.owner,
-      SKIP: `^[0-9]+; [0-9]+ [0-9]+ (${entries.join("|")}) `,
+      SKIP: `^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?EVENT TRIGGER |(${entries.join("|")}) [^ ]*$)`,
       WATCHDOG,
     },
     notices: plan.notices,

@@ -302,7 +302,7 @@ async function firstRecord(
     ready: false,
     unchecked: true,
     template,
-    locale: localeOf(server.parameters, requestedSettings(localeSchema, request)),
+    locale: localeOf({ ...server.parameters, template }, requestedSettings(localeSchema, request)),
     pendingExtensions: extensions.length === 0 || isCopy ? undefined : extensions,
     ...(isCopy ? { copy: { attempt: 0 }, logins: [] } : {}),
   };

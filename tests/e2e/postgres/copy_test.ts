@@ -56,17 +56,15 @@ withSource("a copy under write load is consistent and complete", async (server, 
   );
   await sql(server, "CREATE EXTENSION pg_buffercache", { database: source.database });
   await sql(server, "CREATE DATABASE seeded IS_TEMPLATE true");
-  await sql(server, "CREATE TABLE t ()", { database: "seeded" });
+  await sql(server, "CREATE TABLE t (); CREATE EXTENSION pg_buffercache", { database: "seeded" });
   await sql(server, "REVOKE CONNECT ON DATABASE seeded FROM PUBLIC");
   await using other = providerOn(server.urlOf(OPERATOR), {
     template: "seeded",
     copyImage: "mirror/pg:{major}-x",
   });
   await using copy = await newCopy(server, other, source, { from: provider });
-  await sql(server, "ALTER DATABASE seeded IS_TEMPLATE false");
-  await sql(server, "DROP DATABASE seeded");
 
-  // Only an administrator can install this extension.
+  // Only an administrator can install this extension, and the template that has it also has a table.
   const refusal = await failure(copy.open());
   assertEquals(refusal.errorClass, "rejected");
   await sql(server, /CREATE EXTENSION.*/.exec(refusal.message)![0], { database: copy.login.database });
@@ -126,6 +124,12 @@ withSource("a copy under write load is consistent and complete", async (server, 
   assert(extensions!.includes("ltree"));
   const reader = { ...copy.login, user: access!.logins!.find(({ user }) => user === "report")!.username };
   assertEquals(await value(server, "TABLE t", reader), 1);
+
+  await sql(server, "DROP TABLE t", { database: "seeded" });
+  await using second = await newCopy(server, other, source);
+  await second.fill();
+  await sql(server, "ALTER DATABASE seeded IS_TEMPLATE false");
+  await sql(server, "DROP DATABASE seeded");
 });
 
 withSource("a retry starts empty, and a late request erases nothing", async (server, provider, source) => {
