@@ -1,7 +1,7 @@
 /**
- * Creates RDS instances, empty or from a snapshot.
+ * Creates RDS instances, empty, from a snapshot or as a copy of another instance.
  *
- * RDS does not accept an idempotency key for either operation. To prevent duplicates, the instance's name
+ * RDS does not accept an idempotency key for these operations. To prevent duplicates, the instance's name
  * (identifier) is derived from the operator's idempotency key, the client token. A repeated create then fails
  * with `DBInstanceAlreadyExists`, and the existing instance is returned if it matches the request.
  *
@@ -10,8 +10,11 @@
 import {
   CreateDBInstanceCommand,
   type CreateDBInstanceCommandInput,
+  type DBInstance,
   RestoreDBInstanceFromDBSnapshotCommand,
   type RestoreDBInstanceFromDBSnapshotCommandInput,
+  RestoreDBInstanceToPointInTimeCommand,
+  type RestoreDBInstanceToPointInTimeCommandInput,
 } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
@@ -21,7 +24,7 @@ import type { CreateRequest, Database } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
-import { byIdentifier } from "./describe.ts";
+import { byId, byIdentifier } from "./describe.ts";
 import { engineOf, unsupportedEngineMessage } from "./engines.ts";
 import { codeOf, rejected } from "./errors.ts";
 import { instanceIdentifier } from "./names.ts";
@@ -32,6 +35,7 @@ import {
   maxStorageFor,
   type RdsParameters,
 } from "./parameters.ts";
+import { pointInTimeInput } from "./point_in_time.ts";
 import { databaseOf } from "./record.ts";
 import { performanceOf } from "./storage.ts";
 import { requireValidTags, restoreTags, tagListOf, withKeyList } from "./tags.ts";
@@ -45,31 +49,47 @@ export async function create(
   { now, entropy }: { readonly now: () => number; readonly entropy: Entropy },
 ): Promise<Database> {
   const input = commonInput(call, request, parameters);
-  const identifier = input.DBInstanceIdentifier;
-  const snapshot = request.restoreFrom?.id;
+  const { DBInstanceIdentifier: identifier, ...settings } = input;
+  const { restoreFrom, copyFrom } = request;
+  const existing = async () => {
+    const found = await byIdentifier(clients, call, identifier);
+    return found && sameRequest(databaseOf(found.instance, parameters, now()), request);
+  };
+  // A repeated request must find its copy even if the source or its backup is gone by now.
+  const earlier = copyFrom && await existing();
+  if (earlier) return earlier;
+  const point = copyFrom &&
+    pointInTimeInput(call, await sourceOf(clients, call, copyFrom.id), copyFrom.time, parameters, now());
   try {
-    const { DBInstance } = await clients.rds(
-      call,
-      (client, options) =>
-        snapshot === undefined
-          ? client.send(
-            new CreateDBInstanceCommand({ ...input, ...emptyInput(request, parameters, entropy) }),
-            options,
-          )
-          : client.send(
-            new RestoreDBInstanceFromDBSnapshotCommand({ ...input, DBSnapshotIdentifier: snapshot }),
-            options,
-          ),
-    );
+    const { DBInstance } = await clients.rds(call, (client, options) => {
+      if (point) {
+        const fields = { ...settings, ...point, TargetDBInstanceIdentifier: identifier };
+        return client.send(new RestoreDBInstanceToPointInTimeCommand(fields), options);
+      }
+      if (restoreFrom) {
+        const fields = { ...input, DBSnapshotIdentifier: restoreFrom.id };
+        return client.send(new RestoreDBInstanceFromDBSnapshotCommand(fields), options);
+      }
+      const fields = { ...input, ...emptyInput(request, parameters, entropy) };
+      return client.send(new CreateDBInstanceCommand(fields), options);
+    });
     if (DBInstance === undefined) throw new InvalidResponseError("the response has no instance");
     return databaseOf(DBInstance, parameters, now());
   } catch (error) {
     if (codeOf(error) !== "DBInstanceAlreadyExists") throw error;
-    const found = await byIdentifier(clients, call, identifier);
-    if (found === undefined) {
-      throw existsError(identifier, "is being created or deleted by another request", "AlreadyExists");
-    }
-    return sameRequest(databaseOf(found.instance, parameters, now()), request);
+    const found = await existing();
+    if (found) return found;
+    throw existsError(identifier, "is being created or deleted by another request", "AlreadyExists");
+  }
+}
+
+/** Reads the source of a copy. A missing one is `rejected`, because `absent` would describe the new instance. */
+async function sourceOf(clients: AwsClients, call: Call, id: string): Promise<DBInstance> {
+  try {
+    return (await byId(clients, call, id)).instance;
+  } catch (error) {
+    if (!(error instanceof ProviderError && error.errorClass === "absent")) throw error;
+    throw rejected(call, "the source is not in the class's AWS account and region", "SourceNotFound");
   }
 }
 
@@ -89,8 +109,11 @@ function sameRequest(database: Database, request: CreateRequest): Database {
     }
   }
   const expected = request.restoreFrom ?? request;
-  const same = engine === request.engine.toLowerCase() && sizeGb === expected.sizeGb &&
-    (version === expected.version || version.startsWith(`${expected.version}.`)) &&
+  // The source of a copy may have been resized or upgraded since the time that was restored.
+  const fits = request.copyFrom !== undefined ||
+    (sizeGb === expected.sizeGb &&
+      (version === expected.version || version.startsWith(`${expected.version}.`)));
+  const same = engine === request.engine.toLowerCase() && fits &&
     tags[TAG.restoredFrom] === request.tags[TAG.restoredFrom];
   if (!same) {
     throw existsError(
@@ -103,11 +126,11 @@ function sameRequest(database: Database, request: CreateRequest): Database {
 }
 
 /**
- * Builds the request fields that are common to creating an empty instance and restoring a snapshot. Throws
+ * Builds the request fields that are common to creating an empty instance and restoring one. Throws
  * `rejected` for an unsupported engine or instance class, or an invalid tag.
  */
 function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
-  const { restoreFrom: snapshot } = request;
+  const origin = request.restoreFrom ?? request.copyFrom;
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);
   if (known === undefined) throw rejected(call, unsupportedEngineMessage(request.engine), "InvalidEngine");
@@ -120,13 +143,13 @@ function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
     );
   }
   const tags = {
-    ...(snapshot && restoreTags(snapshot.tags)),
-    ...(!snapshot && p.managedMasterPassword && { [TAG.managedPassword]: "true" }),
+    ...(origin && restoreTags(origin.tags)),
+    ...(!origin && p.managedMasterPassword && { [TAG.managedPassword]: "true" }),
     ...withKeyList(request.userTags),
     ...request.tags,
   };
   requireValidTags("create", tags);
-  const group = { engine, version: (snapshot ?? request).version };
+  const group = { engine, version: (origin ?? request).version };
   return {
     DBInstanceIdentifier: instanceIdentifier(request.clientToken, request.tags),
     Engine: engine,
@@ -139,7 +162,7 @@ function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
     OptionGroupName: groupName(p.optionGroup, group),
     StorageType: p.storageType,
     ...((p.storageType ?? p.iops ?? p.storageThroughput) &&
-      performanceOf({ ...p, engine, sizeGb: (snapshot ?? request).sizeGb })),
+      performanceOf({ ...p, engine, sizeGb: (origin ?? request).sizeGb })),
     PubliclyAccessible: p.publiclyAccessible,
     MultiAZ: p.multiAz,
     AvailabilityZone: p.availabilityZone,
@@ -152,11 +175,14 @@ function commonInput(call: Call, request: CreateRequest, p: RdsParameters) {
     AutoMinorVersionUpgrade: p.autoMinorVersionUpgrade,
     CopyTagsToSnapshot: p.copyTagsToSnapshots,
     CACertificateIdentifier: p.caCertificate,
-  } satisfies CreateDBInstanceCommandInput & RestoreDBInstanceFromDBSnapshotCommandInput;
+  } satisfies
+    & CreateDBInstanceCommandInput
+    & RestoreDBInstanceFromDBSnapshotCommandInput
+    & Partial<RestoreDBInstanceToPointInTimeCommandInput>;
 }
 
 /**
- * Builds the request fields that apply only to an empty instance, not to a snapshot restore. RDS requires a
+ * Builds the request fields that apply only to an empty instance, not to a restore. RDS requires a
  * password, so one is generated if necessary.
  */
 function emptyInput(request: CreateRequest, p: RdsParameters, entropy: Entropy) {

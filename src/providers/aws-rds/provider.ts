@@ -110,7 +110,13 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           defaultOnMissing: "Report",
           deletionProtection: true,
           warnings,
-          fields: ["instanceClass", "tags", "restoreFrom.snapshot"],
+          fields: [
+            "instanceClass",
+            "tags",
+            "restoreFrom.snapshot",
+            "restoreFrom.database",
+            "restoreFrom.time",
+          ],
         };
       });
     },

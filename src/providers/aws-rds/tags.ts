@@ -27,6 +27,8 @@ const RESERVED = /^(aws|rds):/i;
 
 /** Encodes the name of an automated snapshot, which starts with `rds:`. No snapshot name contains a slash. */
 const SNAPSHOT_PREFIX = "snapshot/";
+/** The origin of a copy has the same prefix if its source is in the namespace `snapshot`. */
+const ENCODED = /^snapshot\/(?=(aws|rds):)/i;
 
 function encoded(key: string, value: string): string {
   return key === TAG.restoredFrom && RESERVED.test(value) ? SNAPSHOT_PREFIX + value : value;
@@ -40,7 +42,7 @@ export function tagsOf({ TagList }: { readonly TagList?: readonly Tag[] | undefi
   if (TagList === undefined) throw new InvalidResponseError("TagList is missing");
   return Object.fromEntries(
     TagList.flatMap(({ Key, Value = "" }) =>
-      Key === undefined ? [] : [[Key, Key === TAG.restoredFrom ? Value.replace(SNAPSHOT_PREFIX, "") : Value]]
+      Key === undefined ? [] : [[Key, Key === TAG.restoredFrom ? Value.replace(ENCODED, "") : Value]]
     ),
   );
 }
@@ -67,10 +69,10 @@ export function requireValidTags(verb: CallVerb, tags: TagPatch): void {
 const OPERATOR_KEYS: readonly string[] = Object.values(TAG);
 
 /**
- * Returns the extra tags for a request that restores a snapshot, including one that marks the restore as
+ * Returns the extra tags for a request that restores a snapshot or an instance, including one that marks the restore as
  * unfinished.
  *
- * The new instance can inherit operator tags from the snapshot, such as `retained`, that describe the old
+ * The new instance can inherit operator tags from its origin, such as `retained`, that describe the old
  * database. A restore request cannot remove tags, so these are overwritten with empty values.
  */
 export function restoreTags(inherited: Tags): Tags {

@@ -48,7 +48,8 @@ function permissionsOf({ action, mutates, parameters }: AwsRequest): Parameters<
   const request = [...parameters.values()].includes(TAG.cluster) ? CLUSTER : undefined;
   const isNew = /^(Create|Restore)/.test(action);
   const instance = `db:${
-    parameters.get("DBInstanceIdentifier") ?? parameters.get("ResourceName")!.split(":").at(-1)
+    parameters.get("DBInstanceIdentifier") ?? parameters.get("TargetDBInstanceIdentifier") ??
+      parameters.get("ResourceName")!.split(":").at(-1)
   }`;
   const tags = { request, resource: isNew ? undefined : CLUSTER };
   const needed: Parameters<typeof isAllowed>[] = [[action, instance, tags]];
@@ -62,6 +63,8 @@ function permissionsOf({ action, mutates, parameters }: AwsRequest): Parameters<
     parameters.get("FinalDBSnapshotIdentifier"),
   ];
   if (source) needed.push([action, `snapshot:${source}`, { resource: CLUSTER }]);
+  // The source of a copy can be an adopted instance with any name.
+  if (parameters.has("SourceDbiResourceId")) needed.push([action, "db:source", { resource: CLUSTER }]);
   if (final) needed.push(["CreateDBSnapshot", instance, tags], ["CreateDBSnapshot", `snapshot:${final}`]);
   return needed;
 }

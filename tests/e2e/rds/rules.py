@@ -3,6 +3,7 @@
 API    the RDS API reference, as shipped in botocore 1.43
 Guide  the RDS User Guide; not confirmed against a real account
 """
+import datetime
 import re
 
 from moto.rds.exceptions import RDSClientError
@@ -160,3 +161,20 @@ def check_state(instance, kw):
     others = {"db_instance_class", "engine_version", "multi_az", "backup_retention_period"}
     if instance.status == "storage-full" and others & set(kw):
         combination("You can only modify the allocated storage of a DB instance that is in the storage-full state")
+
+
+def check_point_in_time(source, kw):
+    """API, RestoreDBInstanceToPointInTime: RestoreTime, UseLatestRestorableTime and the errors."""
+    time, latest = kw.get("restore_time"), source.latest_restorable_time
+    if bool(time) == bool(kw.get("use_latest_restorable_time")):
+        combination("Specify either RestoreTime or UseLatestRestorableTime")
+    if not source.backup_retention_period:
+        refuse("PointInTimeRestoreNotEnabled", "The source has a BackupRetentionPeriod of 0")
+    if latest is None:
+        refuse("InvalidDBInstanceState", "The source has no backup yet")
+    if time:
+        time = time.replace(tzinfo=None)
+        now = datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
+        earliest = max(source.instance_create_time, now - datetime.timedelta(days=source.backup_retention_period))
+        if not earliest <= time < latest:
+            refuse("InvalidParameterValue", f"The instance can be restored only to a time from {earliest} to {latest}")

@@ -108,6 +108,8 @@ Deno.test("the IAM policy protects the snapshots and instances of others", async
   const denied = [
     ["AddTagsToResource", "snapshot:theirs"],
     ["RestoreDBInstanceFromDBSnapshot", "snapshot:theirs"],
+    ["RestoreDBInstanceToPointInTime", "db:theirs"],
+    ["RestoreDBInstanceToPointInTime", "auto-backup:theirs"],
     ["AddTagsToResource", "db:theirs"],
     ["CreateDBSnapshot", "db:theirs"],
     ["ModifyDBInstance", "db:edb-theirs"],

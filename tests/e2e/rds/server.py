@@ -4,7 +4,8 @@
   PendingModifiedValues after a change is accepted.
 - The refusals in rules.py, upgrade targets, and upgrades that are rolled back.
 - Unique resource ids, and no endpoint or creation time until provisioning finishes.
-- Restored instances that inherit the snapshot's tags, even if the request has tags of its own.
+- Restored instances that inherit the tags of the snapshot or source, even if the request has tags of its own.
+- Point-in-time restores by resource ID, which do not inherit the source's network or parameter group.
 - Version prefixes (16 selects the default 16.x), a minimum resize of 10%, and storage optimization.
 
 It may be stricter than AWS: it rejects deletes and changes while another operation is in progress.
@@ -15,7 +16,8 @@ On startup it prints the ports of the AWS API and of this admin API:
   GET  /snapshots                     lists manual snapshots
   POST /set {identifier, ...}         sets moto attributes, or the endpoint's address. With upgrade_failure
                                       (an event's message), upgrades are rolled back. parameter_apply_status
-                                      sets the status of the parameter group.
+                                      sets the status of the parameter group. In seconds, age backdates the
+                                      creation, and backup_lag holds back the latest restorable time.
   POST /vanish {identifier}           removes an instance immediately
   POST /maintain {identifier}         starts the changes that wait for the maintenance window
   POST /clear                         removes all instances and snapshots
@@ -69,6 +71,7 @@ Backend.SNAPSHOT_QUOTA = 1_000_000
 moto_create = Backend.create_db_instance
 moto_replica = Backend.create_db_instance_read_replica
 moto_restore = Backend.restore_db_instance_from_db_snapshot
+moto_restore_to_time = Backend.restore_db_instance_to_point_in_time
 moto_describe = Backend.describe_db_instances
 moto_modify = Backend.modify_db_instance
 moto_delete = Backend.delete_db_instance
@@ -180,12 +183,43 @@ def restore(self, name, kw):
         snapshot = snapshots(self, None, name)[0]
         if snapshot.status != "available":
             refuse("InvalidDBSnapshotState", f"Snapshot {name} is currently {snapshot.status}")
-        source = snapshot.database
-        kind = kw.get("storage_type") or source.storage_type
-        iops = kw.get("iops") or (source.iops if kind in ("io1", "io2") else None)
-        rules.check_volume(source.engine, kind, snapshot.allocated_storage, iops, kw.get("storage_throughput"))
-        tags = {tag["Key"]: tag for tag in [*snapshot.tags, *(kw.get("tags") or [])]}
-        return moto_restore(self, name, {**kw, "tags": list(tags.values())})
+        return moto_restore(self, name, restore_input(snapshot.database, snapshot, kw))
+
+
+def restore_input(source, origin, kw):
+    """Checks the volume of a restore, and adds the tags of its origin: a snapshot, or the source itself."""
+    kind = kw.get("storage_type") or source.storage_type
+    iops = kw.get("iops") or (source.iops if kind in ("io1", "io2") else None)
+    rules.check_volume(source.engine, kind, origin.allocated_storage, iops, kw.get("storage_throughput"))
+    tags = {tag["Key"]: tag for tag in [*origin.tags, *(kw.get("tags") or [])]}
+    return {**kw, "tags": list(tags.values())}
+
+
+def restore_to_time(self, name, target, kw):
+    with LOCK:
+        tick(self)
+        by_id = {i.dbi_resource_id: i for i in self.databases.values()}
+        source = self.databases.get(name) if name else by_id.get(kw.get("source_dbi_resource_id"))
+        if source is None:
+            raise models.DBInstanceNotFoundError(name or kw.get("source_dbi_resource_id"))
+        rules.check_point_in_time(source, kw)
+        # moto copies every attribute of the source, so it gets a stand-in without those that AWS resets.
+        name, stand_in = source.db_instance_identifier, copy.copy(source)
+        reset = {"db_subnet_group_name", "db_parameter_group_name", "vpc_security_group_ids", "manage_master_user_password"}
+        stand_in.__dict__ = {k: v for k, v in vars(source).items() if k.lstrip("_") not in reset | {"due", "master_user_secret"}}
+        if source.manage_master_user_password:
+            stand_in._master_user_password = uuid.uuid4().hex
+        self.databases[name] = stand_in
+        try:
+            return moto_restore_to_time(self, name, target, restore_input(source, source, kw))
+        finally:
+            self.databases[name] = source
+
+
+def latest_restorable_time(instance):
+    if instance.instance_create_time is None or not instance.backup_retention_period:
+        return None
+    return models.utcnow() - datetime.timedelta(seconds=getattr(instance, "backup_lag", 0))
 
 
 def describe(self, *args, **kwargs):
@@ -335,6 +369,7 @@ def remove_tags(self, arn, keys):
 Backend.create_db_instance = create
 Backend.create_db_instance_read_replica = replica
 Backend.restore_db_instance_from_db_snapshot = restore
+Backend.restore_db_instance_to_point_in_time = restore_to_time
 Backend.describe_db_instances = describe
 Backend.modify_db_instance = modify
 Backend.delete_db_instance = delete
@@ -343,6 +378,7 @@ Backend.add_tags_to_resource = add_tags
 Backend.remove_tags_from_resource = remove_tags
 RDSResponse.describe_db_engine_versions = engine_versions
 models.DBInstance.db_parameter_group_status_list = property(parameter_groups)
+models.DBInstance.latest_restorable_time = property(latest_restorable_time)
 models.DBInstance.endpoint = property(
     lambda self: None
     if self.instance_create_time is None
@@ -429,6 +465,8 @@ class Admin(BaseHTTPRequestHandler):
                     backend.databases.pop(instance.db_instance_identifier)
                 if self.path == "/maintain":
                     apply_queued(instance, PENDING)
+                if "age" in body:
+                    instance.instance_create_time -= datetime.timedelta(seconds=body.pop("age"))
                 if "address" in body:
                     instance._address = body.pop("address")
                 for attribute, value in body.items():
