@@ -279,7 +279,7 @@ export class AccountIdentity {
       if (before === undefined) return response;
       throw new ProviderError(
         "retryable",
-        "the provider returned no account information, although it did before",
+        "The provider returned no account information, although it did before",
       );
     }
     this.#describedAt = sentAt;

@@ -46,7 +46,7 @@ export interface ListResult {
 
 /** Returns the error that may explain why the list omits a database, if there is one. */
 export function parseErrorFor(list: ListResult, id: string): string | undefined {
-  if (list.servers?.has(serverOf(id)) === false) return list.outage ?? "the database's server is not listed";
+  if (list.servers?.has(serverOf(id)) === false) return list.outage ?? "The database's server is not listed";
   return list.unreadable.get(id) ?? list.unidentified;
 }
 
@@ -245,7 +245,7 @@ export class Poller {
     const broken = () =>
       new ProviderError(
         "retryable",
-        "the provider repeats a page token or returns too many pages",
+        "The provider repeats a page token or returns too many pages",
       );
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);

@@ -122,7 +122,7 @@ export function httpError(
   const { status, code, message, retryAfter, now } = failure;
   const errorClass = classifyHttpError(failure);
   const what = code === undefined ? `HTTP status ${status}` : printable(code, 64);
-  const text = message ? `${printable(message)} (${what})` : `the provider responded with ${what}`;
+  const text = message ? `${printable(message)} (${what})` : `The provider responded with ${what}`;
   return new ProviderError(errorClass, text, {
     ...(code === undefined ? {} : { code: printable(code, 64) }),
     // Any other conflict than work in progress can mean that the fields cannot change together.

@@ -70,7 +70,7 @@ export class ClassError extends Error {
 /** Returns one value of a class's credentials Secret. Rejects if the key is missing. */
 export async function secretValue(read: NonNullable<ClassRequest["credentials"]>, key: string) {
   const value = (await read())[key];
-  if (value === undefined) throw new Error(`the class's Secret has no key "${key}"`);
+  if (value === undefined) throw new Error(`The class's Secret has no key "${key}"`);
   return value;
 }
 

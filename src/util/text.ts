@@ -42,9 +42,8 @@ export function messageOf(error: unknown): string {
   }
 }
 
-/** Capitalizes a clause, unless it starts with a name such as `spec.engine`, and ends it with a period. */
-export function sentence(clause: string): string {
-  const text = clause.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
+/** Ends text with a period. It is not capitalized, because it may quote a server or start with a field name. */
+export function sentence(text: string): string {
   return /[.;!?]$/.test(text) ? text : `${text}.`;
 }
 

@@ -73,7 +73,7 @@ export interface ClassRegistryOptions {
 /** Reported when a resource has no class and the operator's flags do not configure a provider either. */
 const NO_CLASS: ClassView = {
   name: "",
-  missing: "the resource names no class, and there is no default ExternalDatabaseClass",
+  missing: "The resource names no class, and there is no default ExternalDatabaseClass",
 };
 
 /** Maximum interval between checks for class statuses that need updating, in milliseconds. */
@@ -196,7 +196,7 @@ export class ClassRegistry {
     if (standing === undefined || standing.kind === "held") return view;
     const name = this.nameOf(object);
     if (standing.kind === "waiting") {
-      const missing = "this shard does not hold the Lease for the provider account yet";
+      const missing = "This shard does not hold the Lease for the provider account yet";
       return { ...view, name, loading: true, missing };
     }
     const subject = name === "" ? "the account configured by flags" : `ExternalDatabaseClass "${name}"`;
@@ -222,7 +222,7 @@ export class ClassRegistry {
     if (this.#o.classes === undefined) {
       return {
         name,
-        missing: `the resource uses class "${name}", but classes are disabled in this operator`,
+        missing: `The resource uses class "${name}", but classes are disabled in this operator`,
       };
     }
     const runtime = this.#runtimeOf(name);

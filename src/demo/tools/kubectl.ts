@@ -254,7 +254,7 @@ class Kubectl {
       const visible = (namespace: string, cells: unknown[]) => [
         ...flags["all-namespaces"] ? [namespace] : [],
         ...cells.filter((_, i) => flags.output === "wide" || !columns[i]?.priority).map((cell) =>
-          `${cell ?? "<none>"}`
+          `${cell ?? ""}`
         ),
       ];
       const [header = "", ...lines] = alignColumns([

@@ -73,7 +73,7 @@ export async function create(
 }
 
 function existsError(identifier: string, why: string, code: string): ProviderError {
-  return new ProviderError("exists", `the instance "${identifier}" ${why}`, { code });
+  return new ProviderError("exists", `The instance "${identifier}" ${why}`, { code });
 }
 
 /**

@@ -107,7 +107,7 @@ export class CredentialCache {
     const agent = env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
     if (!agent) {
       throw new Error(
-        "no AWS credentials are configured. Give the pod an IAM role or set --aws-credentials-file",
+        "No AWS credentials are configured. Give the pod an IAM role or set --aws-credentials-file",
       );
     }
     return await fromHttp({

@@ -21,7 +21,7 @@ export interface DescribedInstance {
 
 /** Returns the "not found" error for an instance ID that does not exist in this AWS account and region. */
 export function absent(id: string): ProviderError {
-  const text = `the AWS account has no instance "${printable(id, 253)}" in this region`;
+  const text = `The AWS account has no instance "${printable(id, 253)}" in this region`;
   return new ProviderError("absent", text, { code: "NotFound" });
 }
 
@@ -72,7 +72,7 @@ export async function forMutation(
   const found = await byId(clients, call, id);
   const { identifier, instance } = found;
   if (identifier === (expected ?? identifier) && instance.DBInstanceStatus !== "renaming") return found;
-  throw new ProviderError("busy", `the identifier of instance "${id}" is changing`, {
+  throw new ProviderError("busy", `The identifier of instance "${id}" is changing`, {
     code: "InvalidState",
   });
 }

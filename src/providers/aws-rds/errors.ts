@@ -89,7 +89,7 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
   const lost = call.mayHaveEffect ? lostResponseClass(call.verb) : "retryable";
   const failed = (errorClass: ProviderErrorClass, text: string, code: string, cause?: unknown) =>
     new ProviderError(errorClass, text, { code, ...(cause === undefined ? {} : { cause }) });
-  if (error instanceof DeadlineError) return failed(lost, `no response within ${error.ms} ms`, "Timeout");
+  if (error instanceof DeadlineError) return failed(lost, `No response within ${error.ms} ms`, "Timeout");
   if (call.signal.aborted) {
     return failed(
       lost,
@@ -101,12 +101,12 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
   const awsError = awsErrorOf(error);
   if (awsError !== undefined) return fromAwsError(call, awsError, now);
   if (error instanceof Error && statusOf(error) !== undefined) {
-    return failed(lost, "cannot parse the response", "InvalidResponse");
+    return failed(lost, "Cannot parse the response", "InvalidResponse");
   }
   if (neverConnected(error)) {
-    return failed(lost, `cannot connect to AWS (${reason(call, error)})`, "Unreachable");
+    return failed(lost, `Cannot connect to AWS (${reason(call, error)})`, "Unreachable");
   }
-  return failed(lost, `connection lost (${reason(call, error)})`, "ConnectionLost", error);
+  return failed(lost, `Connection lost (${reason(call, error)})`, "ConnectionLost", error);
 }
 
 function fromAwsError(call: Call, awsError: AwsError, now: number): ProviderError {

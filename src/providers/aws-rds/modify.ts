@@ -44,7 +44,7 @@ export async function modify(
   requireValidTags({ ...request.userTags, ...request.tags });
   const { instance, identifier, arn } = await forMutation(clients, call, id, expectedIdentifier);
   if (request.password !== undefined && instance.MasterUserSecret !== undefined) {
-    throw rejected("the password is managed by RDS (managedMasterPassword)", "ManagedPassword");
+    throw rejected("The password is managed by RDS (managedMasterPassword)", "ManagedPassword");
   }
   let updated = instance;
   let tags = tagsOf(instance);
@@ -119,12 +119,12 @@ async function inputOf(
   const isResizing = (isFull || instance.DBInstanceStatus === "modifying") &&
     instance.PendingModifiedValues?.AllocatedStorage;
   if (isResizing && starts && sizeGb === undefined) {
-    throw new ProviderError("busy", "a resize must finish first", {
+    throw new ProviderError("busy", "A resize must finish first", {
       code: "InvalidState",
     });
   }
   if (isFull && starts && sizeGb === undefined) {
-    throw rejected("the instance is out of storage. Increase spec.sizeGb first", "StorageFull");
+    throw rejected("The instance is out of storage. Increase spec.sizeGb first", "StorageFull");
   }
   const upgrade = version === undefined
     ? {}

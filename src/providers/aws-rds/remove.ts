@@ -26,7 +26,7 @@ export async function remove(
 ): Promise<void> {
   if (snapshot !== undefined && !isName(snapshot)) {
     throw rejected(
-      `invalid snapshot name "${
+      `Invalid snapshot name "${
         printable(snapshot, 255)
       }". Start with a letter and use only letters, digits and single hyphens`,
       "InvalidSnapshotName",
@@ -48,7 +48,7 @@ export async function remove(
           // Do not accept the existing snapshot as the final one. The instance is still running, so it may
           // have received writes since the snapshot was taken.
           throw rejected(
-            `the snapshot "${snapshot}" already exists and may not hold the latest data`,
+            `The snapshot "${snapshot}" already exists and may not hold the latest data`,
             "SnapshotExists",
           );
         }
@@ -62,7 +62,7 @@ export async function remove(
       }
       case "InvalidParameterCombination":
         if (found.instance.DeletionProtection || /protected DB|deletion protection/i.test(String(error))) {
-          throw rejected(`the instance ${found.identifier} has deletion protection`, "DeletionProtected");
+          throw rejected(`The instance ${found.identifier} has deletion protection`, "DeletionProtected");
         }
     }
     throw error;

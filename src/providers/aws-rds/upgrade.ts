@@ -37,7 +37,7 @@ export async function versionInput(
     if (!isMajor || /^default[.:]/.test(used)) return undefined;
     if (name !== undefined && name.toLowerCase() !== used) return name;
     throw rejected(
-      `the group "${used}" cannot be used with ${engine} ${major}. Ask an administrator to create a group for that ` +
+      `The group "${used}" cannot be used with ${engine} ${major}. Ask an administrator to create a group for that ` +
         `version and to set the class parameter ${parameter}, which can contain {major}`,
       "GroupRequired",
     );

@@ -81,7 +81,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       return await tokens.current(signal);
     } catch (cause) {
       if (signal.aborted) {
-        throw new ProviderError("retryable", "the request was canceled before it was sent");
+        throw new ProviderError("retryable", "The request was canceled before it was sent");
       }
       throw noCredentials(cause);
     }
@@ -308,7 +308,7 @@ function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): Pr
     return new ProviderError(lostResponseClass(verb), cause.message, { code: "Timeout", cause });
   }
   if (signal.aborted) {
-    return new ProviderError(lostResponseClass(verb), "the request was canceled", { code: "Aborted", cause });
+    return new ProviderError(lostResponseClass(verb), "The request was canceled", { code: "Aborted", cause });
   }
   if (cause instanceof InvalidResponseError) {
     return new ProviderError(lostResponseClass(verb), cause.message, {
@@ -317,7 +317,7 @@ function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): Pr
     });
   }
   const unsent = neverConnected(cause);
-  const what = unsent ? "cannot connect to the provider" : "the connection to the provider was lost";
+  const what = unsent ? "Cannot connect to the provider" : "The connection to the provider was lost";
   return new ProviderError(
     unsent ? "retryable" : lostResponseClass(verb),
     `${what} (${reason(cause)})`,

@@ -84,13 +84,13 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
   if (error instanceof DeadlineError) return new ProviderError(lost, error.message, { code: "Timeout" });
-  if (call.signal.aborted) return failure(lost, "Aborted", "the request was canceled");
+  if (call.signal.aborted) return failure(lost, "Aborted", "The request was canceled");
   const text = messageOf(error);
   const code = errorNumber(error)?.toString();
   if (code === undefined) {
     return call.sent
-      ? failure(lost, "ConnectionLost", `connection lost (${text})`)
-      : failure(lost, "Unreachable", `cannot connect (${text})`);
+      ? failure(lost, "ConnectionLost", `Connection lost (${text})`)
+      : failure(lost, "Unreachable", `Cannot connect (${text})`);
   }
   if (isError(error, "interrupted") || isError(error, "transient")) return failure(lost, code, text);
   if (isError(error, "unauthorized")) return failure("unauthorized", code, text);

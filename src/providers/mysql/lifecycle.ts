@@ -518,6 +518,6 @@ export class Lifecycle {
   }
 
   #error(errorClass: ProviderErrorClass, code: string, text: string): Error {
-    return failure(errorClass, code, `database "${this.id.name}" ${text}`);
+    return failure(errorClass, code, `Database "${this.id.name}" ${text}`);
   }
 }

@@ -58,7 +58,7 @@ export function createMysqlProvider(
       throw failure(
         "absent",
         "NotFound",
-        `id "${text}" does not have the form server/database, or names a system database`,
+        `Id "${text}" does not have the form server/database, or names a system database`,
       );
     }
     return { id, server: await servers.byIdentity(call, id.server) };

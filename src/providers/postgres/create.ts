@@ -92,7 +92,7 @@ export async function create(
       return found.database;
     }
     if (!locked) {
-      throw new ProviderError("busy", `database ${name} is locked by another session`, { code: "Locked" });
+      throw new ProviderError("busy", `Database ${name} is locked by another session`, { code: "Locked" });
     }
     if (found === undefined && chosen !== undefined) await freeName(session, chosen, tags);
     const first = found?.record ?? await firstRecord(session, server, request);
@@ -119,7 +119,7 @@ export async function create(
     }
     const created = await read();
     if (created === undefined) {
-      throw new ProviderError("unknown", `database ${name} was deleted immediately after it was created`, {
+      throw new ProviderError("unknown", `Database ${name} was deleted immediately after it was created`, {
         code: "Vanished",
       });
     }
@@ -282,7 +282,7 @@ async function firstRecord(
   if (!satisfies(version, request.version)) {
     throw new ProviderError(
       "retryable",
-      `the server version changed to ${formatVersion(version)}`,
+      `The server version changed to ${formatVersion(version)}`,
       {
         code: "ServerChanged",
       },
@@ -318,10 +318,10 @@ function check(request: CreateRequest, template: string | undefined): void {
     throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
-    refuse(`engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
+    refuse(`Engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
   }
   if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
-  if (clientToken === "" || name === "") refuse("a name and a client token are required");
+  if (clientToken === "" || name === "") refuse("A name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
   if (chosen !== undefined) {
     const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;

@@ -103,7 +103,7 @@ export function asProviderError(call: Call, error: unknown): unknown {
 
 /** The error for an id that the server does not have. */
 export function absent(id: DatabaseId): ProviderError {
-  return new ProviderError("absent", `the server has no database "${printable(id.name)}"`, {
+  return new ProviderError("absent", `The server has no database "${printable(id.name)}"`, {
     code: "NotFound",
   });
 }
@@ -129,7 +129,7 @@ export function asTenantError(call: Call, error: unknown): unknown {
 
 /** The error for a database whose advisory lock another of the operator's sessions holds. */
 export function lockedByAnother(): ProviderError {
-  return new ProviderError("busy", "the database is locked by another session", {
+  return new ProviderError("busy", "The database is locked by another session", {
     code: "InvalidState",
   });
 }

@@ -107,7 +107,7 @@ async function handOver(
   if (left === undefined) return { ...taken, logins: [] };
   throw new ProviderError(
     "rejected",
-    `cannot end the access of role "${left}" to the database. ` +
+    `Cannot end the access of role "${left}" to the database. ` +
       "Ask an administrator to revoke its privileges and memberships, and to end its sessions",
     { code: "AccessRemains" },
   );
@@ -127,21 +127,21 @@ function applyChange(
   const lock = lockAfter(found.name, found.record?.lock, request, row.now.getTime());
   const onlyTags = (version ?? sizeGb ?? password ?? disableLogins ?? extensions ?? unlock) === undefined;
   if (!onlyTags && database.state !== (unlock === undefined ? "Available" : "Locked")) {
-    throw new ProviderError("busy", `the database is in state ${database.providerState}`, {
+    throw new ProviderError("busy", `The database is in state ${database.providerState}`, {
       code: "InvalidState",
     });
   }
   if ((password ?? disableLogins ?? extensions) !== undefined && found.record === undefined) {
     throw new ProviderError(
       "rejected",
-      "cannot change a database that has not been adopted",
+      "Cannot change a database that has not been adopted",
       { code: "NotManaged" },
     );
   }
   if (version !== undefined && !satisfies(versionOf(row.version), version)) {
     throw new ProviderError(
       "rejected",
-      `cannot change to version "${printable(version, 63)}" on a server that runs ${database.version}. ` +
+      `Cannot change to version "${printable(version, 63)}" on a server that runs ${database.version}. ` +
         "Upgrade the server with pg_upgrade, or create a new resource and move the data",
       { code: "VersionOfServer" },
     );
@@ -150,7 +150,7 @@ function applyChange(
   if (sizeGb !== undefined && (!Number.isInteger(sizeGb) || sizeGb < record.sizeGb)) {
     throw new ProviderError(
       "rejected",
-      `cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
+      `Cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
       { code: "InvalidParameter" },
     );
   }
@@ -169,7 +169,7 @@ function unmanaged({ key, name, database }: CatalogEntry, server: Server): Datab
   if (name === server.address.database || name === server.parameters.template) {
     throw new ProviderError(
       "rejected",
-      `cannot adopt "${printable(name)}", because the operator connects to it or uses it as a template`,
+      `Cannot adopt "${printable(name)}", because the operator connects to it or uses it as a template`,
       { code: "InvalidParameter" },
     );
   }

@@ -136,7 +136,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       if (options.finalSnapshot !== undefined) {
         throw new ProviderError(
           "rejected",
-          "this provider does not support snapshots. Back up with pg_dump, then change deletionPolicy",
+          "This provider does not support snapshots. Back up with pg_dump, then change deletionPolicy",
           { code: "SnapshotUnsupported" },
         );
       }
@@ -169,7 +169,7 @@ function idOf(id: string): DatabaseId {
   if (parsed !== undefined) return parsed;
   throw new ProviderError(
     "absent",
-    `id "${printable(id, 253)}" does not have the form server/database`,
+    `Id "${printable(id, 253)}" does not have the form server/database`,
     { code: "NotFound" },
   );
 }

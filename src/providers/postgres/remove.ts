@@ -120,7 +120,7 @@ export async function freeName(session: Session, name: string, tags: Database["t
 function removable({ record, database }: CatalogEntry): DatabaseRecord {
   const refuse = (code: string, why: string) => new ProviderError("rejected", why, { code });
   if (database.conflict !== undefined) throw refuse("Conflict", database.conflict);
-  if (record === undefined) throw refuse("NotManaged", "the database is not managed by this operator");
+  if (record === undefined) throw refuse("NotManaged", "The database is not managed by this operator");
   if (database.providerState !== NOT_EMPTY) return record;
   throw refuse(
     NOT_EMPTY,

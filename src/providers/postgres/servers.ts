@@ -181,7 +181,7 @@ export class Server extends SqlServer<ServerInfo> {
     if (info.identity !== identity) {
       throw new ProviderError(
         "retryable",
-        `the identity of server ${this.label} changed to "${info.identity}"`,
+        `The identity of server ${this.label} changed to "${info.identity}"`,
         { code: "ServerChanged" },
       );
     }

@@ -43,7 +43,7 @@ export function createSimulatedProvider(
   async function send<T>(call: SimulatedCall, { signal, beforeSend }: CallOptions): Promise<T> {
     const verb = apiVerb(call.verb);
     if (signal.aborted) {
-      throw new ProviderError("retryable", "the request was canceled before it was sent");
+      throw new ProviderError("retryable", "The request was canceled before it was sent");
     }
     beforeSend?.();
     try {
@@ -108,7 +108,7 @@ function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): u
     return new ProviderError(lostResponseClass(verb), cause.message, { cause });
   }
   if (signal.aborted) {
-    return new ProviderError(lostResponseClass(verb), "the request was canceled", { cause });
+    return new ProviderError(lostResponseClass(verb), "The request was canceled", { cause });
   }
   return cause; // Any other error is a bug in the simulation and must not be hidden.
 }

@@ -39,7 +39,7 @@ export class Call {
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = `the request timed out ${
+      const what = `The request timed out ${
         this.#sent ? "between statements" : "before sending a statement"
       }`;
       throw new ProviderError(this.#sent ? "unknown" : "retryable", what, {

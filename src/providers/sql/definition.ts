@@ -69,11 +69,11 @@ function serversIn(secret: Partial<Record<string, string>>, scheme: string, opti
   const [host, port, username, database = "", sslmode] = ["host", "port", "username", "database", "sslmode"]
     .map((key) => secret[key]?.trim());
   if (!host || !username) {
-    throw noCredentials(`the class's Secret has no key "servers", and no "host" and "username"`);
+    throw noCredentials(`The class's Secret has no key "servers", and no "host" and "username"`);
   }
   const name = /^[\da-f]*:[\da-f.]*:[\da-f:.]*$/i.test(host) ? `[${host}]` : host;
   if (!isEndpoint(`${name}:${port || 1}`)) {
-    throw noCredentials(`the key "host" or "port" in the class's Secret is not valid`);
+    throw noCredentials(`The key "host" or "port" in the class's Secret is not valid`);
   }
   const [user, secretPart, path] = [username, password, database].map(encodeURIComponent);
   const query = new URLSearchParams({

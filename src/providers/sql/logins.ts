@@ -99,7 +99,7 @@ export async function withLogin<T extends LoginRecord>(
   }
   throw new ProviderError(
     "rejected",
-    `the database has ${SLOTS} users, counting removed ones that objects or grants still ` +
+    `The database has ${SLOTS} users, counting removed ones that objects or grants still ` +
       "name. As the main user, recreate the objects of removed users and revoke the grants to them",
     { code: "TooManyUsers" },
   );

@@ -111,5 +111,5 @@ export function inUse(name: string, login: string): ProviderError {
 }
 
 function refusal(name: string, errorClass: ProviderErrorClass, code: string, text: string): ProviderError {
-  return new ProviderError(errorClass, `database "${printable(name)}" ${text}`, { code });
+  return new ProviderError(errorClass, `Database "${printable(name)}" ${text}`, { code });
 }

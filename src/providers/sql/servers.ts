@@ -388,7 +388,7 @@ export class ServerSet<S extends SqlServer> {
     if (problem !== undefined) throw during(call, problem);
     throw new ProviderError(
       "retryable",
-      `the server "${printable(identity)}" is not in the server list. ` +
+      `The server "${printable(identity)}" is not in the server list. ` +
         "Add its URL. If the data was moved to a new server, set that URL's identity parameter to this value",
       { code: "UnknownServer" },
     );
@@ -434,7 +434,7 @@ export class ServerSet<S extends SqlServer> {
     ];
     throw new ProviderError(
       "rejected",
-      `no server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
+      `No server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
       { code: "InvalidParameter" },
     );
   }

@@ -107,14 +107,14 @@ export function parseServers(text: string, format: UrlFormat, list = "the server
   const seen = new Map<string, number>();
   for (const { host, port, line } of servers) {
     const first = seen.get(`${host}:${port}`);
-    if (first !== undefined) throw new Error(`lines ${first} and ${line} of ${list} name the same server`);
+    if (first !== undefined) throw new Error(`Lines ${first} and ${line} of ${list} name the same server`);
     seen.set(`${host}:${port}`, line);
   }
   return servers;
 }
 
 function invalidLine(line: number, list: string, why: string): Error {
-  return new Error(`line ${line} of ${list} is invalid: ${why}`);
+  return new Error(`Line ${line} of ${list} is invalid: ${why}`);
 }
 
 const ENCODING_ADVICE =

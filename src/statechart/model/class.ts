@@ -81,7 +81,7 @@ export function withClass(
   return inherited === undefined ? rest : { ...rest, class: inherited };
 }
 
-const NOT_LISTED = "the API server has not returned the list of ExternalDatabaseClasses yet";
+const NOT_LISTED = "The API server has not returned the list of ExternalDatabaseClasses yet";
 
 /** Returns a blocking condition if the class is unavailable or differs from `spec.className`. */
 export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {

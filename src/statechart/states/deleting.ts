@@ -252,7 +252,7 @@ function doubtCondition(ctx: Context): ConditionValue {
       if (isOtherAccount(view, expectedAccount(ctx))) return accountConflict(view, expectedAccount(ctx));
       const error = view.providerError ??
         (view.provider?.account === undefined
-          ? { message: "the provider's response has no account ID" }
+          ? { message: "The provider's response has no account ID" }
           : undefined);
       if (error !== undefined) {
         return providerError(

@@ -1,5 +1,6 @@
 /** How kubectl displays resources and classes. */
 import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { CONDITION_TYPES } from "../../../src/statechart/vocabulary.ts";
 import { applyResource, installCrd, MINIMAL_SPEC } from "../support/crd.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { sharedKube } from "../support/kube.ts";
@@ -24,25 +25,61 @@ await ns.patch("orders/status", {
   },
 });
 
-/** Returns the rows of a table with single spaces and without the last column, which is the age. */
+/** Returns the rows of a table with single spaces and without the age. */
 async function table(command: string): Promise<string[]> {
-  return (await ns.kubectl(command)).trim().split("\n").map((row) => row.split(/\s+/).slice(0, -1).join(" "));
+  const rows = (await ns.kubectl(command)).trim().split("\n");
+  return rows.map((row) => row.split(/\s+/).filter((cell) => !/^(AGE|(\d+[ms])+|)$/.test(cell)).join(" "));
 }
 
-Deno.test("kubectl get shows the status, and -o wide adds the class, ID and reasons", async () => {
-  const header = "NAME ENGINE VERSION SIZE STATE READY SYNCED ENDPOINT";
-  const row = "orders postgres 14.2 20 Available True False orders.example:5432";
-  assertEquals(await table("get edb"), [header, row]);
-  assertEquals(await table("get edb -o wide"), [
-    `${header} CLASS PROVIDERID REASON SYNCREASON`,
-    `${row} gold db-9f2c Available Paused`,
+const HEADER = "NAME ENGINE VERSION SIZE USED STATE READY REASON";
+
+Deno.test("kubectl get shows the status, and -o wide adds the class, endpoint, ID and message", async () => {
+  const row = "orders postgres 14.2 20 Available True Paused";
+  assertEquals(await table("get edb orders"), [HEADER, row]);
+  assertEquals(await table("get edb orders -o wide"), [
+    `${HEADER} SYNCED CLASS ENDPOINT PROVIDERID MESSAGE`,
+    `${row} False gold orders.example:5432 db-9f2c`,
   ]);
 });
 
-Deno.test("kubectl get shows the provider and conditions of a class", async () => {
+Deno.test("kubectl get shows usage and the first problem within 120 columns", async () => {
+  const name = "a-name-that-has-30-characters0";
+  await succeeds(applyResource(kube, ns.name, name));
+  const cases = [
+    [["True/Available", "True/Available", "True/WithinQuota"], "True"],
+    [["True/Available", "True/Available", "False/QuotaExceeded"], "True QuotaExceeded"],
+    [["True/Available", "False/ImmutableFieldChanged", "False/QuotaExceeded"], "True ImmutableFieldChanged"],
+    [["Unknown/CredentialsMissing", "False/Paused"], "Unknown CredentialsMissing"],
+  ] as const;
+  for (const [values, shown] of cases) {
+    const conditions = values.map((value, n) => {
+      const [status, reason] = value.split("/");
+      return { ...condition, type: CONDITION_TYPES[n], status, reason };
+    });
+    await ns.patch(`${name}/status`, {
+      status: { state: "Available", observed: { used: "1024Mi" }, conditions },
+    });
+    assertEquals(await table(`get edb ${name}`), [
+      HEADER,
+      `${name} postgres 14.2 20 1024Mi Available ${shown}`,
+    ]);
+    assertEquals((await ns.kubectl(`get edb ${name}`)).split("\n").filter((row) => row.length > 120), []);
+  }
+});
+
+Deno.test("kubectl get shows the provider of a class, and why it is not ready", async () => {
   await applyAll(kube, [classManifest("shown", { provider: "http" })]);
   try {
-    assertEquals(await table("get edbclass shown"), ["NAME PROVIDER DEFAULT ACCEPTED READY", "shown http"]);
+    const conditions = [
+      { ...condition, type: "Accepted", status: "True", reason: "Accepted" },
+      { ...condition, type: "Ready", status: "False", reason: "CredentialsMissing" },
+    ];
+    const patch = JSON.stringify({ status: { conditions } });
+    await ns.kubectl(`patch edbclass shown --subresource=status --type=merge -p ${patch}`);
+    assertEquals(await table("get edbclass shown"), [
+      "NAME PROVIDER DEFAULT ACCEPTED READY REASON",
+      "shown http True False CredentialsMissing",
+    ]);
   } finally {
     await ns.kubectl("delete edbclass shown");
   }

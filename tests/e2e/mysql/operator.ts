@@ -90,6 +90,18 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   await preview.code();
   assertMatch(preview.out + preview.err, new RegExp(`- disable +default/shop +login .*${reader.username}`));
 
+  const unsupported = `${kube.dir}/unsupported.yaml`;
+  const example = await Deno.readTextFile(new URL("../../../examples/mysql.yaml", import.meta.url));
+  await Deno.writeTextFile(
+    unsupported,
+    example.replace("name: shop\n", "name: future\n").replace(/version: .*/, 'version: "99"'),
+  );
+  await using refusal = new Child(["plan", `--file=${unsupported}`, `--kubeconfig=${kube.kubeconfig}`], [
+    "-ENR",
+  ]);
+  await refusal.code();
+  assertMatch(refusal.out + refusal.err, /^! cannot +default\/future +CreateFailed: .*"99"/m);
+
   const output = await ns.kubectl("get events,edb,edbclass -o json") + operator.out + operator.err;
   assertEquals(
     [OPERATOR_PASSWORD, first.password!, second.password!, reader.password!].filter((text) =>

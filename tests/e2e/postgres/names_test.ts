@@ -149,9 +149,26 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
   const spec = { ...database!.spec, version: "18", databaseName: "orders" };
   await cluster.request("POST", RESOURCES, { ...database, metadata: { name: "orders" }, spec });
 
+  const unsupported = {
+    engine: { engine: "postgress" },
+    version: { version: "99" },
+    name: { databaseName: "template1" },
+  };
+  for (const [name, fields] of Object.entries(unsupported)) {
+    await cluster.request("POST", RESOURCES, {
+      ...database,
+      metadata: { name },
+      spec: { ...spec, databaseName: name, ...fields },
+    });
+  }
+
   await using plan = new Child(["plan", "--all", `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
   await plan.code();
   assertMatch(plan.out + plan.err, /\+ create .*name orders.*pg_trgm/);
+  for (const name of Object.keys(unsupported)) {
+    assertMatch(plan.out, new RegExp(`^! cannot +default/${name} `, "m"));
+    await cluster.delete(name);
+  }
 
   await cluster.restart();
   const { providerId } = await cluster.ready("orders");
@@ -198,4 +215,37 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
   await cluster.delete("orders");
   assertNotEquals(await cluster.create("rival", wanted), providerId);
   assert(!(await leftovers(server)).includes("database renamed"));
+});
+
+Deno.test("a class's missing or malformed Secret is reported without prefixes, with every provider", async () => {
+  await using cluster = await TestCluster.open();
+  const malformed = { servers: btoa("postgres://op:a#b@db/postgres") };
+  await cluster.request("POST", SECRETS, {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "bad" },
+    data: malformed,
+  });
+  const missing = /^Secret default\/gone of class "[\w-]+" does not exist\. Ask an administrator[^.:]*\.$/;
+  const cases = [
+    ["postgres", "gone", {}, missing],
+    ["mysql", "gone", {}, missing],
+    ["http", "gone", { url: "http://127.0.0.1:1" }, missing],
+    ["aws-rds", "gone", { region: "us-east-1" }, missing],
+    ["postgres", "bad", {}, /^Line 1 .*%23.*administrator/],
+  ] as const;
+  for (const [provider, secret, parameters] of cases) {
+    await cluster.request("POST", CLASSES, {
+      apiVersion: "crd.my.domain/v1",
+      kind: "ExternalDatabaseClass",
+      metadata: { name: `${provider}-${secret}` },
+      spec: { provider, parameters, credentialsSecretRef: { name: secret } },
+    });
+    await cluster.apply(`${provider}-${secret}`, { className: `${provider}-${secret}` });
+  }
+  await cluster.restart();
+  for (const [provider, secret, , message] of cases) {
+    const { conditions } = await cluster.reports(`${provider}-${secret}`, "CredentialsMissing");
+    assertMatch(conditions![0]!.message, message);
+  }
 });

@@ -203,7 +203,10 @@ Deno.test("resolving a Secret conflict emits a Normal Event", () =>
     world.secrets.store.delete(KEY, uid, "user");
     await world.available("orders");
     const reported = world.events.map((e) => `${e.type} ${e.reason}`);
-    assertEquals(reported.filter((t) => t.startsWith("Warning")), ["Warning SecretConflict"]);
+    assertEquals(reported.filter((t) => t.startsWith("Warning")), [
+      "Warning SecretConflict",
+      "Warning PasswordReset",
+    ]);
     assertEquals(reported.at(-1), "Normal Available");
   }));
 

@@ -226,3 +226,31 @@ test(
     }
   },
 );
+
+test("losing a Secret or its password causes a Warning, but a rotation or new access does not", {
+  rotation: ROTATION,
+  users: [REPORTS],
+}, async (rig, world) => {
+  const warnings = () => world.events.filter(({ type }) => type === "Warning");
+  await world.run(8 * HOUR);
+  rig.edit({ users: [{ ...REPORTS, access: "ReadWrite" }] });
+  await world.run(MINUTE);
+  assertEquals(warnings(), []);
+  const { store } = world.secrets;
+  const losses: [string, (name: string) => unknown][] = [
+    [MAIN, (name) => store.delete(keyOf(name), store.get(keyOf(name)).metadata.uid, "user")],
+    [READER, (name) => store.delete(keyOf(name), store.get(keyOf(name)).metadata.uid, "user")],
+    [READER, (name) => store.patch(keyOf(name), [{ op: "remove", path: "/data/password" }], "user")],
+  ];
+  for (const [name, lose] of losses) {
+    const [before, known] = [rig.secret(name), warnings().length];
+    lose(name);
+    await world.run(HOUR);
+    assertEquals([rig.works(before), rig.works(rig.secret(name))], [false, true]);
+    const added = warnings().slice(known);
+    assertEquals(added.map(({ reason, note }) => [reason, note.includes(`"${name}"`)]), [[
+      "PasswordReset",
+      true,
+    ]]);
+  }
+});

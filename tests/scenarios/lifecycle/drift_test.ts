@@ -226,6 +226,20 @@ Deno.test("a short pollInterval reads the database individually and detects drif
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 20, 20_000);
   }));
 
+Deno.test("a long pollInterval does not delay repairs, and the status says so", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    for (
+      const [pollInterval, noted] of [["24h", true], ["6m", true], ["5m", false], ["1m", false]] as const
+    ) {
+      const name = `every-${pollInterval}`;
+      await provision(world, name, { pollInterval });
+      assertEquals(message(world, name).includes("spec.pollInterval"), noted, pollInterval);
+      world.cloud.edit(databaseOf(world, name).id, { sizeGb: 10 });
+      await world.waitFor(() => databaseOf(world, name).sizeGb === 20, 1.1 * POLL_INTERVAL);
+    }
+  }));
+
 Deno.test("a short pollInterval works after a restart even if lists fail", () =>
   inWorld({}, async (world) => {
     const first = world.start();

@@ -125,6 +125,19 @@ Deno.test("an idle actor hibernates and is not woken by polls", () =>
     assertEquals(runner.snapshot, undefined);
   }));
 
+Deno.test("slowly growing usage does not wake an idle actor", () =>
+  inWorld({}, async (world) => {
+    const { runner } = await hibernated(world);
+    const id = world.get("orders")!.status!.providerId!;
+    world.cloud.edit(id, { usedGb: 10 });
+    await world.run(2 * POLL_INTERVAL);
+    world.cloud.edit(id, { usedGb: 10.5 });
+    for (let second = 0; second < 1.1 * POLL_INTERVAL / 1_000; second += 2) {
+      await world.run(2_000);
+      assert(runner.hibernating);
+    }
+  }));
+
 /** Changes that must wake an idle actor, each with its expected result and a time limit in milliseconds. */
 const WAKE_TRIGGERS: Readonly<
   Record<string, readonly [(world: World) => void, (world: World) => boolean, number]>

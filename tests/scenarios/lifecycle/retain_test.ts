@@ -233,3 +233,16 @@ Deno.test("a resource with the Retain policy is finalized if its database is mis
     world.cluster.delete("default", names[0]!);
     await world.gone(names[0]!, POLL_INTERVAL);
   }));
+
+Deno.test("in a recreated namespace, the advice to adopt mentions the grant that it needs", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "orders", { deletionPolicy: "Retain" });
+    await world.delete("orders");
+    world.cluster.recreateNamespace("default");
+    world.cluster.create("default", "orders");
+    await world.reaches("orders", "Synced", "False/DatabaseExists");
+    assertStringIncludes(message(world, "orders"), "--allow-adoption");
+    world.cluster.edit("default", "orders", { ifExists: "Adopt" });
+    await world.reaches("orders", "Synced", "False/Conflict");
+  }));

@@ -5,7 +5,9 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { parseQuantity } from "../../../src/api/quantity.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
@@ -332,6 +334,44 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
     setUsage(world, undefined);
     await world.waitFor(() => quota(world) === "none", 2 * POLL_INTERVAL);
     assertEquals(world.get("orders")?.status?.observed?.used, undefined);
+  }));
+
+Deno.test("usage is rewritten only when it changes by a tenth or crosses the quota", () =>
+  inWorld({}, async (world) => {
+    const { operator } = world.start();
+    await provision(world);
+    const steps: [usedGb: number, shown: string, writes: number, reason: string][] = [
+      [11e6 / 2 ** 30, "11Mi", 1, "Available"],
+      [12e6 / 2 ** 30, "11Mi", 0, "Available"],
+      [13e6 / 2 ** 30, "13Mi", 1, "Available"],
+      [19, "19Gi", 1, "Available"],
+      [20, "19Gi", 0, "Available"],
+      [20.001, "21Gi", 1, "QuotaExceeded"],
+      [22.5, "21Gi", 0, "QuotaExceeded"],
+      [19.9, "20Gi", 1, "Available"],
+    ];
+    for (const [usedGb, ...expected] of steps) {
+      const before = statusWrites(world, "orders");
+      setUsage(world, usedGb);
+      await world.run(2 * POLL_INTERVAL);
+      const [sample] = readOperator(operator, "working", world.clock).actors;
+      const shown = world.get("orders")?.status?.observed?.used;
+      assertEquals([shown, statusWrites(world, "orders") - before, sample?.reason], expected);
+      assertEquals(sample?.usage?.bytes, parseQuantity(shown));
+    }
+  }));
+
+Deno.test("a provider's error comes first in a message, and who can fix it comes last", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world, "old");
+    const response = { status: 403, code: "Forbidden", message: "The key is revoked" };
+    world.cloud.faults.add({ fault: { response, effect: "none" }, forMs: 30 * MINUTE });
+    world.cluster.create("default", "new");
+    await world.run(3 * POLL_INTERVAL);
+    for (const name of ["old", "new"]) {
+      assertMatch(message(world, name), /^The key is revoked[^:]*\. [^.]*administrator[^.]*\.$/);
+    }
   }));
 
 Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>

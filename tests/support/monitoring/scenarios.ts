@@ -207,6 +207,15 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    name: "a database exceeds its quota",
+    fires: ["ExternalDatabaseOverQuota"],
+    minutes: 60,
+    async minute({ world, fleet }, minute) {
+      if (minute === 1) await fleet(3);
+      if (minute === 5) world.cloud.edit(world.get("db-1")!.status!.providerId!, { usedGb: 21 });
+    },
+  },
+  {
     name: "many databases go missing at once",
     fires: ["ExternalDatabaseMassAbsence"],
     minutes: 60,

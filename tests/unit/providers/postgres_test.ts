@@ -245,8 +245,20 @@ Deno.test("the server list is parsed, and errors give the line number without th
     ]
   ) {
     const error = assertThrows(() => parseServers(line, POSTGRES_URL), Error);
-    assert(!error.message.includes("hunter2") && /line|no server/.test(error.message), error.message);
+    assert(!error.message.includes("hunter2") && /line|no server/i.test(error.message), error.message);
     assertEquals(maskUrls(error.message), error.message, "log redaction would garble the message");
+  }
+});
+
+Deno.test("a special character in a server's password is reported with its percent-encoding", () => {
+  for (const password of ["a#b", "12#b", "a/b", "12/b", "a?b", "a%zb", "a@hunter2/b", "a@hunter2?b", "#"]) {
+    const { message } = assertThrows(
+      () => parseServers(`postgres://op:${password}@h/db`, POSTGRES_URL),
+      Error,
+    );
+    assert(/percent-encod/i.test(message) && !message.includes("hunter2"), `${password}: ${message}`);
+    const [server] = parseServers(`postgres://op:${encodeURIComponent(password)}@h/db`, POSTGRES_URL);
+    assertEquals([server?.host, server?.password], ["h", password]);
   }
 });
 

@@ -120,3 +120,9 @@ Deno.test("counts a failed write instead of throwing", () => {
   logger.log("error", "lost");
   assertEquals(logger.lost(), 1);
 });
+
+Deno.test("numbers have at most three decimals", () => {
+  const fields = { waitMs: 1234.567890123456, count: 7 };
+  assertStringIncludes(one("text", "Waited", fields), "count=7 waitMs=1234.568\n");
+  assertEquals(JSON.parse(one("json", "Waited", fields)).waitMs, 1234.568);
+});

@@ -160,3 +160,8 @@ Deno.test("drift: changes are formatted, and long values are truncated", () => {
   assertEquals(quote('a"b'), '"a\\"b"');
   assert(quote("x".repeat(200)).length < 90);
 });
+
+Deno.test("a change of extensions names only those that are added", () => {
+  const database = buildDatabase({ extensions: ["citext", "plpgsql"] });
+  assertEquals(describeChange({ extensions: ["citext", "pg_trgm"] }, database), "extensions (add pg_trgm)");
+});
