@@ -72,9 +72,7 @@ export async function forMutation(
   const found = await byId(clients, call, id);
   const { identifier, instance } = found;
   if (identifier === (expected ?? identifier) && instance.DBInstanceStatus !== "renaming") return found;
-  throw new ProviderError("busy", `The identifier of instance "${id}" is changing`, {
-    code: "InvalidState",
-  });
+  throw new ProviderError("busy", `The identifier of instance "${id}" is changing`, { code: "InvalidState" });
 }
 
 /** Returns the instance that currently has this identifier, if any. */

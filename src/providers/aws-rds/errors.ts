@@ -93,7 +93,7 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
   if (call.signal.aborted) {
     return failed(
       lost,
-      call.mayHaveEffect ? "the request was canceled" : "the request was canceled before it was sent",
+      call.mayHaveEffect ? "The request was canceled" : "The request was canceled before it was sent",
       "Aborted",
     );
   }

@@ -119,9 +119,7 @@ async function inputOf(
   const isResizing = (isFull || instance.DBInstanceStatus === "modifying") &&
     instance.PendingModifiedValues?.AllocatedStorage;
   if (isResizing && starts && sizeGb === undefined) {
-    throw new ProviderError("busy", "A resize must finish first", {
-      code: "InvalidState",
-    });
+    throw new ProviderError("busy", "A resize must finish first", { code: "InvalidState" });
   }
   if (isFull && starts && sizeGb === undefined) {
     throw rejected("The instance is out of storage. Increase spec.sizeGb first", "StorageFull");

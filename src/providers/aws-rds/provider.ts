@@ -64,13 +64,10 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     const hidden = secrets.filter((secret) => secret !== undefined);
     let call = new Call(verb, signal, beforeSend, hidden);
     try {
-      return await withDeadline(
-        { clock, ms: timeoutMs, action: "The request", signal },
-        (inner) => {
-          call = new Call(verb, inner, beforeSend, hidden);
-          return work(call);
-        },
-      );
+      return await withDeadline({ clock, ms: timeoutMs, action: "The request", signal }, (inner) => {
+        call = new Call(verb, inner, beforeSend, hidden);
+        return work(call);
+      });
     } catch (cause) {
       const error = asProviderError(call, cause, now());
       if (error instanceof ProviderError && error.errorClass === "unauthorized") {

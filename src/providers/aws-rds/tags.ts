@@ -58,9 +58,7 @@ export function requireValidTags(tags: TagPatch): void {
       ? 'cannot have a key or value that starts with "aws:" or "rds:"'
       : tagSyntaxProblem(key, value);
     if (problem === undefined) continue;
-    throw new ProviderError("rejected", printable(`the tag "${key}" ${problem}`), {
-      code: "InvalidTag",
-    });
+    throw new ProviderError("rejected", printable(`the tag "${key}" ${problem}`), { code: "InvalidTag" });
   }
 }
 

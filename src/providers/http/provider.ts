@@ -311,10 +311,7 @@ function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): Pr
     return new ProviderError(lostResponseClass(verb), "The request was canceled", { code: "Aborted", cause });
   }
   if (cause instanceof InvalidResponseError) {
-    return new ProviderError(lostResponseClass(verb), cause.message, {
-      code: "InvalidResponse",
-      cause,
-    });
+    return new ProviderError(lostResponseClass(verb), cause.message, { code: "InvalidResponse", cause });
   }
   const unsent = neverConnected(cause);
   const what = unsent ? "Cannot connect to the provider" : "The connection to the provider was lost";

@@ -83,7 +83,7 @@ export function asProviderError(call: Call, error: unknown): unknown {
     return new ProviderError(lost, error.message, { code: "Timeout", cause: error });
   }
   if (call.signal.aborted) {
-    const when = call.sent ? "the request was canceled" : "the statement was canceled before it was sent";
+    const when = call.sent ? "The request was canceled" : "The statement was canceled before it was sent";
     return new ProviderError(lost, when, { code: "Aborted", cause: error });
   }
   const state = sqlState(error);
@@ -129,9 +129,7 @@ export function asTenantError(call: Call, error: unknown): unknown {
 
 /** The error for a database whose advisory lock another of the operator's sessions holds. */
 export function lockedByAnother(): ProviderError {
-  return new ProviderError("busy", "The database is locked by another session", {
-    code: "InvalidState",
-  });
+  return new ProviderError("busy", "The database is locked by another session", { code: "InvalidState" });
 }
 
 /** SQLSTATE for dropping a role that owns objects or has privileges in a database. */

@@ -199,10 +199,7 @@ export class Server extends SqlServer<ServerInfo> {
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : "unknown error";
       const name = printable(row?.name ?? "");
-      throw new ProviderError("retryable", `${name}: ${printable(why)}`, {
-        code: "InvalidResponse",
-        cause,
-      });
+      throw new ProviderError("retryable", `${name}: ${printable(why)}`, { code: "InvalidResponse", cause });
     }
   }
 

@@ -42,9 +42,7 @@ export class Call {
       const what = `The request timed out ${
         this.#sent ? "between statements" : "before sending a statement"
       }`;
-      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, {
-        code: "Timeout",
-      });
+      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, { code: "Timeout" });
     }
     if (this.#sent) return;
     try {

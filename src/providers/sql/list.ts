@@ -69,7 +69,5 @@ function readToken(token: string | undefined, servers: readonly SqlServer[]): Cu
   if (match?.[1] === generation(servers) && servers[Number(match[2])] !== undefined) {
     return { index: Number(match[2]), after: decodeURIComponent(match[3]!) };
   }
-  throw new ProviderError("retryable", "The server list changed between pages", {
-    code: "InvalidPageToken",
-  });
+  throw new ProviderError("retryable", "The server list changed between pages", { code: "InvalidPageToken" });
 }

@@ -277,13 +277,10 @@ export class ServerSet<S extends SqlServer> {
       if (server.hanging) lost.abort(server.problem);
     }, this.#patienceMs);
     try {
-      return await withDeadline(
-        { clock, ms: timeoutMs, action: "The request", signal },
-        (inner) => {
-          call = new Call(verb, inner, options.beforeSend, isLate, options);
-          return work(call);
-        },
-      );
+      return await withDeadline({ clock, ms: timeoutMs, action: "The request", signal }, (inner) => {
+        call = new Call(verb, inner, options.beforeSend, isLate, options);
+        return work(call);
+      });
     } catch (cause) {
       if (lost.signal.aborted) throw during(call, lost.signal.reason);
       const error = classify(call, cause);
@@ -486,11 +483,7 @@ function problemOf(servers: readonly SqlServer[]): ProviderError | undefined {
 /** Returns the error of a call that failed because of a server's problem. */
 function during(call: Call, problem: ProviderError, servers?: readonly ServerStatus[]): ProviderError {
   const { errorClass, message, code, cause } = problem;
-  return new ProviderError(call.sent ? "unknown" : errorClass, message, {
-    code,
-    cause,
-    servers,
-  });
+  return new ProviderError(call.sent ? "unknown" : errorClass, message, { code, cause, servers });
 }
 
 function closedError(message: string): ProviderError {

@@ -312,3 +312,13 @@ Deno.test("a failed read by ID is not treated as a missing database", () =>
     assertEquals(world.condition("orders", "Ready"), "True/Available");
     assertEquals(world.events.filter((event) => event.reason === "ExternalMissing"), []);
   }));
+
+Deno.test("an unreachable server is reported, but not logged as a database that cannot be parsed", () =>
+  inWorld({}, async (world) => {
+    const bad = new Map<string, UnreadableDatabase>();
+    world.start({ provider: withUnreadable(world, bad) });
+    await provision(world);
+    bad.set(databaseOf(world, "orders").id, { message: "Server db1 is unavailable", unreachable: true });
+    await world.reaches("orders", "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
+    assertEquals(world.logged("DatabaseUnreadable"), []);
+  }));

@@ -239,7 +239,7 @@ Deno.test("in a recreated namespace, the advice to adopt mentions the grant that
     world.start();
     await provision(world, "orders", { deletionPolicy: "Retain" });
     await world.delete("orders");
-    world.cluster.recreateNamespace("default");
+    world.kube.recreateNamespace("default");
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Synced", "False/DatabaseExists");
     assertStringIncludes(message(world, "orders"), "--allow-adoption");

@@ -694,3 +694,11 @@ Deno.test("parameters are validated as strings and as JSON values", () => {
     assert(!message.includes("secret"), message);
   }
 });
+
+Deno.test("checking a create refuses an unsupported instance class without sending a request", async () => {
+  const { provider, requests } = stubRds(() => ok("CreateDBInstance", instance()));
+  await provider.checkCreate!(request(), CALL);
+  const unsupported = request({ engine: "sqlserver-ex", settings: { instanceClass: "db.t4g.small" } });
+  const [, code] = await failure(provider.checkCreate!(unsupported, CALL));
+  assertEquals([code, requests], ["InvalidInstanceClass", []]);
+});
