@@ -118,12 +118,12 @@ export async function watchCopy(run: OperationRun): Promise<void> {
   const { env, ctx: { object }, signal } = run;
   const { attempt, copiedBytes = 0, sourceBytes = 0 } = object.status!.copy!;
   const job = await jobsOf(run).get(jobName(object, attempt), { signal });
-  if (job === undefined) return await fail(run, "the Job was deleted");
-  if (job.phase === "Failed") return await fail(run, job.message ?? "the Job failed without a message");
+  if (job === undefined) return await fail(run, "The Job was deleted");
+  if (job.phase === "Failed") return await fail(run, job.message ?? "The Job failed without a message");
   if (job.phase === "Succeeded") return await update(run, { phase: "Succeeded", message: undefined });
   const message = job.phase === "Pending" && job.message ? oneLine(job.message) : undefined;
   if (job.phase === "Pending" && env.clock.now() - attemptTime(object) > COPY_PENDING_MS) {
-    return await fail(run, `the Job did not start (${message ?? "no cause was reported"})`);
+    return await fail(run, `The Job did not start (${message ?? "no cause was reported"})`);
   }
   const bytes = (await readRecorded(run))?.copy?.bytes ?? copiedBytes;
   const hasMoved = Math.abs(bytes - copiedBytes) >= PROGRESS_STEP * Math.max(sourceBytes, bytes, 1);
@@ -135,7 +135,7 @@ export async function completeCopy(run: OperationRun): Promise<void> {
   const { env, ctx } = run;
   const { attempt = 0, source, notices = [] } = ctx.object.status!.copy!;
   await cleanUp(run);
-  const changed = "the new database was changed or removed during the copy";
+  const changed = "The new database was changed or removed during the copy";
   const options = { priority: "followUp", isWanted: hasCopySucceeded } as const;
   const problem = await guardedMutation(run, options, async (mutation) => {
     const database = await readRecorded(run);

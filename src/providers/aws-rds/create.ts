@@ -88,12 +88,12 @@ async function sourceOf(clients: AwsClients, call: Call, id: string): Promise<DB
     return (await byId(clients, call, id)).instance;
   } catch (error) {
     if (!(error instanceof ProviderError && error.errorClass === "absent")) throw error;
-    throw rejected("the source is not in the class's AWS account and region", "SourceNotFound");
+    throw rejected("The source is not in the class's AWS account and region", "SourceNotFound");
   }
 }
 
 function existsError(identifier: string, why: string, code: string): ProviderError {
-  return new ProviderError("exists", `the instance "${identifier}" ${why}`, { code });
+  return new ProviderError("exists", `The instance "${identifier}" ${why}`, { code });
 }
 
 /**

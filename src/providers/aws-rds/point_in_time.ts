@@ -23,25 +23,25 @@ export function pointInTimeInput(
   const { BackupRetentionPeriod: days, LatestRestorableTime: latest, InstanceCreateTime: created } = source;
   if (!days) {
     const fix = "Ask an administrator to enable them with the class parameter backupRetentionDays";
-    throw rejected(`the source has no automated backups. ${fix}`, "PointInTimeRestoreNotEnabled");
+    throw rejected(`The source has no automated backups. ${fix}`, "PointInTimeRestoreNotEnabled");
   }
   // RDS reports the ARN of the key, which cannot be compared with an alias.
   const hasOtherKey = kmsKeyId && !kmsKeyId.includes("alias/") && !source.KmsKeyId?.endsWith(kmsKeyId);
   if ((storageEncrypted && !source.StorageEncrypted) || hasOtherKey) {
-    const why = "a copy keeps the source's encryption, which is not what the class requires";
+    const why = "A copy keeps the source's encryption, which is not what the class requires";
     const fix = "Use a class whose parameters storageEncrypted and kmsKeyId match the source";
     throw rejected(`${why}. ${fix}`, "EncryptionMismatch");
   }
   const wanted = time === undefined ? undefined : new Date(time);
   const earliest = new Date(Math.max(now - days * DAY_MS, created?.getTime() ?? 0));
   if (wanted && !(wanted >= earliest)) {
-    const why = `the source has no backup from before ${earliest.toISOString()}`;
+    const why = `The source has no backup from before ${earliest.toISOString()}`;
     throw rejected(`${why}. Choose a later spec.restoreFrom.time`, "InvalidRestoreTime");
   }
   if (latest === undefined || (wanted && wanted >= latest)) {
     const why = latest
-      ? `the source's backups end at ${latest.toISOString()}. Waiting for them to pass spec.restoreFrom.time`
-      : "waiting for the source's first backup";
+      ? `The source's backups end at ${latest.toISOString()}. Waiting for them to pass spec.restoreFrom.time`
+      : "Waiting for the source's first backup";
     throw new ProviderError("busy", why, { code: "NotRestorableYet" });
   }
   // Unlike the identifier, the resource ID cannot come to mean another instance.

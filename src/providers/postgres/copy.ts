@@ -105,7 +105,7 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   const { major } = versionOf(found.row.version);
   if (major < source.connection.major) {
     throw cannotCopy(
-      `the source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
+      `The source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
     );
   }
   const prepare = async (again: boolean, template: string | undefined) => {
@@ -193,7 +193,7 @@ function requireState({ database }: CatalogEntry, owner: string, allowed: boolea
   if (owned && allowed) return;
   const attempt = database.copy === undefined ? "" : `, at attempt ${database.copy.attempt}`;
   const why = owned ? `is in state ${database.providerState}${attempt}` : "now belongs to another resource";
-  throw new ProviderError("busy", `the database ${why}`, {
+  throw new ProviderError("busy", `The database ${why}`, {
     code: owned ? "InvalidState" : "OwnerChanged",
   });
 }

@@ -103,7 +103,7 @@ export async function resetAccess(session: Session, found: CatalogEntry): Promis
   await endPrepared(session, found, [owner]);
   const [left] = await endAccess(session, found, [owner], []);
   if (left !== undefined) {
-    throw cannotCopy(`role "${left}" keeps its access to the target. Ask an administrator to revoke it.`);
+    throw cannotCopy(`Role "${left}" keeps its access to the target. Ask an administrator to revoke it.`);
   }
   const [shared] = await session.query<Record<"grantees" | "databases", string[]>>(SHARED, [name, owner]);
   const [role, database] = [`ALTER ROLE ${identifier(owner)}`, `ALTER DATABASE ${identifier(name)}`];
@@ -126,7 +126,7 @@ export async function revokeGrants(session: Session, found: CatalogEntry): Promi
   const [intruder] = await session.query<{ name: string }>(INTRUDER, [found.name]);
   if (intruder === undefined) return;
   throw cannotCopy(
-    `the source's code gave role "${printable(intruder.name)}" objects or policies in the copy. ` +
+    `The source's code gave role "${printable(intruder.name)}" objects or policies in the copy. ` +
       "Remove that code from the source.",
   );
 }

@@ -32,27 +32,27 @@ type Finding = readonly [query: string, describe: (names: string) => string];
 const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
-  (names) => `the source's owner cannot read ${names}. Make it their owner, or grant it SELECT and USAGE.`,
+  (names) => `The source's owner cannot read ${names}. Make it their owner, or grant it SELECT and USAGE.`,
 ], [
   "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
   "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
-  (names) => `the source's owner cannot read the large objects ${names}. Make it their owner.`,
+  (names) => `The source's owner cannot read the large objects ${names}. Make it their owner.`,
 ], [
   `SELECT oid::regclass FROM ${RELATIONS} AND relrowsecurity AND row_security_active(oid)`,
   (names) =>
-    `row-level security hides rows of ${names} from the source's owner. ` +
+    `Row-level security hides rows of ${names} from the source's owner. ` +
     "Make it their owner, and run ALTER TABLE … NO FORCE ROW LEVEL SECURITY for the time of the copy.",
 ], [
   "SELECT format('%I on %s', polname, polrelid::regclass) FROM pg_policy WHERE 16384 <= ANY(polroles)",
   (names) =>
-    `the policies ${names} name roles, and a copy has other roles than its source. ` +
+    `The policies ${names} name roles, and a copy has other roles than its source. ` +
     "Make the policies apply to PUBLIC, or drop them.",
 ], [
   `SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")} AND prokind <> 'a'
     AND prolang IN (SELECT oid FROM pg_language WHERE NOT lanpltrusted)
   UNION ALL SELECT srvname::text FROM pg_foreign_server o WHERE ${dumped("pg_foreign_server")}`,
   (names) =>
-    `only an administrator can create the functions or foreign servers ${names}. ` +
+    `Only an administrator can create the functions or foreign servers ${names}. ` +
     "Drop them, or ask an administrator to copy the database.",
 ]];
 
@@ -166,7 +166,7 @@ export function compare(
       `CREATE EXTENSION ${identifier(name)} SCHEMA ${identifier(printable(schema))}`
     );
     throw cannotCopy(
-      "the source has extensions that the target's server lacks or does not mark as trusted. " +
+      "The source has extensions that the target's server lacks or does not mark as trusted. " +
         askToRun(create.join("; "), `in database ${database}`),
     );
   }

@@ -191,7 +191,7 @@ export class Server extends SqlServer<ServerInfo> {
     if (info.identity !== identity) {
       throw new ProviderError(
         "retryable",
-        `the identity of server ${this.label} changed to "${info.identity}"`,
+        `The identity of server ${this.label} changed to "${info.identity}"`,
         { code: "ServerChanged" },
       );
     }
@@ -209,10 +209,7 @@ export class Server extends SqlServer<ServerInfo> {
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : "unknown error";
       const name = printable(row?.name ?? "");
-      throw new ProviderError("retryable", `${name}: ${printable(why)}`, {
-        code: "InvalidResponse",
-        cause,
-      });
+      throw new ProviderError("retryable", `${name}: ${printable(why)}`, { code: "InvalidResponse", cause });
     }
   }
 

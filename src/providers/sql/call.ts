@@ -42,12 +42,10 @@ export class Call {
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = `the request timed out ${
+      const what = `The request timed out ${
         this.#sent ? "between statements" : "before sending a statement"
       }`;
-      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, {
-        code: "Timeout",
-      });
+      throw new ProviderError(this.#sent ? "unknown" : "retryable", what, { code: "Timeout" });
     }
     if (this.#sent) return;
     try {

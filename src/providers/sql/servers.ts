@@ -277,13 +277,10 @@ export class ServerSet<S extends SqlServer> {
       if (server.hanging) lost.abort(server.problem);
     }, this.#patienceMs);
     try {
-      return await withDeadline(
-        { clock, ms: timeoutMs, action: "The request", signal },
-        (inner) => {
-          call = new Call(verb, inner, options.beforeSend, isLate, options);
-          return work(call);
-        },
-      );
+      return await withDeadline({ clock, ms: timeoutMs, action: "The request", signal }, (inner) => {
+        call = new Call(verb, inner, options.beforeSend, isLate, options);
+        return work(call);
+      });
     } catch (cause) {
       if (lost.signal.aborted) throw during(call, lost.signal.reason);
       const error = classify(call, cause);
@@ -388,7 +385,7 @@ export class ServerSet<S extends SqlServer> {
     if (problem !== undefined) throw during(call, problem);
     throw new ProviderError(
       "retryable",
-      `the server "${printable(identity)}" is not in the server list. ` +
+      `The server "${printable(identity)}" is not in the server list. ` +
         "Add its URL. If the data was moved to a new server, set that URL's identity parameter to this value",
       { code: "UnknownServer" },
     );
@@ -436,7 +433,7 @@ export class ServerSet<S extends SqlServer> {
     ];
     throw new ProviderError(
       "rejected",
-      `no server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
+      `No server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
       { code: "InvalidParameter" },
     );
   }
@@ -488,11 +485,7 @@ function problemOf(servers: readonly SqlServer[]): ProviderError | undefined {
 /** Returns the error of a call that failed because of a server's problem. */
 function during(call: Call, problem: ProviderError, servers?: readonly ServerStatus[]): ProviderError {
   const { errorClass, message, code, cause } = problem;
-  return new ProviderError(call.sent ? "unknown" : errorClass, message, {
-    code,
-    cause,
-    servers,
-  });
+  return new ProviderError(call.sent ? "unknown" : errorClass, message, { code, cause, servers });
 }
 
 function closedError(message: string): ProviderError {
