@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the test node's images into the OCI layout $NODE_DIR/images. node.sh runs this in a private mount namespace.
+# Builds the test node's images as archives in $NODE_DIR/images. node.sh runs this in a private mount namespace.
 #
 #   stand_ins   assemble substitutes for the pause, PostgreSQL and Deno images from programs on this machine
 #   operator    build the Dockerfile on the substitutes for Deno's images
@@ -9,7 +9,8 @@ build=$NODE_DIR/build
 
 buildah() { command buildah --storage-driver=overlay --root="$build/storage" --runroot="$build/run" "$@"; }
 bud() { buildah bud --isolation=chroot --network=host --pull-never --layers=false "$@" > "$build/log" 2>&1 || { cat "$build/log" && false; }; }
-save() { buildah push -q --disable-compression "$1" "oci:$NODE_DIR/images:$1"; }
+archive_of() { echo "$NODE_DIR/images/${1//[:\/]/-}.tar"; }
+save() { rm -f "$(archive_of "$1")" && buildah push -q "$1" "docker-archive:$(archive_of "$1"):$1"; }
 
 # begin: starts the root file system of an image.
 begin() {
@@ -22,21 +23,33 @@ begin() {
 # libraries FILE...: prints the shared libraries that programs need.
 libraries() { ldd "$@" | grep -oP '\s\K/\S+(?= \()' | sort -u; }
 add_system_libraries() { libraries "$@" | grep -E '^/(usr/)?lib' | xargs cp -L --parents -t "$root"; }
-add_programs() { cp -L --remove-destination "$@" "$root/bin/" && add_system_libraries "$@"; }
+add_programs() { cp -L --remove-destination "$@" "$root/bin/"; add_system_libraries "$@"; }
 add_busybox() {
   cp "$(command -v busybox)" "$root/bin/"
   for applet in $(busybox --list | grep -vx busybox); do ln -s busybox "$root/bin/$applet"; done
 }
-# finish NAME INSTRUCTION...: builds the image with more Dockerfile instructions.
-finish() {
-  printf '%s\n' 'FROM scratch' 'COPY . /' 'ENV PATH=/bin' "${@:2}" > "$build/Dockerfile"
+# archive NAME CONFIG: writes the root file system in the format of `docker save`, which is much faster than a build.
+archive() {
+  tar -C "$root" -cf "$build/layer.tar" .
+  rm -rf "$root"
+  echo "{ \"os\": \"linux\", \"architecture\": \"$(dpkg --print-architecture)\", \"config\": $2,
+    \"rootfs\": { \"type\": \"layers\", \"diff_ids\": [\"sha256:$(openssl sha256 -r "$build/layer.tar" | cut -c-64)\"] } }" > "$build/config.json"
+  echo "[{ \"RepoTags\": [\"$1\"], \"Config\": \"config.json\", \"Layers\": [\"layer.tar\"] }]" > "$build/manifest.json"
+  tar -C "$build" -cf "$(archive_of "$1")" --remove-files manifest.json config.json layer.tar
+}
+# base_image NAME INSTRUCTION...: builds an image for the Dockerfile to use.
+base_image() {
+  printf '%s\n' "${@:2}" 'COPY . /' > "$build/Dockerfile"
   bud -f "$build/Dockerfile" -t "$1" "$root"
+  rm -rf "$root"
 }
 
 # Like the official image, this has Debian's sh and bash, the client programs, and a server without TLS.
 postgres() {
   local source=$NODE_DIR/tools/postgres-$1 target=/usr/lib/postgresql/$1
-  begin && add_busybox && add_programs /bin/{sh,bash}
+  begin
+  add_busybox
+  add_programs /bin/{sh,bash}
   mkdir -p "$root$target"/{bin,lib,share} "$root${source%/*}" "$root/var/lib/postgresql"
   chmod 1777 "$root/var/lib/postgresql"
   local programs=("$source"/bin/{postgres,initdb,psql,pgbench,pg_{dump,dumpall,restore,isready,ctl}})
@@ -49,27 +62,27 @@ postgres() {
   # The path of the time zones is compiled in.
   ln -s "$target" "$root$source"
   install "${0%/*}/postgres.sh" "$root/bin/docker-entrypoint.sh"
-  finish "docker.io/library/postgres:$1" "ENV PATH=$target/bin:/bin PGDATA=/var/lib/postgresql/data" \
-    'STOPSIGNAL SIGINT' 'ENTRYPOINT ["docker-entrypoint.sh"]' 'CMD ["postgres"]'
-  save "docker.io/library/postgres:$1"
+  archive "docker.io/library/postgres:$1" '{ "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["postgres"], "StopSignal": "SIGINT",
+    "Env": ["PATH='"$target"'/bin:/bin", "PGDATA=/var/lib/postgresql/data"] }'
 }
 
 stand_ins() {
-  rm -rf --one-file-system "$build" "$NODE_DIR/images" && mkdir -p "$build"
-  begin && add_busybox
-  finish localhost/pause:1 'ENTRYPOINT ["sleep", "2147483647"]'
-  save localhost/pause:1
+  rm -rf --one-file-system "$build" "$NODE_DIR/images" && mkdir -p "$build" "$NODE_DIR/images"
+  begin
+  add_busybox
+  archive localhost/pause:1 '{ "Entrypoint": ["/bin/sleep", "2147483647"] }'
   for major in 15 16 17; do postgres $major; done
 
   # As in Deno's own images, the final stage has no shell, and the pod cannot write to DENO_DIR.
   local version
   version=$(sed -n 's/^ARG DENO_VERSION=//p' "$repository/Dockerfile")
-  begin && add_programs "$(deno eval 'console.log(Deno.execPath())')"
-  finish "docker.io/denoland/deno:distroless-$version" 'ENV DENO_DIR=/deno-dir/'
-  begin && add_busybox
+  begin
+  add_programs "$(deno eval 'console.log(Deno.execPath())')"
+  base_image "docker.io/denoland/deno:distroless-$version" 'FROM scratch' 'ENV PATH=/bin DENO_DIR=/deno-dir/'
+  begin
+  add_busybox
   cp "${DENO_CERT:-${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt}}" "$root/etc/ca.crt"
-  printf '%s\n' "FROM docker.io/denoland/deno:distroless-$version" 'COPY . /' 'ENV DENO_CERT=/etc/ca.crt' > "$build/Dockerfile"
-  bud -f "$build/Dockerfile" -t "docker.io/denoland/deno:debian-$version" "$root"
+  base_image "docker.io/denoland/deno:debian-$version" "FROM docker.io/denoland/deno:distroless-$version" 'ENV DENO_CERT=/etc/ca.crt'
 }
 
 operator() {

@@ -88,7 +88,13 @@ cmd_up() {
   wait_for cmd_in kubectl get serviceaccount default
 }
 
-load_images() { tar -C "$NODE_DIR/images" -c . | cmd_in ctr -n k8s.io images import - > /dev/null; }
+load_images() {
+  local archive
+  for archive in "$NODE_DIR"/images/*.tar; do
+    cmd_in ctr -n k8s.io images import "$archive" > /dev/null
+    rm "$archive"
+  done
+}
 
 cmd_in() {
   is_up || fail "No node is up in $NODE_DIR. Run \"$0 up\"."
@@ -107,7 +113,7 @@ cmd_test() {
   cd "$repository"
   local flags
   read -ra flags <<< "-A --no-check --lock=tests/e2e/deno.lock $(deno task -q import-map)"
-  # The node cannot download anything.
+  # The node has no network, so everything is downloaded first.
   deno test "${flags[@]}" -q --no-run "$here"
   deno run "${flags[@]}" "$here/download.ts"
   if ! is_up; then
@@ -127,7 +133,9 @@ cmd_down() {
   [ ! -f "$state/cgroups" ] || while read -r group; do
     [ ! -d "$group" ] || wait_for find "$group" -depth -type d -delete
   done < "$state/cgroups"
-  rm -rf "$NODE_DIR/log" && mv "$state/log" "$NODE_DIR/log" && rm -rf --one-file-system "$state"
+  rm -rf "$NODE_DIR/log"
+  mv "$state/log" "$NODE_DIR/log"
+  rm -rf --one-file-system "$state"
 }
 
 # Joins the node's cgroups, so that they become the root of its cgroup namespace.
