@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
-import { ACTIONS } from "../../../src/providers/classify.ts";
 import { POSTGRES_URL } from "../../../src/providers/postgres/servers.ts";
 import { MAX_CONNECTIONS, ServerPool, type Session } from "../../../src/providers/postgres/session.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
@@ -112,7 +111,7 @@ Deno.test("arbitrary names, tags and tokens cause no SQL injection or collisions
         seen.add(database.id);
         for (const [key, value] of Object.entries(all)) {
           const found = (await listAll(provider, { [key]: value })).items.map(({ id }) => id);
-          assert(found.includes(database.id), `${ACTIONS.list}: ${JSON.stringify([key, value])}`);
+          assert(found.includes(database.id), JSON.stringify([key, value]));
         }
         const [key = "k", value = "v"] = Object.entries(tags)[0] ?? [];
         await provider.modify(database.id, { tags: { [value]: key, [key]: null } }, CALL);
