@@ -248,8 +248,8 @@ function blockingServer(ctx: Context): ConditionValue | undefined {
   );
   const cause = adoptionRefusal(ctx) ?? noOpenServer(ctx.view) ??
     (unread &&
-      `${sentence(unread.problem!.message)} That server may hold a retained or recoverable database of an ` +
-        "earlier resource with this name. Wait for the server, or set spec.ifExists to Create");
+      `${sentence(unread.problem!.message)} Server ${unread.address} may hold a retained or recoverable ` +
+        "database of an earlier resource with this name. Wait for the server, or set spec.ifExists to Create");
   return cause === undefined
     ? undefined
     : providerError({ message: cause }, "The database cannot be created yet.");

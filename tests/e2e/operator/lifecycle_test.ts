@@ -56,7 +56,7 @@ Deno.test("conditions and Events report each stage of the lifecycle", async (t) 
         "Creating",
         "False/CreateFailed",
       ]);
-      assertMatch(messageOf(resource, "Ready"), /InvalidParameter.*99/);
+      assertMatch(messageOf(resource, "Ready"), /99.*InvalidParameter/);
       await ns.provision("rejected", { version: "15" });
       await assertEvents("rejected", "CreateFailed", "Created", "Available");
     },
