@@ -20,7 +20,7 @@ Deno.test("the introductory guides work in the demo", async (t) => {
     const blocks = codeBlocks(await read("README.md"));
     const textOf = (language: string) => blocks.find((block) => block.language === language)!.text;
     assertEquals(textOf("yaml"), await read("examples/database.yaml"));
-    const transcript = textOf("console").replace(/ +\d+Mi/, "").replace(/\d+s$/m, "…"); // The age varies, and the mock cloud reports no usage.
+    const transcript = textOf("console").replace(/ +\d+Mi/, "").replace(/ \d+s$/m, " …"); // The age varies, and the mock cloud reports no usage.
     const commands = transcript.match(/(?<=^\$ ).*/gm)!.join("\n");
     const output = transcript.replace(/^\$ .*\n/gm, "");
     const script = commands.replace(/^kubectl/gm, "deno task -q demo kubectl");
