@@ -114,7 +114,7 @@ cmd_test() {
   local flags
   read -ra flags <<< "-A --no-check --lock=tests/e2e/deno.lock $(deno task -q import-map)"
   # The node has no network, so everything is downloaded first.
-  deno test "${flags[@]}" -q --no-run "$here"
+  deno cache "${flags[@]:1}" -q "$here"/*.ts tools/release.ts
   deno run "${flags[@]}" "$here/download.ts"
   if ! is_up; then
     trap cmd_down EXIT
