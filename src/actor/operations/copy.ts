@@ -45,7 +45,9 @@ export async function startCopy(run: OperationRun): Promise<void> {
   const { env, ctx, signal } = run;
   const jobs = jobsOf(run);
   const source = await prepareCopy(run, await authorizeNamespace(env, ctx.object, signal));
-  const { attempt: last = 0, failures } = ctx.object.status?.copy ?? {};
+  // Without a recorded source, as after an adoption, the resource has not waited for its turn yet.
+  if (ctx.object.status?.copy === undefined) return await writeCopyStatus(run, { source: source.record });
+  const { attempt: last = 0, failures } = ctx.object.status.copy;
   const attempt = Math.max(last, databaseOf(ctx).copy?.attempt ?? 0) + 1;
   requireUnchanged(run);
   await writeCopyStatus(run, {

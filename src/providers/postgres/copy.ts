@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { randomUUID } from "node:crypto";
 import { TAG } from "../../api/constants.ts";
 import { type CallOptions, type Copier, type CopyLogin, type Database, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
@@ -30,7 +31,17 @@ import { type CatalogEntry, keyOf } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
-import { admitVisitor, closeDatabase, HALF_DROPPED, limitConnections, saveRecord } from "./statements.ts";
+import {
+  admitVisitor,
+  closeDatabase,
+  createRole,
+  disableLogin,
+  dismissVisitor,
+  HALF_DROPPED,
+  identifier,
+  limitConnections,
+  saveRecord,
+} from "./statements.ts";
 import { versionOf } from "./versions.ts";
 import { visit } from "./visit.ts";
 
@@ -135,9 +146,9 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   }, server.parameters.copyImage);
 }
 
-/** Drops the target, and returns it as a create from `template` that has only made the owner role. */
+/** Drops the target, and returns it as a create from `template` that has only made a new owner role. */
 async function discard(
-  { session, read }: Step,
+  { server, session, read }: Step,
   found: CatalogEntry,
   { copy, attempt }: CopyLogin,
   template: string | undefined,
@@ -152,7 +163,24 @@ async function discard(
     await force(session, [owner], closeDatabase(name, owner, row.limit).join("; "));
     await drop(session, name, owner, [owner]);
   }
-  await session.mutate(saveRecord(found, { ...record, ready: false, unchecked: true, copy: { attempt } }));
+  // Whoever got into the last attempt can still act as its roles, such as through a function in another database.
+  const used = (await ownRoles(session, key)).map((role) => role.name)
+    .filter((role) => role === owner || role === copyLoginName(key, copy));
+  const retire = used.flatMap((role) => {
+    const retired = copyLoginName(key, randomUUID());
+    return [`ALTER ROLE ${identifier(role)} RENAME TO ${identifier(retired)}`, dismissVisitor(retired)];
+  });
+  await force(
+    session,
+    used,
+    [
+      ...retire,
+      createRole(owner, versionOf(row.version).major),
+      disableLogin(owner),
+      ...limitConnections(owner, server.parameters.connectionLimit),
+      saveRecord(found, { ...record, ready: false, unchecked: true, copy: { attempt } }),
+    ].join("; "),
+  );
   return await read();
 }
 

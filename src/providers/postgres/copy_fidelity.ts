@@ -48,6 +48,13 @@ const REFUSALS: readonly Finding[] = [[
     `The policies ${names} name roles, and a copy has other roles than its source. ` +
     "Make the policies apply to PUBLIC, or drop them.",
 ], [
+  // The script of such an extension runs as a superuser, so a tenant's objects were added later.
+  `SELECT pg_describe_object(classid, objid, 0) FROM pg_depend d JOIN pg_shdepend s USING (classid, objid)
+    JOIN pg_extension e ON e.oid = d.refobjid JOIN pg_available_extension_versions v ON (name, version) = (extname, extversion)
+  WHERE d.deptype = 'e' AND s.deptype = 'o' AND dbid = ${DATABASE} AND trusted AND superuser AND pg_has_role(s.refobjid, 'USAGE')`,
+  (names) =>
+    `A dump omits what was added to an extension: ${names}. Detach that with ALTER EXTENSION … DROP.`,
+], [
   `SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")} AND prokind <> 'a'
     AND prolang IN (SELECT oid FROM pg_language WHERE NOT lanpltrusted)
   UNION ALL SELECT srvname::text FROM pg_foreign_server o WHERE ${dumped("pg_foreign_server")}`,
@@ -114,7 +121,7 @@ const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)))
     FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
   array(SELECT json_build_object('name', nspname, 'owned', pg_has_role(nspowner, 'USAGE'),
-      'comment', sha256(convert_to(obj_description(oid, 'pg_namespace'), 'UTF8')))
+      'comment', encode(sha256(convert_to(obj_description(oid, 'pg_namespace'), 'UTF8')), 'hex'))
     FROM pg_namespace WHERE nspname = 'public' OR oid IN (SELECT extnamespace FROM pg_extension)) AS schemas,
   (SELECT coalesce(json_object_agg(name, version), '{}') FROM pg_available_extensions
     JOIN pg_available_extension_versions USING (name) WHERE version = default_version AND trusted) AS trusted

@@ -107,11 +107,17 @@ restore() {
     --single-transaction < <(cat start - 2> /dev/null)
 }
 
-if dump | restore 2> restore.log; then
-  use TARGET
-  psql "$link" --no-password -Xq -c 'SET statement_timeout = 60000' -c ANALYZE ||
-    echo 'The copy is complete, but has no statistics until autovacuum analyzes it.' >&2
-  exit 0
+# The source's code can let someone in by changing the login's password or the database's privileges. It can undo
+# neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
+target() { use TARGET; psql "$link" --no-password -XqAt "$@"; }
+seal() { target -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
+
+if before=$(seal 2> restore.log) && dump | restore 2> restore.log; then
+  # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
+  target -c 'SET statement_timeout = 60000' -c ANALYZE
+  [ $? -le 1 ] && [ "$(seal 2> seal.log)" = "$before" ] && exit 0
+  echo "ERROR: The access to the new database changed or was lost during the restore." \\
+    "Remove any code from the source that alters roles or the database." | cat - seal.log > restore.log
 fi
 # A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
 cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' watchdog.log dump.log restore.log |

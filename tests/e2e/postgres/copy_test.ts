@@ -216,6 +216,11 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
       ["audit", "CREATE TABLE audit ()", `GRANT SELECT ON audit TO ${source.user}`],
       ["77", "SELECT lo_create(77)", "SELECT lo_unlink(77)"],
       [
+        "t",
+        "CREATE EXTENSION citext; ALTER EXTENSION citext ADD TABLE t",
+        "ALTER EXTENSION citext DROP TABLE t",
+      ],
+      [
         "native",
         "CREATE FUNCTION native(int) RETURNS int LANGUAGE internal AS 'int4abs'",
         "DROP FUNCTION native",
@@ -233,6 +238,7 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
     "statement_timeout = 1",
     "idle_session_timeout = 1",
     "client_encoding = LATIN1",
+    "bytea_output = escape",
     "local_preload_libraries = x",
   ];
   await sql(
@@ -243,6 +249,7 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
   );
   const notices = (await copy.fill()).notices.join("\n");
   for (const name of ["_timeout", "prices", "admin", "feed"]) assertStringIncludes(notices, name);
+  assert(!notices.includes("pg_catalog"), notices);
   await copy.finish();
   assertEquals(await value(server, "TABLE prices", copy.login), "€");
 });
@@ -265,7 +272,10 @@ withSource("a hostile source gains nothing", async (server, provider, source) =>
     source.login,
   );
   await using copy = await newCopy(server, provider, source);
-  const { env } = await copy.fill();
+  const program = await copy.open();
+  const { env } = program;
+  // The operator would start again. Completing the copy anyway shows what it undoes.
+  assertEquals((await runLocally(program).done).phase, "Failed");
   const { user: owner, database } = copy.login;
   const thief = { user: env.TARGET_USER!, password: "stolen", database };
   assertEquals(await outcome(server, { ...thief, database: source.database }), "42501");
@@ -306,6 +316,46 @@ withSource("a hostile source gains nothing", async (server, provider, source) =>
     }],
   );
 });
+
+withSource(
+  "a source that gets into an attempt keeps no way into the copy",
+  async (server, provider, source) => {
+    await using copy = await newCopy(server, provider, source);
+    const { user: owner, database } = copy.login;
+    const attack = (code: string) =>
+      `CREATE OR REPLACE FUNCTION attack() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+      IF session_user ~ '^db_copy__' THEN ${code}; END IF; RETURN true; END $$`;
+    await sql(
+      server,
+      `${attack(`GRANT CONNECT ON DATABASE ${database} TO PUBLIC`)}; ALTER TABLE t ADD CHECK (attack());
+    GRANT CONNECT ON DATABASE ${source.database} TO PUBLIC; GRANT ALL ON SCHEMA public TO PUBLIC`,
+      source.login,
+    );
+    assertEquals((await runLocally(await copy.open(1)).done).phase, "Failed");
+
+    await sql(server, attack(`SET ROLE NONE; ALTER ROLE SESSION_USER PASSWORD 'stolen'`), source.login);
+    const program = await copy.open(2);
+    assertEquals((await runLocally(program).done).phase, "Failed");
+    // In its own database, the source's owner leaves functions that run as the copy's login and as its owner.
+    const door = (name: string) =>
+      `CREATE FUNCTION ${name}(s text) RETURNS void SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN EXECUTE s; END'`;
+    await sql(server, `${door("as_login")}; SET ROLE ${owner}; ${door("as_owner")}`, {
+      user: program.env.TARGET_USER!,
+      password: "stolen",
+      database: source.database,
+    });
+    await copy.close();
+
+    await sql(server, attack("NULL"), source.login);
+    await copy.fill(3);
+    const enter = (name: string) =>
+      outcome(server, source.login, `SELECT ${name}('ALTER DATABASE ${database} CONNECTION LIMIT 9')`);
+    assertEquals(await enter("as_login"), "42501");
+    await copy.finish(3);
+    assertEquals([await enter("as_owner"), await value(server, "TABLE t", copy.login)], ["42501", 1]);
+    await sql(server, "DROP FUNCTION as_login, as_owner", source.login);
+  },
+);
 
 withSource(
   "a source can be changed, locked and deleted while a copy can read it",

@@ -177,6 +177,22 @@ Deno.test("copies wait for their turn on a server, and one namespace leaves room
     assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
   }));
 
+Deno.test("a resource that takes over an unfinished copy also waits for its turn", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    copies.fate = () => ["succeeds", 5 * MINUTE];
+    copy("copy", { deletionPolicy: "Retain" });
+    await untilRunning();
+    const { id } = databaseOf(world, "copy");
+    await world.delete("copy");
+    for (const name of ["a", "b"]) copy(name);
+    await world.run(MINUTE);
+    copy("copy", { providerId: id });
+    await world.run(MINUTE);
+    assertEquals([world.condition("copy", "Ready"), copies.running.size], ["False/CopyQueued", 2]);
+    await world.reaches("copy", "Ready", "True/Available", 15 * MINUTE, 5_000);
+  }));
+
 Deno.test("another namespace needs a grant, and cannot tell a refused source from a missing one", () =>
   inWorld({}, async (world) => {
     const { copies, classes, copy, ready } = await setUp(world);
