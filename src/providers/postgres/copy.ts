@@ -50,6 +50,7 @@ const LOGIN_CONNECTIONS = 4;
 
 /** What `openSource` passes to `openTarget`. */
 interface Source {
+  readonly namespace: string | undefined;
   readonly connection: Connection;
   readonly contents: Contents;
   readonly notices: readonly string[];
@@ -103,7 +104,8 @@ async function openSource(step: Step, login: CopyLogin) {
     notices: await checkSource(inner, roles),
     contents: await contentsOf(inner),
   }));
-  const details = { ...inspected, connection: await admit(step, found, login) };
+  const namespace = found.database.tags[TAG.namespace];
+  const details = { ...inspected, namespace, connection: await admit(step, found, login) };
   return { bytes: details.contents.bytes, details };
 }
 
@@ -117,6 +119,12 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   if (major < source.connection.major) {
     throw cannotCopy(
       `The source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
+    );
+  }
+  if (major < 15 && source.namespace !== found.database.tags[TAG.namespace]) {
+    throw cannotCopy(
+      "On PostgreSQL 14, code from another namespace's database could grant itself access to the copy. " +
+        "Choose version 15 or later.",
     );
   }
   const prepare = async (again: boolean, template: string | undefined) => {

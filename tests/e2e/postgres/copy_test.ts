@@ -357,6 +357,20 @@ withSource(
   },
 );
 
+onSharedServer(
+  "another namespace's code is not restored where it could grant its role",
+  async (server, provider) => {
+    const source = await newTenant(server, provider);
+    for (const [namespace, expected] of [["preview", "rejected"], ["shop", "ok"]] as const) {
+      const tags = { [TAG.uid]: crypto.randomUUID(), [TAG.namespace]: namespace };
+      await using copy = await newCopy(server, provider, source, { tags });
+      assertEquals(await classOf(copy.open()), expected);
+    }
+    await provider.delete(source.id, CALL);
+  },
+  [14],
+);
+
 withSource(
   "a source can be changed, locked and deleted while a copy can read it",
   async (server, provider, other) => {
