@@ -147,7 +147,8 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   return copyProgram({
     source: source.connection,
     target: await admit(step, found, login, opened),
-    encoding: source.contents.encoding,
+    // COPY does not check SQL_ASCII input, and would store text that the target cannot read.
+    encoding: (source.contents.encoding === "SQL_ASCII" ? contents : source.contents).encoding,
     owner: found.owner,
     skip,
     notices: [...source.notices, ...notices],

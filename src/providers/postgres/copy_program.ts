@@ -130,7 +130,7 @@ exit 1`;
 export interface CopyPlan extends Pick<CopyProgram, "notices"> {
   readonly source: Connection;
   readonly target: Connection;
-  /** The source's encoding. */
+  /** The encoding of the dump. */
   readonly encoding: string;
   /** The role that gets the restored objects. */
   readonly owner: string;

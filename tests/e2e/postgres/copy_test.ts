@@ -254,6 +254,21 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
   assertEquals(await value(server, "TABLE prices", copy.login), "€");
 });
 
+onSharedServer("bytes that are invalid in the copy's encoding fail the copy", async (server, provider) => {
+  await using ascii = providerOn(server.urlOf(OPERATOR), { encoding: "SQL_ASCII" });
+  const source = await newTenant(server, ascii);
+  {
+    await using copy = await newCopy(server, provider, source);
+    await sql(server, "CREATE TABLE e AS SELECT convert_from('\\xe9', 'SQL_ASCII') AS letter", source.login);
+    assertEquals((await runLocally(await copy.open(1)).done).phase, "Failed");
+    await sql(server, "UPDATE e SET letter = 'é'", source.login);
+    await copy.fill(2);
+    await copy.finish(2);
+    assertEquals(await value(server, "TABLE e", copy.login), "é");
+  }
+  await provider.delete(source.id, CALL);
+}, [15]);
+
 withSource("a hostile source gains nothing", async (server, provider, source) => {
   await sql(
     server,
