@@ -24,8 +24,8 @@ import { choice, IGNORE, operation, type StateConfig, type StateMeta, waiting } 
 /** How often a queued copy checks whether it can start, in milliseconds. This uses only cached data. */
 const QUEUE_CHECK_MS = 2_000;
 
-/** Bounds of the interval between checks of a Job, in milliseconds. It is a tenth of the time so far. */
-const JOB_CHECK_MS = { min: 500, max: 15_000 } as const;
+/** Bounds of the interval between checks of a Job, in milliseconds. It is a thirtieth of the time so far. */
+const JOB_CHECK_MS = { min: 400, max: 15_000 } as const;
 
 /** Returns the state that removes an attempt's Job and logins. */
 export function endingAttempt(synced: StateMeta["synced"]): StateConfig {
@@ -83,7 +83,7 @@ export const copying: StateConfig = {
       } to finish.`,
       dueAt: (ctx) => {
         const elapsedMs = ctx.cache.readAt - fromWallTime(ctx, attemptTime(ctx.object));
-        return ctx.cache.readAt + clamp(elapsedMs / 10, JOB_CHECK_MS.min, JOB_CHECK_MS.max);
+        return ctx.cache.readAt + clamp(elapsedMs / 30, JOB_CHECK_MS.min, JOB_CHECK_MS.max);
       },
       synced: progress,
     }),
