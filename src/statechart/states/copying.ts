@@ -46,14 +46,14 @@ export const copying: StateConfig = {
   on: { "secret.outdated": IGNORE },
   states: {
     checking: choice("Selects the next step of the copy.", [
-      { guard: "isCopyRunning", target: "running" },
+      { guard: "isCopyRunning", target: "awaitingJob" },
       { guard: "hasCopySucceeded", target: "completing" },
       { guard: "isAttemptOpen", target: "endingAttempt" },
       { guard: "isCopyUnwanted", target: "incomplete" },
       { guard: "isRetryRequested", target: "resetting" },
       { guard: "hasExhaustedCopies", target: "exhausted" },
       { guard: "isCopyQueued", target: "queued" },
-      { target: "starting" },
+      { target: "startingJob" },
     ]),
     queued: waiting({
       description: "Waits until fewer copies use the source's server and the new database's server.",
@@ -63,7 +63,7 @@ export const copying: StateConfig = {
       synced: (ctx) =>
         no("CopyQueued", `Other copies are using the server. The copy of ${source(ctx)} starts after them.`),
     }),
-    starting: operation("startCopy", {
+    startingJob: operation("startCopy", {
       description:
         "Checks access to the source again, empties the new database, creates two temporary logins and starts the Job.",
       timing: `After a failure, waits ${
@@ -76,7 +76,7 @@ export const copying: StateConfig = {
       },
       synced: retrying,
     }),
-    running: operation("watchCopy", {
+    awaitingJob: operation("watchCopy", {
       description: "Polls the Job and the size of the new database until the Job succeeds, fails or is lost.",
       timing: `The Job has ${formatDuration(COPY_PENDING_MS)} to start and ${
         formatDuration(COPY_DEADLINE_MS)

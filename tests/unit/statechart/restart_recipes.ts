@@ -8,6 +8,7 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { ConsoleEdit } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
+import type { JobFate } from "../../support/copies.ts";
 import { fleet } from "../../support/fleet.ts";
 import type { RestartWorld } from "./restart_world.ts";
 
@@ -74,6 +75,17 @@ const recoverable: Step[] = [configure({ recovery: true }), restart, ...availabl
 const repair = edit({ driftPolicy: "Repair" });
 const LOST: Fault = { response: "lost", effect: "late" };
 const SECRET: Spec = { connectionSecretRef: { name: "orders" } };
+const COPY: Spec = { restoreFrom: { database: { name: "source" } } };
+const source: Step[] = [(w) => w.cluster.create("default", "source"), (w) => w.available("source")];
+const jobs = (fate: JobFate): Step => (w) => w.copying.fate = () => [fate, 2_000];
+const failedCopy: Step[] = [
+  ...source,
+  jobs("fails"),
+  create(COPY),
+  (w) => w.reaches("orders", "Ready", "False/CopyFailed"),
+  jobs("succeeds"),
+];
+const untilJobs = (count: number): Step => (w) => w.waitFor(() => w.copying.started === count);
 
 /** The recipes by top-level state. A key lists the nested states that its recipe passes through. */
 export const RECIPES: Record<string, Record<string, Recipe>> = {
@@ -97,6 +109,30 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     "storingPassword requesting recordingId provisioning": { steps: [create(SECRET)] },
     "failed.recordingIntent failed.deleting failed.awaitingDeletion failed.confirmingAbsence failed.clearingId":
       { steps: [...provisioning, change({ state: "Failed" })], creates: 2 },
+    "copying.startingJob copying.awaitingJob copying.completing": {
+      steps: [...source, create(COPY)],
+      creates: 2,
+    },
+    "copying.queued": {
+      steps: [
+        ...source,
+        (w) => ["a", "b"].map((name) => w.cluster.create("default", name, COPY)),
+        untilJobs(2),
+        create(COPY),
+      ],
+      creates: 4,
+    },
+    "copying.endingAttempt copying.exhausted": {
+      steps: [...source, jobs("fails"), create(COPY)],
+      fix: [jobs("succeeds"), annotate(ANNOTATION.reconcile)],
+      creates: 2,
+    },
+    "copying.resetting": { steps: [...failedCopy, annotate(ANNOTATION.reconcile)], creates: 2 },
+    "copying.incomplete": {
+      steps: [...failedCopy, edit({ restoreFrom: undefined })],
+      fix: [edit(COPY)],
+      creates: 2,
+    },
     "failed.exhausted": {
       steps: [configure({ provisionFailures: 1 }), create()],
       fix: [configure({ provisionFailures: 0 }), resize],
@@ -150,6 +186,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     "recordingIntent requesting awaitingDeletion confirmingAbsence removingFinalizer": {
       steps: [...available, deleteResource],
     },
+    endingAttempt: { steps: [...source, create(COPY), untilJobs(1), deleteResource], creates: 2 },
     locking: { steps: [...recoverable, deleteResource], retains: 1 },
     removingLogins: { steps: [...recoverable, removeFirst, deleteResource] },
     awaitingStableState: { steps: [...provisioning, deleteResource] },

@@ -6,6 +6,8 @@
 import type { Database } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { pathOf } from "../../../src/statechart/path.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { SimulatedCopies } from "../../support/copies.ts";
 import { type Process, World } from "../../support/world.ts";
 
 /**
@@ -15,6 +17,7 @@ import { type Process, World } from "../../support/world.ts";
 export class RestartWorld extends World {
   /** Setting this renames every database. */
   identifierSuffix = "";
+  readonly copying: SimulatedCopies = new SimulatedCopies(this, seededRandom(1), this.fail);
   #process: Process | undefined;
   #afterStep: (() => void) | undefined;
 
@@ -30,7 +33,7 @@ export class RestartWorld extends World {
 
   /** Kills the operator and starts a new one. */
   restartProcess(): void {
-    const provider = createSimulatedProvider(this.cloud, { clock: this.clock });
+    const provider = this.copying.wrap(createSimulatedProvider(this.cloud, { clock: this.clock }));
     const named = (database: Database) => ({
       ...database,
       identifier: database.id + this.identifierSuffix,
@@ -39,6 +42,7 @@ export class RestartWorld extends World {
     this.#process?.crash();
     this.#process = this.start({
       allowAdoption: true,
+      jobs: this.copying.jobs,
       pollIntervalMs: 20_000,
       missingGraceMs: 10_000,
       inspect: ({ type }) => {
