@@ -176,6 +176,11 @@ export class ProviderClient {
     return this.#provider.name;
   }
 
+  /** Whether the provider's copies need a Job. */
+  get copiesWithJobs(): boolean {
+    return this.#provider.copier !== undefined;
+  }
+
   /** Name of the class, or `""` for the account configured by flags. */
   get databaseClass(): string {
     return this.#o.databaseClass ?? "";

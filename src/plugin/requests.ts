@@ -109,8 +109,8 @@ async function send(
     const now = clock.monotonic();
     if (!isStalled(database, despite)) progressAt = now;
     const failure = now - progressAt >= STALLED_MS
-      ? "The operator cannot continue"
-      : now - start >= timeoutMs && `Timed out after ${formatDuration(timeoutMs)}`;
-    if (failure) throw new Error(`${failure}, and the request stays in place. ${step}`);
+      ? "The operator cannot continue now"
+      : now - start >= timeoutMs && `The operator did not finish within ${formatDuration(timeoutMs)}`;
+    if (failure) throw new Error(`${failure}, but will act on the request when it can. ${step}`);
   }
 }

@@ -16,9 +16,11 @@ export interface User {
 /** Returns the main user, followed by those in `spec.users`. */
 export function usersOf({ spec, status }: ExternalDatabase): User[] {
   const bindingOf = (name: string) => status?.userBindings?.find(({ user }) => user === name);
+  // A binding names its Secret before that exists, and gets an ID once the database has the password.
+  const published = (binding: Binding | undefined) => binding?.id === undefined ? undefined : binding;
   return [
-    { name: undefined, access: "Owner", binding: status?.binding },
-    ...(spec.users ?? []).map(({ name, access }) => ({ name, access, binding: bindingOf(name) })),
+    { name: undefined, access: "Owner", binding: published(status?.binding) },
+    ...(spec.users ?? []).map(({ name, access }) => ({ name, access, binding: published(bindingOf(name)) })),
   ];
 }
 

@@ -44,7 +44,7 @@ function summary({ metadata, spec, status = {} }: ExternalDatabase): string[][] 
   return [
     ...rows,
     ["Engine:", `${observed.engine ?? spec.engine} ${observed.version ?? spec.version}`],
-    ["Class:", status.className ?? spec.className ?? "<none>"],
+    ["Class:", status.className ?? spec.className ?? (status.providerId ? "<none>" : "<default>")],
     ["Endpoint:", status.endpoint ?? "<none>"],
     observed.used === undefined ? ["Size:", size] : ["Usage:", `${observed.used} of ${size}`],
   ];

@@ -79,7 +79,7 @@ export const secretMachine = setup({
   types: { context: {} as SecretTask, input: {} as Host },
   actors: { operation: operationActor },
   guards: {
-    /** A user has left spec.users or has another access there, and its logins or Secret remain. */
+    /** A user was removed from spec.users or its access changed, and its logins or Secret remain. */
     isUserRevoked: isDue("revokeUsers"),
     /** The previous login is still enabled although the rotation's overlap has ended. */
     isLoginExpired: isDue("disableLogin"),

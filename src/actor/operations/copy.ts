@@ -18,7 +18,6 @@ import { isAbandoned } from "../../statechart/guards/deletion.ts";
 import { attemptTime, COPY_DEADLINE_MS, COPY_PENDING_MS } from "../../statechart/model/copy.ts";
 import { ownership } from "../../statechart/model/ownership.ts";
 import { databaseOf } from "../../statechart/queries/observation.ts";
-import { OperationError } from "../../statechart/stores/backoff.ts";
 import { newPassword } from "../../util/passwords.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import {
@@ -34,7 +33,7 @@ import { priorityOf, readRecorded } from "../requests.ts";
 import { writeCopyStatus } from "../status/copy_status.ts";
 import { emit } from "../status/events.ts";
 import { authorizeNamespace } from "./authorize.ts";
-import type { CopySource } from "./copy_source.ts";
+import { type CopySource, jobsOf } from "./copy_source.ts";
 import { prepareCopy } from "./restore.ts";
 
 /** `status.copy.copiedBytes` is rewritten when it has changed by this share of the database's size. */
@@ -214,15 +213,6 @@ async function cleanUp(run: OperationRun): Promise<void> {
     );
   }
   if (errors.length > 0) throw errors[0];
-}
-
-function jobsOf({ env }: OperationRun): Jobs {
-  if (env.jobs !== undefined) return env.jobs;
-  throw new OperationError(
-    "retryable",
-    "The operator has no namespace for copy Jobs. Ask an administrator to start it with --copy-namespace.",
-    { code: "NotAllowed" },
-  );
 }
 
 function jobName({ metadata }: ExternalDatabase, attempt = 0): string {

@@ -7,6 +7,7 @@ import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
 import type { CopyStatus } from "../../api/copy.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
+import type { Jobs } from "../../kube/jobs_port.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import { mayCopy } from "../../statechart/model/access.ts";
@@ -35,13 +36,20 @@ export interface CopySource {
  */
 export async function readSource(run: OperationRun, namespace: NamespaceInfo): Promise<CopySource> {
   const { env, ctx: { object, view }, signal } = run;
+  if (env.client.copiesWithJobs) jobsOf(run); // Refuse before a database is created.
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
   const name = keyText(key);
   const source = await readResource(run, key);
   const className = source?.status?.className;
   const account = source && await env.accountNamed(className ?? "");
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
-  if (source === undefined || isTerminating(source) || isObserveOnly(source) || !isAuthorized()) {
+  const isOwner = source !== undefined && !isTerminating(source) && !isObserveOnly(source);
+  if (!isOwner && key.namespace === object.metadata.namespace) {
+    throw notAllowed(
+      `ExternalDatabase ${name} does not exist, is being deleted or only observes its database. Check spec.restoreFrom.database.`,
+    );
+  }
+  if (!isOwner || !isAuthorized()) {
     // The same text for every cause, so that it reveals nothing about another namespace.
     throw notAllowed(
       `ExternalDatabase ${name} does not exist, does not own a database, or may not be copied to this namespace. ` +
@@ -82,6 +90,15 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
     isAuthorized,
     record: { name, uid, providerId, ...(className && { className }) },
   };
+}
+
+/** Returns the Job client, or throws `NotAllowed` if the operator has none. */
+export function jobsOf({ env }: OperationRun): Jobs {
+  if (env.jobs !== undefined) return env.jobs;
+  throw notAllowed(
+    "Copies need a namespace for their Jobs, and the operator has none. " +
+      "Ask an administrator to set the Helm value copies.enabled or the flag --copy-namespace.",
+  );
 }
 
 /** Returns `undefined` if the resource does not exist, or is in a namespace that the operator cannot read. */

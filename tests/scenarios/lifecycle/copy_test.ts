@@ -7,6 +7,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import type { OperatorDeps } from "../../../src/controller/deps.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
@@ -23,10 +24,10 @@ async function setUp(world: World) {
   const copies = new SimulatedCopies(world, seededRandom(1), world.fail);
   const classes = new FakeClasses(world.clock);
   classes.apply("gold", GOLD, { isDefault: true });
-  const start = (crashPoint?: CrashPoint, jobs = copies.jobs) => {
+  const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) => {
     const createProvider = () => copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock }));
     return world.start(
-      { jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
+      { ...jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
       crashPoint,
     );
   };
@@ -272,4 +273,14 @@ Deno.test("a provider that cannot copy refuses the field", () =>
     world.cluster.create("default", "copy", FROM_SOURCE);
     await world.reaches("copy", "Ready", "False/InvalidSpec");
     assertEquals(world.cloud.databases(), []);
+  }));
+
+Deno.test("without a namespace for Jobs, no database is created", () =>
+  inWorld({}, async (world) => {
+    const { process, start, copy } = await setUp(world);
+    await process.stop();
+    start(undefined, {});
+    copy();
+    await world.reaches("copy", "Ready", "False/NotAllowed");
+    assertEquals(world.cloud.databases().length, 1);
   }));
