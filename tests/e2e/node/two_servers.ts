@@ -19,7 +19,7 @@ export async function psql(kube: Kube, uri: string, text: string): Promise<strin
   return (await succeeds(kube.kubectlWith({ stdin: text }, ...exec))).trim();
 }
 
-/** Installs the operator and creates the class `postgres`. Disposal deletes the class. */
+/** Installs the operator and creates the class `postgres`. Disposal deletes the class, and the servers with their data. */
 export async function installTwoServers(kube: Kube): Promise<AsyncDisposable> {
   await installChart(kube, "--set=replicas=1");
   const single = await Promise.all([addPostgres(kube, 15), addPostgres(kube, 17)]);
@@ -40,6 +40,9 @@ export async function installTwoServers(kube: Kube): Promise<AsyncDisposable> {
   );
   await classReaches(kube, "postgres", "Ready", "True/Available");
   return {
-    [Symbol.asyncDispose]: async () => void await client(kube).ok("delete edbclass postgres --wait=false"),
+    async [Symbol.asyncDispose]() {
+      await client(kube).ok("delete edbclass postgres --wait=false");
+      await client(kube).ok(`delete deployments ${single.join(" ")} -n ${SYSTEM} --cascade=foreground`);
+    },
   };
 }
