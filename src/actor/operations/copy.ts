@@ -123,7 +123,7 @@ export async function watchCopy(run: OperationRun): Promise<void> {
   if (job.phase === "Failed") return await fail(run, job.message ?? "The Job failed without a message");
   if (job.phase === "Succeeded") return await update(run, { phase: "Succeeded", message: undefined });
   const message = job.phase === "Pending" && job.message ? oneLine(job.message) : undefined;
-  if (job.phase === "Pending" && env.clock.now() - attemptTime(object) > COPY_PENDING_MS) {
+  if (job.phase === "Pending" && Math.abs(env.clock.now() - attemptTime(object)) > COPY_PENDING_MS) {
     return await fail(run, `The Job did not start (${message ?? "no cause was reported"})`);
   }
   const bytes = (await readRecorded(run))?.copy?.bytes ?? copiedBytes;

@@ -71,8 +71,10 @@ export const copying: StateConfig = {
       }, and three times as long after each further one.`,
       dueAt: (ctx) => {
         const { failures = 0 } = ctx.object.status?.copy ?? {};
-        if (failures === 0) return -Infinity;
-        return fromWallTime(ctx, attemptTime(ctx.object)) + COPY_RETRY_MS * 3 ** (failures - 1);
+        const endedAt = fromWallTime(ctx, attemptTime(ctx.object));
+        // A time in the future comes from a wrong clock, and must not delay the retry.
+        if (failures === 0 || endedAt > ctx.view.now) return -Infinity;
+        return endedAt + COPY_RETRY_MS * 3 ** (failures - 1);
       },
       synced: retrying,
     }),

@@ -118,6 +118,18 @@ Deno.test("attempts stop after five failures, show the tool's error and resume o
     await world.available("copy");
   }));
 
+Deno.test("a failure that a fast clock recorded does not delay the next attempt", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy } = await setUp(world);
+    copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 4_000];
+    copy();
+    await world.reaches("copy", "Ready", "False/CopyFailed");
+    const status = world.get("copy")!.status!;
+    const time = new Date(world.clock.now() + 60 * MINUTE).toISOString();
+    world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, time } });
+    await world.available("copy");
+  }));
+
 Deno.test("deleting the new resource midway removes its Job, logins and database", () =>
   inWorld({ recovery: true }, async (world) => {
     const { copies, copy, untilRunning } = await setUp(world);
