@@ -110,7 +110,7 @@ async function send(
     if (!isStalled(database, despite)) progressAt = now;
     const failure = now - progressAt >= STALLED_MS
       ? "The operator cannot continue now"
-      : now - start >= timeoutMs && `The operator did not finish within ${formatDuration(timeoutMs)}`;
-    if (failure) throw new Error(`${failure}, but will act on the request when it can. ${step}`);
+      : now - start >= timeoutMs && `Timed out after ${formatDuration(timeoutMs)}`;
+    if (failure) throw new Error(`${failure}. The request applies as soon as it can. ${step}`);
   }
 }
