@@ -109,3 +109,13 @@ export const REASONS = {
 } as const satisfies Record<string, readonly ConditionType[]>;
 /** A condition reason. */
 export type Reason = keyof typeof REASONS;
+
+/** The reasons that mean normal progress. */
+export const PROGRESS_REASONS: readonly Reason[] = [
+  "Pending",
+  "Creating",
+  "CopyQueued",
+  "Copying",
+  "Updating",
+  "Deleting",
+];

@@ -19,6 +19,7 @@ import { CrdStateCache } from "../../kube/crd_state_cache.ts";
 import { reportedPasswords } from "../../providers/info.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import type { ClassView } from "../../statechart/view.ts";
+import { PROGRESS_REASONS } from "../../statechart/vocabulary.ts";
 import type { View } from "../../statechart/view.ts";
 import type { Account, Accounts } from "./accounts.ts";
 import type { ForecastCluster } from "./forecast_cluster.ts";
@@ -70,15 +71,7 @@ const MAX_OPERATIONS = 60;
 const ACCOUNT_VERIFIED_MS = 60_000;
 
 /** Condition reasons that indicate progress and need no user action. */
-const IN_PROGRESS: ReadonlySet<string> = new Set([
-  "Pending",
-  "Creating",
-  "CopyQueued",
-  "Copying",
-  "Updating",
-  "Deleting",
-  "SecretPending",
-]);
+const IN_PROGRESS: ReadonlySet<string> = new Set([...PROGRESS_REASONS, "SecretPending"]);
 
 /** The result of reading a resource's database before planning. Undefined if no read was possible. */
 type FirstRead = Observation | ProviderError | undefined;
