@@ -30,14 +30,19 @@ export async function authorizeNamespace(
   const found = await env.readNamespace(namespace, { signal });
   const { name = "", allowed } = env.view(uid).class ?? {};
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found;
-  // Keep retrying: the operator does not watch namespaces, so only a retry notices that the labels now match.
-  throw new OperationError(
-    "retryable",
+  throw notAllowed(
     `Class ${quote(name)} does not allow namespace ${
       quote(namespace)
     }. Use another class, or ask an administrator for access.`,
-    { code: "NotAllowed" },
   );
+}
+
+/**
+ * Returns an error that is reported as `NotAllowed`. It is retried, because only a retry notices a change to a
+ * namespace's labels or to the source of a copy.
+ */
+export function notAllowed(message: string): OperationError {
+  return new OperationError("retryable", message, { code: "NotAllowed" });
 }
 
 /** Like {@linkcode authorizeNamespace}, but makes no request if the class has no namespace selector. */

@@ -17,6 +17,7 @@ import { hasCopySucceeded, isCopyUnwanted } from "../../statechart/guards/copy.t
 import { isAbandoned } from "../../statechart/guards/deletion.ts";
 import { attemptTime, COPY_DEADLINE_MS, COPY_PENDING_MS } from "../../statechart/model/copy.ts";
 import { ownership } from "../../statechart/model/ownership.ts";
+import { incarnationOf } from "../../statechart/model/resource.ts";
 import { databaseOf } from "../../statechart/queries/observation.ts";
 import { newPassword } from "../../util/passwords.ts";
 import { messageOf, quote } from "../../util/text.ts";
@@ -64,7 +65,7 @@ export async function startCopy(run: OperationRun): Promise<void> {
     const { errorClass, message } = toOperationError(error);
     if (errorClass === "bug") throw error;
     if (errorClass === "unknown") {
-      const incarnation = ctx.object.status?.incarnation ?? 1;
+      const incarnation = incarnationOf(ctx.object);
       ctx.log.append({ kind: "update", outcome: "unknown", at: env.clock.monotonic(), incarnation });
     }
     return await fail(run, message);
@@ -208,7 +209,7 @@ async function cleanUp(run: OperationRun): Promise<void> {
   };
   const errors: unknown[] = [];
   for (const [what, step] of Object.entries(steps)) {
-    await (async () => await step())().catch((error: unknown) =>
+    await Promise.try<unknown, []>(step).catch((error: unknown) =>
       mayGiveUp && !signal.aborted ? warn(what, messageOf(error)) : errors.push(error)
     );
   }

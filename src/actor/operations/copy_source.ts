@@ -16,6 +16,7 @@ import { desiredSpec, isObserveOnly } from "../../statechart/model/spec.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
 import type { OperationRun } from "../env.ts";
+import { notAllowed } from "./authorize.ts";
 
 /** A database that the resource may copy. */
 export interface CopySource {
@@ -107,9 +108,4 @@ function readResource({ env, signal }: OperationRun, key: ObjectKey): Promise<Ex
     if (error instanceof KubeError && ["notFound", "forbidden"].includes(error.kind)) return undefined;
     throw error;
   });
-}
-
-/** The error is retried, because the operator watches neither the source nor the namespace's labels for it. */
-function notAllowed(message: string): OperationError {
-  return new OperationError("retryable", message, { code: "NotAllowed" });
 }

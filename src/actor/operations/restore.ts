@@ -16,7 +16,7 @@ import { quote } from "../../util/text.ts";
 import type { OperationRun } from "../env.ts";
 import { requireUnchanged } from "../guarded_mutation.ts";
 import { writeCopyStatus } from "../status/copy_status.ts";
-import { isLocal } from "./authorize.ts";
+import { isLocal, notAllowed } from "./authorize.ts";
 import { type CopySource, readSource } from "./copy_source.ts";
 
 /** A snapshot or database that the resource is authorized to start from. */
@@ -61,7 +61,7 @@ export async function prepareCopy(run: OperationRun, namespace: NamespaceInfo): 
     const message = `${subject} uses ${
       formatQuantity(usedBytes)
     }, more than spec.sizeGb. Increase spec.sizeGb.`;
-    throw new OperationError("retryable", message, { code: "NotAllowed" });
+    throw notAllowed(message);
   }
   return source;
 }
@@ -92,10 +92,8 @@ function requireFit({ env, ctx: { object } }: OperationRun, subject: string, ori
   }
   const max = env.view(object.metadata.uid).class?.allowed?.sizeGb?.max ?? Infinity;
   if (sizeGb > max) {
-    throw new OperationError(
-      "retryable",
+    throw notAllowed(
       `${subject} has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to change the class.`,
-      { code: "NotAllowed" },
     );
   }
 }
