@@ -18,7 +18,7 @@ const BLOCKING_SECONDS = 5;
 /** Linux limits an environment variable to 128 KiB, and a CA bundle can be larger. */
 const CA_PART = /[^]{1,65536}/g;
 
-/** How the program connects to one of the two databases. */
+/** The address and login that the copy Job uses for the source or the target. */
 export interface Connection extends LoginCredentials {
   readonly database: string;
   readonly major: number;

@@ -155,7 +155,7 @@ Deno.test("kubectl edb", async (t) => {
     for (const [name, { query }] of Object.entries(engines)) {
       const connect = () => edb(`connect ${name} -- ${query}`, "SELECT 1");
       const { database } = await secret(`${name}-connection`);
-      // As a positional argument, each of these would connect.
+      // If the plugin passed this value as a positional argument, the client would parse it as an option and connect.
       await edit(name, "database", name === "orders" ? `dbname=${database}` : `--database=${database}`);
       assertMatch((await connect()).stderr, /does not exist|Access denied/);
       await edit(name, "database", "\x1b[2J");

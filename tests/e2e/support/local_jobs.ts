@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { JobRequest, Jobs, JobState } from "../../../src/kube/jobs_port.ts";
+import type { JobRequest, JobState } from "../../../src/kube/jobs_port.ts";
 
 const INSTALLATIONS = Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql";
 
@@ -42,42 +42,4 @@ export function runLocally({ image, command, env }: Pick<JobRequest, "image" | "
       }
     },
   };
-}
-
-/** {@linkcode Jobs} that outlive the operators that use them. Disposing kills those that still run. */
-export class LocalJobs implements Jobs, AsyncDisposable {
-  /** The Jobs that have not been deleted, by name. */
-  readonly jobs = new Map<string, LocalJob & { readonly request: JobRequest; state: JobState }>();
-
-  start(request: JobRequest): Promise<void> {
-    if (this.jobs.has(request.name)) return Promise.resolve();
-    const { done, kill } = runLocally(request);
-    const deadline = setTimeout(() => kill(), request.deadlineSeconds * 1_000);
-    const job = {
-      request,
-      state: { phase: "Running" } as JobState,
-      kill: (signal?: Deno.Signal): void => job.state.phase === "Running" ? kill(signal) : undefined,
-      done: done.then((state): JobState => {
-        clearTimeout(deadline);
-        return job.state = state;
-      }),
-    };
-    this.jobs.set(request.name, job);
-    return Promise.resolve();
-  }
-
-  get(name: string): Promise<JobState | undefined> {
-    return Promise.resolve(this.jobs.get(name)?.state);
-  }
-
-  async delete(name: string): Promise<void> {
-    const job = this.jobs.get(name);
-    this.jobs.delete(name);
-    job?.kill();
-    await job?.done;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.jobs.keys()].map((name) => this.delete(name)));
-  }
 }

@@ -10,7 +10,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-/** Runs `act`, and returns the operator's requests until it is idle, except those of its reflectors. */
+/** Runs `act`, waits until the operator is idle, and returns its Kubernetes requests other than lists and watches. */
 async function requestsOf(world: World, act: () => unknown): Promise<string[]> {
   const requests: string[] = [];
   world.cluster.fault = world.secrets.fault = ({ verb, plural, key, phase }) => {
