@@ -113,8 +113,6 @@ export class ActorRunner implements Host {
   report: StateReport | undefined;
   /** The operation in progress. */
   operation: Operation | undefined;
-  /** The Secret that the last operation was for. */
-  secret: SecretStore | undefined;
   /** When the actor's timer next wakes it, in monotonic milliseconds. */
   wakeAt = Infinity;
   /** Whether the actor was stopped because it is idle. The next relevant change starts a new one. */
@@ -189,7 +187,7 @@ export class ActorRunner implements Host {
 
   async run(operation: Operation, signal: AbortSignal, secret?: SecretStore): Promise<void> {
     this.operation = operation;
-    const ctx = forSecret(this.context(), this.secret = secret ?? this.stores.secret);
+    const ctx = forSecret(this.context(), secret ?? this.stores.secret);
     if (secret !== undefined) secret.servedAt = ctx.view.now;
     // Yield once, so that `this.report` describes the new state. XState calls this method before it notifies
     // subscribers.

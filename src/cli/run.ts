@@ -37,10 +37,7 @@ const DEMO_TOOLS = {
   console: () => import("../demo/tools/console.ts"),
 };
 
-/**
- * Runs a command and returns its exit code: 0 for success, 1 for failure and 2 for an invalid command line.
- * `plan` uses 2 to report changes, so it returns 1 for an invalid command line.
- */
+/** Runs a command and returns its exit code: 0 for success, 1 for failure and 2 for an invalid command line. */
 export async function run(
   args: readonly string[],
   { stdout, stderr }: Output = PROCESS_OUTPUT,
@@ -50,7 +47,7 @@ export async function run(
     const invocation = await parseCommandLine(args, { inPod, version: project.version });
     if (invocation.command === "usage") {
       await stderr(invocation.text);
-      return args[0] === "plan" ? EXIT_FAILED : EXIT_USAGE;
+      return EXIT_USAGE;
     }
     return await dispatch(invocation, stdout) ?? 0;
   } catch (error) {
@@ -67,15 +64,6 @@ async function dispatch(
   switch (invocation.command) {
     case "help":
       return await print(invocation.text);
-    case "plan": {
-      const { runPlan } = await import("./commands/plan.ts");
-      const terminal = Deno.stdout.isTerminal() && !Deno.env.get("NO_COLOR");
-      let code: number | undefined;
-      await untilSignal(SYSTEM.clock, async (signal) => {
-        code = await runPlan(invocation.options, { ...SYSTEM, signal, print, terminal });
-      });
-      return code ?? EXIT_FAILED;
-    }
     case "statechart": {
       const { of } = invocation.options;
       if (of !== undefined) {

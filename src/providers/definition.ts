@@ -31,11 +31,9 @@ export interface ProviderOptions {
   readonly fetch?: Fetch | undefined;
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
-  /** If true, the provider changes nothing while it serves reads, and runs no DDL statements. */
-  readonly readOnly?: boolean | undefined;
 }
 
-/** A flag of `start` and `plan` that configures the provider that `--provider` selects. */
+/** A flag of `start` that configures the provider that `--provider` selects. */
 export interface ProviderFlag {
   /** The long name, without dashes. */
   readonly name: string;

@@ -526,7 +526,7 @@ export interface DatabaseProvider {
    * such as a connection limit. Required of providers that report `access.logins`.
    */
   tryLogin?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
-  /** Fails as `create` would for a request that is known to be unsupported. Changes nothing. Used by `plan`. */
+  /** Fails as `create` would for a request that is known to be unsupported. Changes nothing. */
   checkCreate?(request: CreateRequest, options: CallOptions): Promise<void>;
   /** Creates a database, or returns the database already created with the same client token. */
   create(request: CreateRequest, options: CallOptions): Promise<Database>;

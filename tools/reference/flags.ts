@@ -8,14 +8,12 @@ import { envName, type Flag } from "../../src/cli/flags/flag.ts";
 import { EXIT_USAGE, parseCommandLine } from "../../src/cli/flags/parse.ts";
 import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/flags/start.ts";
 import { STATECHART_FLAGS } from "../../src/cli/flags/statechart.ts";
-import { PLAN_FLAGS } from "../../src/cli/flags/plan.ts";
 import { code, generatedFrom, page, table } from "./markdown.ts";
 
 /** The flags of each command. */
 const COMMAND_FLAGS: Readonly<Record<string, readonly Flag[]>> = {
   start: START_FLAGS,
   demo: DEMO_FLAGS,
-  plan: PLAN_FLAGS,
   statechart: STATECHART_FLAGS,
   cloud: cloudFlags,
 };
@@ -44,20 +42,18 @@ export async function flagsPage(): Promise<string> {
     "# Commands and flags",
     "Flags take precedence over environment variables. Write durations as `30s`, `5m` or `1h30m`. " +
       "Disable a Boolean flag with `--no-NAME` or `--NAME=false`.",
-    `Commands exit with 0 on success, 1 on failure and ${EXIT_USAGE} for an invalid command line. ` +
-      "`plan` has [its own exit codes](../plan.md).",
+    `Commands exit with 0 on success, 1 on failure and ${EXIT_USAGE} for an invalid command line.`,
     ...sections.flat(),
   );
 }
 
 function row(flag: Flag): string[] {
   const value = flag.value === undefined ? "" : ` ${flag.choices?.join("|") ?? flag.value.toUpperCase()}`;
-  const short = flag.short === undefined ? "" : `${code(`-${flag.short}`)}, `;
   // If the description ends in "(default: ...)", move that part to the table's default column.
   const [, meaning = flag.description, computedDefault] =
     /^(.*) \(default: ([^()]*)\)$/.exec(flag.description) ?? [];
   return [
-    `${short}${code(`--${flag.name}${value}`)}`,
+    code(`--${flag.name}${value}`),
     code(envName(flag.name)),
     flag.default === undefined ? computedDefault ?? "" : code(flag.default),
     `${meaning}${flag.repeatable && !meaning.includes("repeated") ? "; can be repeated" : ""}`,

@@ -26,7 +26,7 @@ const CHUNKS = "node_modules/operator/lib";
  * permissions that the image does not grant.
  */
 const OMITTED = [
-  "src/cli/commands/{cloud,demo,plan}.ts",
+  "src/cli/commands/{cloud,demo}.ts",
   "src/demo/tools/*.ts",
 ];
 

@@ -116,7 +116,7 @@ export async function removeFinalizer(run: OperationRun): Promise<void> {
 }
 
 /** Returns why the statechart is removing the finalizer. */
-export function releaseCause(ctx: Context): ReleaseCause {
+function releaseCause(ctx: Context): ReleaseCause {
   if (isAbandoned(ctx)) return "abandon";
   if (isObserveOnly(ctx.object) || isAdoptionUnfinished(ctx)) return "observeOnly";
   if (wasNeverCreated(ctx)) return "neverCreated";

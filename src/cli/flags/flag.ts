@@ -12,8 +12,6 @@ import { messageOf } from "../../util/text.ts";
 export interface Flag {
   /** Long name in kebab case, without dashes: `poll-interval`. Its variable is `EDB_POLL_INTERVAL`. */
   readonly name: string;
-  /** A one-letter alias. */
-  readonly short?: string;
   /** The name that `--help` shows for the flag's value, such as `duration`. Boolean flags omit it. */
   readonly value?: string;
   /** One line for `--help`. */
@@ -51,8 +49,7 @@ export function readFlags(command: Command, flags: readonly Flag[]): FlagValues 
 
 function toOptions(flag: Flag): Option[] {
   if (flag.value === undefined) return switchOptions(flag);
-  const short = flag.short === undefined ? "" : `-${flag.short}, `;
-  const option = new Option(`${short}--${flag.name} <${flag.value}>`, flag.description).env(
+  const option = new Option(`--${flag.name} <${flag.value}>`, flag.description).env(
     envName(flag.name),
   );
   const parseOne = checked(flag);

@@ -10,7 +10,6 @@ import { cloudFlags, type CloudOptions, toCloudOptions } from "./cloud.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";
 import type { DemoOptions, StartOptions } from "./start.ts";
-import { PLAN_FLAGS, type PlanOptions, toPlanOptions } from "./plan.ts";
 import { DEMO_FLAGS, START_FLAGS, toDemoOptions, toStartOptions } from "./start.ts";
 import { STATECHART_FLAGS, type StatechartOptions, toStatechartOptions } from "./statechart.ts";
 
@@ -37,7 +36,6 @@ export type Invocation =
     readonly args: readonly string[];
   }
   | { readonly command: "cloud"; readonly options: CloudOptions }
-  | { readonly command: "plan"; readonly options: PlanOptions }
   | { readonly command: "statechart"; readonly options: StatechartOptions }
   /** The output of `--help` or `--version`. */
   | { readonly command: "help"; readonly text: string }
@@ -118,10 +116,6 @@ export async function parseCommandLine(
   define("cloud", "serve a mock cloud API for --provider http", cloudFlags, (values) => ({
     command: "cloud",
     options: toCloudOptions(values),
-  }));
-  define("plan", "show what the operator would do, without changing anything", PLAN_FLAGS, (values) => ({
-    command: "plan",
-    options: toPlanOptions(values),
   }));
   define(
     "statechart",

@@ -22,7 +22,7 @@ const OWN_FLAGS = PROVIDERS.flatMap(({ name, flags = [] }) =>
   flags.map((flag) => ({ ...flag, owner: name }))
 );
 
-/** The flags that `start` and `plan` take to select and configure a provider. */
+/** The flags that `start` takes to select and configure a provider. */
 export const PROVIDER_FLAGS: readonly Flag[] = [
   {
     name: "provider",

@@ -1,5 +1,5 @@
 /**
- * An in-memory Kubernetes API for the demo, `plan` and tests. It supports the operator and everyday kubectl commands.
+ * An in-memory Kubernetes API for the demo and tests. It supports the operator and everyday kubectl commands.
  * It has no workloads, RBAC or field managers. The tests in `tests/contract/kube/` run against both this API and a real one.
  *
  * @module

@@ -91,7 +91,7 @@ export class Lifecycle {
       };
     }
     const { database } = this.#present(found);
-    if (database.providerState !== CREATE_INTERRUPTED || this.server.options.readOnly === true) {
+    if (database.providerState !== CREATE_INTERRUPTED) {
       return database;
     }
     return await this.#acquire() ? await this.#resume(await this.#read()) : database;

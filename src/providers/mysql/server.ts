@@ -28,7 +28,6 @@ import {
   isCreated,
   lockName,
   MARKER_COLLATION,
-  newIdentity,
   SCHEMA,
   schemaStatements,
   tryParseRecord,
@@ -64,8 +63,6 @@ export interface ServerInfo extends SqlServerInfo {
   readonly collation: string;
   /** What the operator can grant on a database in place of `ALL`. */
   readonly grantable: string;
-  /** Whether the operator's schema exists. The provider creates it on first use, unless `readOnly` is set. */
-  readonly initialized: boolean;
 }
 
 /** What the server has under one name: a database, the operator's metadata row (`record`), or both. */
@@ -89,8 +86,6 @@ export interface ServerOptions extends PoolOptions, Charset {
   readonly clock: Clock;
   /** The prefix of every new database's name, from the class's parameters. @default "db_" */
   readonly prefix?: string | undefined;
-  /** If true, reads neither create the operator's schema nor complete an interrupted create. */
-  readonly readOnly?: boolean | undefined;
   /** The class parameter that limits the concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
 }
@@ -110,7 +105,6 @@ export class Server extends SqlServer<ServerInfo> {
   readonly #sizes = new LRUCache<string, number>({ max: 20_000 });
   #measureAfter = Number.NEGATIVE_INFINITY;
   #findings: Awaited<ReturnType<typeof checkServer>> = { warnings: [], grantable: "ALL" };
-  readonly #placeholder = newIdentity();
 
   constructor(address: ServerAddress, peers: () => readonly SqlServer[], readonly options: ServerOptions) {
     super(address, peers);
@@ -161,7 +155,7 @@ export class Server extends SqlServer<ServerInfo> {
       const text = `the identity of server ${this.label} changed to "${info.identity}"`;
       throw failure("retryable", "ServerChanged", text);
     }
-    const readRow = async () => (await records(session, info, `name = ${literal(name)}`))[0];
+    const readRow = async () => (await records(session, `name = ${literal(name)}`))[0];
     let row = await readRow();
     const collation = (await this.#existing(session, [name])).get(name) ??
       await this.#confirmMissing(session, name);
@@ -182,7 +176,7 @@ export class Server extends SqlServer<ServerInfo> {
     const filter = [`name > ${literal(after)}`, ...tags.map(hasTag)].join(" AND ");
     return this.pool.run(call, async (session) => {
       const info = await this.#describe(session);
-      const rows = await records(session, info, `${filter} ORDER BY name LIMIT ${limit}`);
+      const rows = await records(session, `${filter} ORDER BY name LIMIT ${limit}`);
       const existing = await this.#existing(session, rows.map(({ name }) => name));
       const items: Database[] = [];
       const unreadable: UnreadableDatabase[] = [];
@@ -226,7 +220,7 @@ export class Server extends SqlServer<ServerInfo> {
     if (row.readOnly !== 0 && row.readOnly !== "OFF") {
       this.refuseStandby(session.call, this.address.identity ?? identity, row.version);
     }
-    if (identity === undefined && this.options.readOnly !== true) {
+    if (identity === undefined) {
       // Create the operator's schema on first use. This needs no leadership check: if several operators do it
       // at once, the first INSERT sets the server's ID and the others ignore their duplicate errors.
       for (const statement of schemaStatements()) {
@@ -234,10 +228,12 @@ export class Server extends SqlServer<ServerInfo> {
       }
       identity = await storedIdentity(session);
     }
+    if (identity === undefined) {
+      throw new ProviderError("retryable", `The operator's schema on server ${this.label} is incomplete`);
+    }
     const { engine, version } = parseVersion(row.version);
     return this.identified(session.call, {
-      identity: this.address.identity ?? identity ?? this.#placeholder,
-      initialized: identity !== undefined,
+      identity: this.address.identity ?? identity,
       engine,
       version,
       versionName: `${engine} ${version}`,
@@ -365,8 +361,7 @@ async function storedIdentity(session: Session): Promise<string | undefined> {
   return rows[0]?.identity;
 }
 
-async function records(session: Session, info: ServerInfo, condition: string): Promise<RecordRow[]> {
-  if (!info.initialized) return [];
+async function records(session: Session, condition: string): Promise<RecordRow[]> {
   return await session.query(
     `SELECT name, record, IS_USED_LOCK(${lockName("name")}) <> CONNECTION_ID() AS locked,
       UNIX_TIMESTAMP(NOW(3)) AS now

@@ -33,8 +33,6 @@ const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
 export interface PostgresProviderOptions extends ServersFileOptions, PostgresParameters {
-  /** If true, reads do not complete an interrupted create. */
-  readonly readOnly?: boolean | undefined;
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
   /**
@@ -57,7 +55,7 @@ export interface PostgresProvider extends DatabaseProvider {
 
 /** Creates the provider. It performs no I/O until the first call. */
 export function createPostgresProvider(options: PostgresProviderOptions): PostgresProvider {
-  const { clock, onStatement, readOnly = false, timeoutMs = 30_000 } = options;
+  const { clock, onStatement, timeoutMs = 30_000 } = options;
   const servers = new ServerSet({
     ...options,
     timeoutMs,
@@ -100,7 +98,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         const server = await serverOf(call, parsed);
         return await server.run(call, async (session) => {
           const { database } = await server.get(call, session, parsed);
-          if (![CREATE_INTERRUPTED, OPEN_TO_ALL].includes(database.providerState) || readOnly) {
+          if (![CREATE_INTERRUPTED, OPEN_TO_ALL].includes(database.providerState)) {
             return await withProgress(session, database);
           }
           // If the lock is held, another session is completing the create.

@@ -232,7 +232,7 @@ export function comparedFields(
 }
 
 /** Returns the database's value of a compared field, for display. */
-export function observedValue(name: string, database: Observed): unknown {
+function observedValue(name: string, database: Observed): unknown {
   const setting = database.settings?.[name.replace(PARAMETER, "")];
   return setting?.actual ?? comparedFields({}, database)[name]?.observed(database);
 }
@@ -244,16 +244,6 @@ export function modifyRequestOf({ tags, ...change }: Change, spec: ExternalDatab
     [key, to],
   ) => [fields.includes(key) ? PARAMETER + key : key, to]);
   return { ...Object.fromEntries(entries), ...(tags && { userTags: tags }), ...requestSettings(spec) };
-}
-
-/** The inverse of {@linkcode modifyRequestOf}. Pass the result to {@linkcode changedFields}. */
-export function changeOf(request: ModifyRequest): object {
-  const change: Record<string, unknown> = { ...request, tags: request.userTags };
-  for (const name of SETTING_FIELDS) {
-    if (request.settings?.[name] === undefined) continue;
-    [change[name], change[PARAMETER + name]] = [change[PARAMETER + name], undefined];
-  }
-  return change;
 }
 
 /** Compares a spec with a database. A larger disk or a newer minor version does not count as drift. */
@@ -303,7 +293,7 @@ export function describeChange(change: Change, database: Compared): string {
 }
 
 /** Formats the change of one field. An update only adds to a list, so only the additions are named. */
-export function describeField(name: string, from: unknown, to: unknown): string {
+function describeField(name: string, from: unknown, to: unknown): string {
   if (!Array.isArray(to)) return `${name} ${formatValue(from)} → ${formatValue(to)}`;
   return `${name} (add ${to.filter((item) => !(Array.isArray(from) && from.includes(item))).join(", ")})`;
 }

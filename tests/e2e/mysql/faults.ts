@@ -1,7 +1,7 @@
 /** Tests that interrupted and refused operations lose no data and leave no databases or users behind. */
 import { assert, assertEquals } from "@std/assert";
 import { CALL, classOf, failure, listAll, retryUntil, waitFor } from "../../support/provider_calls.ts";
-import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD, providerOn } from "./support.ts";
+import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
 
 /**
  * Runs `round` repeatedly. In the nth run, the provider call that `round` passes to `interrupt` loses its
@@ -186,11 +186,4 @@ onEachEngine("a damaged record or a lost schema is not reported as absent", asyn
   assertEquals(await classOf(f.provider.delete(id, CALL)), "retryable");
   await f.server.sql("DROP DATABASE externaldatabase");
   assertEquals((await failure(f.provider.get(id, CALL))).code, "ServerChanged");
-});
-
-onEachEngine("the read-only provider of plan does not complete a create", async (f) => {
-  await interruptAfter(f, "REPLACE", f.create);
-  await using reader = providerOn(f.server.url(), { readOnly: true });
-  await reader.get((await interrupted(f)).id, CALL);
-  assertEquals(await objectsOn(f.server), []);
 });

@@ -1,8 +1,8 @@
 /** Runs examples/mysql.yaml on a real API server, with the chart's RBAC and Deno permissions. */
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { waitFor } from "../../support/provider_calls.ts";
-import { Child, mapFlags } from "../../unit/cli/support.ts";
+import { mapFlags } from "../../unit/cli/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, type Manifest, parseManifests, renderChart, ROOT } from "../support/helm.ts";
@@ -48,11 +48,6 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
     ...parseManifests(await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)),
   ]);
 
-  await using plan = new Child(["plan", "--all", `--kubeconfig=${kube.kubeconfig}`], ["-ENR"]);
-  await plan.code();
-  assertMatch(plan.out + plan.err, /\+ create +default\/shop/);
-  assertEquals(await server.sql("SHOW DATABASES LIKE 'externaldatabase'"), []);
-
   const operator = stack.use(await startDeployed(kube, SYSTEM, "externaldatabase-operator"));
   const ns = new Namespace(kube, "default");
   await ns.ready("shop");
@@ -83,24 +78,6 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   const reader = (await ns.secret("shop-reporting"))!;
   for (const secret of [second, (await ns.secret("shop-connection"))!]) await write(kube.dir, secret);
   await assertRejects(() => write(kube.dir, reader), Error, "CREATE command denied");
-
-  await using preview = new Child(["plan", "--file=examples/mysql.yaml", `--kubeconfig=${kube.kubeconfig}`], [
-    "-ENR",
-  ]);
-  await preview.code();
-  assertMatch(preview.out + preview.err, new RegExp(`- disable +default/shop +login .*${reader.username}`));
-
-  const unsupported = `${kube.dir}/unsupported.yaml`;
-  const example = await Deno.readTextFile(new URL("../../../examples/mysql.yaml", import.meta.url));
-  await Deno.writeTextFile(
-    unsupported,
-    example.replace("name: shop\n", "name: future\n").replace(/version: .*/, 'version: "99"'),
-  );
-  await using refusal = new Child(["plan", `--file=${unsupported}`, `--kubeconfig=${kube.kubeconfig}`], [
-    "-ENR",
-  ]);
-  await refusal.code();
-  assertMatch(refusal.out + refusal.err, /^! cannot +default\/future +CreateFailed: .*"99"/m);
 
   const output = await ns.kubectl("get events,edb,edbclass -o json") + operator.out + operator.err;
   assertEquals(

@@ -69,7 +69,7 @@ Deno.test("the image", async (t) => {
   }
 
   await t.step("explains that it omits the development commands", async () => {
-    for (const command of ["demo", "cloud", "plan"]) {
+    for (const command of ["demo", "cloud"]) {
       const { code, stderr } = await pod.exec(...ENTRYPOINT, command);
       assertEquals(code, 1);
       assertStringIncludes(stderr, "source");

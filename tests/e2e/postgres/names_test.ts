@@ -6,7 +6,6 @@ import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert"
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
-import { Child } from "../../unit/cli/support.ts";
 import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -149,37 +148,10 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
   const spec = { ...database!.spec, version: "18", databaseName: "orders" };
   await cluster.request("POST", RESOURCES, { ...database, metadata: { name: "orders" }, spec });
 
-  const unsupported = {
-    engine: { engine: "postgress" },
-    version: { version: "99" },
-    name: { databaseName: "template1" },
-  };
-  for (const [name, fields] of Object.entries(unsupported)) {
-    await cluster.request("POST", RESOURCES, {
-      ...database,
-      metadata: { name },
-      spec: { ...spec, databaseName: name, ...fields },
-    });
-  }
-
-  await using plan = new Child(["plan", "--all", `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
-  await plan.code();
-  assertMatch(plan.out + plan.err, /\+ create .*name orders.*pg_trgm/);
-  for (const name of Object.keys(unsupported)) {
-    assertMatch(plan.out, new RegExp(`^! cannot +default/${name} `, "m"));
-    await cluster.delete(name);
-  }
-
   await cluster.restart();
   const { providerId } = await cluster.ready("orders");
   const secret = await cluster.secret("orders");
   assertEquals(secret["database"], "orders");
-  const file = `${cluster.dir}/copy.json`;
-  const copy = { ...database!.spec, version: "18", restoreFrom: { database: { name: "orders" } } };
-  await Deno.writeTextFile(file, JSON.stringify({ ...database, metadata: { name: "preview" }, spec: copy }));
-  await using preview = new Child(["plan", `--file=${file}`, `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
-  await preview.code();
-  assertMatch(preview.out + preview.err, /\+ create .*as a copy of default\/orders/);
   const asTenant = (text: string) =>
     sql(server, text, { user: secret["username"]!, password: secret["password"]!, database: "orders" });
   await asTenant("CREATE TABLE kept AS SELECT similarity('a', 'b') FROM seeded");

@@ -1,10 +1,9 @@
 /** Runs the operator on two SQL servers that are reordered, retired, stopped and replaced. @module */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FaultProxy, mysqlProtocol, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { Child } from "../../unit/cli/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { type Engine, startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -221,26 +220,6 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await classIs("True");
     await cluster.delete("placed");
     await list(a.url, b.url);
-  });
-
-  await step("plan shows a lock and a recovery, and sends neither", async () => {
-    const plan = async () => {
-      await using child = new Child(["plan", `--kubeconfig=${cluster.kubeconfig}`], ["-ENR"]);
-      assertEquals(await child.code(), 2, child.out + child.err);
-      return child.out;
-    };
-    const id = await cluster.create("planned", spec);
-    await cluster.operator!.end();
-    await cluster.delete("planned", { wait: false });
-    assertMatch(await plan(), /- lock +default\/planned .* purge it after 7d/);
-    await cluster.restart();
-    await cluster.gone("planned");
-    await cluster.operator!.end();
-    await cluster.apply("planned", spec);
-    for (let i = 0; i < 2; i++) assertMatch(await plan(), / recover +default\/planned /);
-    await cluster.restart();
-    assertEquals((await cluster.ready("planned")).providerId, id);
-    await cluster.delete("planned");
   });
 
   await step("a wrong password for one server stops no work on the other", async () => {

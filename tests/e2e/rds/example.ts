@@ -5,7 +5,6 @@
  */
 import { assert } from "@std/assert";
 import { awsProtocol, type AwsRequest, FaultProxy } from "../../support/fault_proxy.ts";
-import { main } from "../../unit/cli/support.ts";
 import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import type { RdsInstance, RdsServer } from "../support/rds.ts";
@@ -66,21 +65,6 @@ export class ExampleCluster {
   /** Returns the parameters of the requests with this action that reached the emulator. */
   requests(action: string): URLSearchParams[] {
     return this.proxy.requests.filter((request) => request.action === action).map((r) => r.parameters);
-  }
-
-  /** Returns the output of `plan` for resources with these names and additional spec fields. */
-  async plan(specs: Readonly<Record<string, object>>): Promise<string> {
-    const file = `${this.cluster.dir}/plan.yaml`;
-    const manifests = Object.entries(specs).map(([name, spec]) => ({
-      apiVersion: "crd.my.domain/v1",
-      kind: "ExternalDatabase",
-      metadata: { name, namespace: "default" },
-      spec: { ...SPEC, ...spec },
-    }));
-    await Deno.writeTextFile(file, manifests.map((each) => JSON.stringify(each)).join("\n---\n"));
-    const args = ["plan", `--kubeconfig=${this.cluster.kubeconfig}`, "-f", file];
-    const { out, err } = await main(args, {}, ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"]);
-    return out + err;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { waitFor } from "../../support/provider_calls.ts";
@@ -211,15 +211,6 @@ export async function restores(t: Deno.TestContext, server: RdsServer, region: s
       );
     },
   );
-
-  await step("plan authorizes and shows a restore", async () => {
-    const text = await example.plan({
-      a: { restoreFrom: { snapshot: final } },
-      b: { restoreFrom: { snapshot: "of-copy" } },
-    });
-    assertStringIncludes(text, `from snapshot ${final}`);
-    assert(/^! cannot +default\/b +Conflict/m.test(text), text);
-  });
 
   await step("the documented IAM policy allows every request", () => assertAllowed(proxy.requests));
 }

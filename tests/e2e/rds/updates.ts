@@ -124,17 +124,10 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     ]);
   });
 
-  await step("plan shows an instance class, tags and the repair of a class parameter", async () => {
+  await step("driftPolicy: Report holds back the repair of a class parameter", async () => {
     await cluster.edit("orders", { driftPolicy: "Report" });
     await editClass({ parameters: { repairDrift: "true", applyImmediately: "false" } });
     await cluster.reports("orders", "DriftReported", "driftPolicy");
-    const text = await example.plan({
-      orders: { instanceClass: "db.m7g.large", tags: { team: "a" } },
-      other: { instanceClass: "db.t4g.small", tags: { team: "b" } },
-    });
-    assertStringIncludes(text, 'instanceClass db.t4g.small → db.m7g.large, tags {} → {"team":"a"}');
-    assertStringIncludes(text, "parameters.multiAz false → true");
-    assertStringIncludes(text, 'db.t4g.small, tags {"team":"b"}');
   });
 
   await step("a repair closes public access at once, and schedules the rest", async () => {
@@ -174,12 +167,8 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
   );
 
   await step(
-    "an override is planned and applied, and removing it or its permission changes nothing",
+    "an override is applied, and removing it or its permission changes nothing",
     async () => {
-      assertStringIncludes(
-        await example.plan({ own: { parameters: { ...own, multiAz: "true" } } }),
-        "parameters.multiAz false → true",
-      );
       await cluster.edit("own", { parameters: { backupRetentionDays: "3" } });
       await cluster.ready("own");
       const before = example.requests("ModifyDBInstance").length;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { applyPatch } from "../../../src/kube/apply_patch.ts";
+import { applyPatch } from "./apply_patch.ts";
 import type { ObjectMeta } from "../../../src/api/schema.ts";
 import { type JsonPatchOperation, KubeError } from "../../../src/kube/port.ts";
 

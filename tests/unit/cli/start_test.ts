@@ -99,23 +99,13 @@ Deno.test("Help and statechart output go to stdout with exit code 0", async () =
   assertEquals(states, ["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]);
 });
 
-Deno.test("An invalid command line exits with 2, except for plan, where 2 means changes", async () => {
-  for (const line of ["", "bogus", "start --bogus", "statechart --format png", "plan --bogus"]) {
+Deno.test("An invalid command line exits with 2", async () => {
+  for (const line of ["", "bogus", "start --bogus", "statechart --format png"]) {
     const { code, out, err } = await cli(line);
-    assertEquals([code, out], [line.startsWith("plan") ? 1 : 2, ""], line);
+    assertEquals([code, out], [2, ""], line);
     assertStringIncludes(err, "--help");
     assertNotMatch(err, /^\s+at /m);
   }
-});
-
-Deno.test("The exit code of plan reports whether there are changes", async () => {
-  await using fixture = await Fixture.open();
-  const line = `plan --kubeconfig ${fixture.kubeconfig} --provider http --cloud-url ${fixture.cloudUrl}`;
-  assertEquals((await cli(line)).code, 0);
-  await fixture.put("orders");
-  const { code, out, err } = await cli(line);
-  assertEquals([code, err], [2, ""]);
-  assertStringIncludes(out, "default/orders");
 });
 
 Deno.test("An invalid configuration exits with 1 and one line that names the problem", async () => {

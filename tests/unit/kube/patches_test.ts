@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { applyPatch } from "../../../src/kube/apply_patch.ts";
+import { applyPatch } from "../../support/kube/apply_patch.ts";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { addFinalizer, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";

@@ -29,7 +29,7 @@ const FORMATS = {
 };
 
 /** Returns an error for each value that does not have the given format. */
-export function validateFormat(field: string, format: keyof typeof FORMATS, values: string[]): FieldError[] {
+function validateFormat(field: string, format: keyof typeof FORMATS, values: string[]): FieldError[] {
   const { pattern, hint } = FORMATS[format];
   return values.filter((value) => !pattern.test(value)).map((value) =>
     invalidValue(field, value, `must be ${hint}`)

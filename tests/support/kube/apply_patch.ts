@@ -4,7 +4,7 @@
  * @module
  */
 import jsonpatch from "fast-json-patch";
-import type { JsonPatchOperation } from "./port.ts";
+import type { JsonPatchOperation } from "../../../src/kube/port.ts";
 
 /**
  * Patches a document in place. As on an API server, a test for `null` also matches an absent field.
