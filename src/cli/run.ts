@@ -65,11 +65,6 @@ async function dispatch(
     case "help":
       return await print(invocation.text);
     case "statechart": {
-      const { of } = invocation.options;
-      if (of !== undefined) {
-        const { showStatechart } = await import("./commands/statechart_of.ts");
-        return await print(await showStatechart(of, { clock: SYSTEM.clock, fetch }));
-      }
       const { drawStatechart } = await import("./commands/statechart.ts");
       return await print(drawStatechart(invocation.options));
     }

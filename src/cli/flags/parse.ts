@@ -117,15 +117,10 @@ export async function parseCommandLine(
     command: "cloud",
     options: toCloudOptions(values),
   }));
-  define(
-    "statechart",
-    "print the operator's statechart, or the current state of one resource",
-    STATECHART_FLAGS,
-    (values) => ({
-      command: "statechart",
-      options: toStatechartOptions(values),
-    }),
-  );
+  define("statechart", "print the operator's statechart", STATECHART_FLAGS, (values) => ({
+    command: "statechart",
+    options: toStatechartOptions(values),
+  }));
 
   try {
     await program.parseAsync([...args], { from: "user" });

@@ -88,17 +88,6 @@ export function labelSelector(text: string): string {
   return text;
 }
 
-/** Parses `namespace/name`. */
-export function resourceName(text: string): { readonly namespace: string; readonly name: string } {
-  const [namespace = "", name = "", ...more] = text.split("/");
-  try {
-    if (more.length > 0) throw new Error("Too many parts");
-    return { namespace: dnsLabel(namespace), name: dnsName(name) };
-  } catch (cause) {
-    throw new Error("Use namespace/name, such as default/orders", { cause });
-  }
-}
-
 /** Validates `--cluster-id`. The format is restricted because the operator tags each database with the ID. */
 export function clusterIdentity(text: string): string {
   if (!/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/.test(text)) {

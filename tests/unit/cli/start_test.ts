@@ -128,7 +128,6 @@ Deno.test("An invalid configuration exits with 1 and one line that names the pro
       [`${start} --tls-cert-file /missing --tls-key-file /missing`, /--tls-(cert|key)-file.*missing/],
       [`${start} --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
       [`cloud --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
-      ["statechart --of default/a --token-file /missing", /No such file/],
       ["demo psql", /psql NAME/],
     ] as const
   ) {
@@ -311,40 +310,6 @@ Deno.test("With --http-auth and TLS", async (t) => {
     const { text } = await get("/metrics", "scraper");
     assertMatch(text, /^externaldatabase_http_access_total\{outcome="unauthenticated"\} 2$/m);
     assertMatch(text, /^externaldatabase_tls_certificate_expiry_timestamp_seconds \d{10}/m);
-  });
-
-  await t.step("statechart --of authenticates, or names the flag that is wrong", async () => {
-    async function show(token: string | undefined, ca: string | undefined): Promise<Run> {
-      const tokenFlag = token === undefined
-        ? ""
-        : `--token-file ${await fixture.file(`${token}\n`, "token")}`;
-      const caFlag = ca === undefined ? "" : `--ca-file ${ca}`;
-      return await cli(
-        `statechart --of default/orders --url https://${operator.address} ${tokenFlag} ${caFlag}`,
-      );
-    }
-    await eventually(
-      "the resource is shown",
-      async () => (await show("viewer", certFile)).out.startsWith("default/orders"),
-    );
-    for (
-      const [token, ca, expected] of [
-        [undefined, certFile, /401.*--token-file/],
-        ["stolen", certFile, /--token-file.*401/],
-        ["scraper", certFile, /403.*\/externaldatabases\/api\//],
-        ["outage", certFile, /HTTP 503/],
-        ["two words", certFile, /\/token"/],
-        ["viewer", undefined, /--ca-file/],
-        ["viewer", await fixture.file(second.cert, "other.crt"), /--ca-file/],
-        ["viewer", fixture.kubeconfig, /--ca-file.*PEM/],
-        ["viewer", "/missing", /--ca-file/],
-      ] as const
-    ) {
-      const { code, err } = await show(token, ca);
-      assertEquals(code, 1);
-      assertMatch(err, expected);
-      assertNotMatch(err, /viewer|scraper|stolen/);
-    }
   });
 
   await t.step("a new certificate is served once its key matches", async () => {

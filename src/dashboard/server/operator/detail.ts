@@ -1,5 +1,5 @@
 /**
- * Builds the detail of one resource for the dashboard and `statechart --of`.
+ * Builds the detail of one resource for the dashboard.
  *
  * @module
  */

@@ -98,11 +98,6 @@ function entryLines(entry: HistoryEntry): string[] {
 
 /** Formats the history as plain text, oldest first. */
 export function historyText(history: HistoryAnswer): string {
-  return `${historyLines(history).join("\n")}\n`;
-}
-
-/** Returns the lines of {@linkcode historyText}. */
-export function historyLines(history: HistoryAnswer): string[] {
   const { namespace, name, uid, dropped, entries } = history;
   const lines = [`History of ${namespace}/${name} (uid ${uid}), oldest first`];
   if (dropped > 0) lines.push(`(${dropped} older steps discarded)`);
@@ -112,7 +107,7 @@ export function historyLines(history: HistoryAnswer): string[] {
     generation = entry.generation;
     lines.push(...entryLines(entry));
   }
-  return lines;
+  return `${lines.join("\n")}\n`;
 }
 
 /** Formats a resource's detail as plain text, for pasting into a ticket. */
