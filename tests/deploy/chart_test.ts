@@ -1,7 +1,7 @@
-/** Checks of the chart and deploy/install.yaml that do not need Helm. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+/** Checks of the chart that do not need Helm. */
+import { assert, assertEquals } from "@std/assert";
 import { Ajv } from "ajv";
-import { parse, parseAllDocuments } from "yaml";
+import { parse } from "yaml";
 import { START_FLAGS } from "../../src/cli/flags/start.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
@@ -9,9 +9,6 @@ const CHART = `${ROOT}deploy/helm/externaldatabase-operator`;
 const read = (path: string) => Deno.readTextFile(path);
 const schema = JSON.parse(await read(`${CHART}/values.schema.json`));
 const values = parse(await read(`${CHART}/values.yaml`));
-const installed = parseAllDocuments(await read(`${ROOT}deploy/install.yaml`)).map((document) =>
-  document.toJS()
-);
 const validate = new Ajv({ allErrors: true, strict: false }).compile(schema);
 
 // deno-lint-ignore no-explicit-any
@@ -83,36 +80,8 @@ Deno.test("every flag has a Helm value with the same choices", () => {
   assertEquals(schema.properties.provider.enum.toSorted(), providers.toSorted());
 });
 
-Deno.test("the Deployment and the image use the same restricted Deno permissions", async () => {
-  const dockerfile = (await read(`${ROOT}Dockerfile`)).replaceAll("\\\n", "");
-  const entry: string[] = JSON.parse(/^ENTRYPOINT (\[.*\])$/m.exec(dockerfile)![1]!.replace(/,\s+/g, ","));
-  const deployment = installed.find(({ kind }) => kind === "Deployment");
-  const [{ command, env }] = deployment.spec.template.spec.containers;
-  const hosts = env.find((v: Any) => v.name === "ALLOWED_HOSTS").value;
-  assertEquals(
-    command.map((flag: string) => flag.replace("$(ALLOWED_HOSTS)", hosts)),
-    entry,
-  );
-  assert(entry.includes("--cached-only") && entry.includes("--no-prompt"));
-  for (const flag of entry.filter((arg) => arg.startsWith("-"))) {
-    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|(v8-flags|allow-(env|read|net))=.+)$/);
-  }
-});
-
 Deno.test("deno task start uses the image's V8 flags", async () => {
   const flags = (text: string) => /--v8-flags=[^\s"]+/.exec(text)![0];
   const { tasks } = JSON.parse(await read(`${ROOT}deno.json`));
   assertEquals(flags(tasks.start.command), flags(await read(`${ROOT}Dockerfile`)));
-});
-
-Deno.test("deploy/install.yaml contains the current CRDs", async () => {
-  const crds = installed.filter(({ kind }) => kind === "CustomResourceDefinition");
-  assertEquals(crds.length, 2);
-  for (const crd of crds) {
-    assertEquals(
-      crd,
-      parse(await read(`${ROOT}crds/${crd.metadata.name}.yaml`)),
-      "Run `deno task generate`.",
-    );
-  }
 });

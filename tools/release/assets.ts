@@ -6,7 +6,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
-import { CHART, renderInstallManifest } from "../install_manifest.ts";
+import { CHART, renderInstallManifest } from "./install_manifest.ts";
 import { OPERATOR_VERSION } from "./versions.ts";
 
 /** Writes the files to `folder`. `image` has no tag. Throws if the Git tag is not this version's. */

@@ -119,9 +119,6 @@ admissionPolicies:
   secrets: true
   # Limits the operator's changes to classes to its own finalizers.
   classes: true
-  # Applies the two policies above to the ServiceAccount in any namespace and with any name prefix.
-  # Enable this if kustomize moves or renames the rendered objects, because it does not rewrite policy expressions.
-  relocatable: false
   # Refuses to delete a resource that has spec.deletionProtection: true.
   deletionProtection: true
   # Keeps tenants from removing a resource without the operator's cleanup.

@@ -1,7 +1,6 @@
 /** Renders the Helm chart without a cluster. */
-import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { parse, stringify } from "yaml";
-import { renderCopiesManifest, renderInstallManifest } from "../../../tools/install_manifest.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import {
   CHART,
@@ -9,7 +8,6 @@ import {
   exampleValues,
   findKind,
   helm,
-  helmBinary,
   type Manifest,
   renderChart,
   ROOT,
@@ -21,13 +19,19 @@ const read = Deno.readTextFileSync;
 const podOf = (objects: Manifest[]) => findKind(objects, "Deployment").spec.template.spec;
 const everything = await renderChart(exampleValues("everything"));
 
-Deno.test("deploy/install.yaml is up to date", async () => {
+Deno.test("the Deployment and the image use the same restricted Deno permissions", async () => {
+  const dockerfile = read(`${ROOT}Dockerfile`).replaceAll("\\\n", "");
+  const entry: string[] = JSON.parse(/^ENTRYPOINT (\[.*\])$/m.exec(dockerfile)![1]!.replace(/,\s+/g, ","));
+  const [{ command, env }] = podOf(await renderChart()).containers;
+  const hosts = env.find((v: Manifest) => v.name === "ALLOWED_HOSTS").value;
   assertEquals(
-    read(`${ROOT}deploy/install.yaml`),
-    renderInstallManifest(await helmBinary()),
-    "Run `deno task generate`.",
+    command.map((flag: string) => flag.replace("$(ALLOWED_HOSTS)", hosts)),
+    entry,
   );
-  assertEquals(read(`${ROOT}deploy/copies/namespace.yaml`), renderCopiesManifest(await helmBinary()));
+  assert(entry.includes("--cached-only") && entry.includes("--no-prompt"));
+  for (const flag of entry.filter((arg) => arg.startsWith("-"))) {
+    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|(v8-flags|allow-(env|read|net))=.+)$/);
+  }
 });
 
 Deno.test("helm lint passes with the defaults and with each example", async () => {

@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { leaseName } from "../../../src/controller/shards/shard.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
-import { eventually } from "../../support/eventually.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import {
   applyAll,
@@ -11,12 +10,13 @@ import {
   exampleValues,
   findKind,
   helm,
+  installManifest,
   parseManifests,
   renderChart,
   ROOT,
   succeeds,
 } from "../support/helm.ts";
-import { COPIES, NAME, SYSTEM, withKube } from "../support/installed.ts";
+import { NAME, SYSTEM, withKube } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { manifest, read } from "../support/operator.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -24,7 +24,7 @@ import { inOrder } from "../support/steps.ts";
 import { assertSecretWritesAreLimited, client, documentedCommands, post, shell } from "./support.ts";
 
 const CRD = "externaldatabases.crd.my.domain";
-const MANIFEST = `${ROOT}deploy/install.yaml`;
+const INSTALL_YAML = { stdin: await installManifest() };
 const WAIT_FOR_CRDS = "wait --for=condition=Established crd --all --timeout=30s";
 
 /** Returns a schemaless substitute for a CRD of the Prometheus Operator. */
@@ -47,10 +47,9 @@ function monitoringCrd(kind: string) {
 /** Asserts that the Deployment has the image and host that the examples in docs/install.md set. */
 async function assertDocumentedSettings(
   kube: Kube,
-  namespace = SYSTEM,
   tag = OPERATOR_VERSION,
 ): Promise<void> {
-  const { items } = JSON.parse(await client(kube).ok(`get deployments -n ${namespace} -o json`));
+  const { items } = JSON.parse(await client(kube).ok(`get deployments -n ${SYSTEM} -o json`));
   const [{ image, env }] = items[0].spec.template.spec.containers;
   assertEquals(image, `registry.example/${NAME}:${tag}`);
   assertMatch(env[0].value, /,db\.example\.com:5432$/);
@@ -61,7 +60,12 @@ Deno.test("installing with kubectl", async (t) => {
     const admin = client(kube);
     await t.step("install.yaml applies twice without warnings", async () => {
       for (const result of ["created", "unchanged"]) {
-        const { code, stdout, stderr } = await kube.kubectl("apply", "--validate=strict", "-f", MANIFEST);
+        const { code, stdout, stderr } = await kube.kubectlWith(
+          INSTALL_YAML,
+          "apply",
+          "--validate=strict",
+          "-f-",
+        );
         assertEquals([code, stderr], [0, ""]);
         assertStringIncludes(stdout, `deployment.apps/${NAME} ${result}`);
       }
@@ -101,45 +105,21 @@ Deno.test("installing with kubectl", async (t) => {
       );
     }
     await t.step("install.yaml can be deleted", async () => {
-      await awaitCrdDeletion(kube, succeeds(kube.kubectl("delete", "-f", MANIFEST, "--timeout=180s")));
+      await awaitCrdDeletion(
+        kube,
+        succeeds(kube.kubectlWith(INSTALL_YAML, "delete", "-f-", "--timeout=180s")),
+      );
     });
-    await t.step(
-      "the documented kustomization keeps the Secret policy with another namespace and prefix",
-      async () => {
-        const [, example] = /```yaml\n(.*?)```/s.exec(await Deno.readTextFile(`${ROOT}docs/install.md`))!;
-        await runOrThrow("cp", ["-R", `${ROOT}deploy`, kube.dir]);
-        await Deno.mkdir(`${kube.dir}/overlay`);
-        await Deno.writeTextFile(
-          `${kube.dir}/overlay/kustomization.yaml`,
-          `namespace: moved\nnamePrefix: my-\n${example!.replace("REGISTRY", "registry.example")}`,
-        );
-        await admin.ok(`apply -k ${kube.dir}/overlay`);
-        await assertDocumentedSettings(kube, "moved");
-        await assertSecretWritesAreLimited(kube, "moved", `my-${NAME}`);
-        assertEquals(await admin.ok("get all,roles -A -l app.kubernetes.io/component=copies -o name"), "");
-        assert(!(await admin.ok("get deployments -n moved -o json")).includes("EDB_COPY_NAMESPACE"));
-      },
-    );
-    await t.step(
-      "the documented component lets the moved operator run Jobs in their own namespace",
-      async () => {
-        const [, example] = /```yaml\n([^`]*components:[^`]*)```/.exec(
-          await Deno.readTextFile(`${ROOT}docs/install.md`),
-        )!;
-        await Deno.mkdir(`${kube.dir}/outer`);
-        await Deno.writeTextFile(`${kube.dir}/outer/kustomization.yaml`, example!);
-        await admin.ok(`apply -k ${kube.dir}/outer`);
-        const { items } = JSON.parse(await admin.ok("get deployments -n moved -o json"));
-        assertEquals(items[0].spec.template.spec.containers[0].env.at(-1).value, COPIES);
-        const mayRunJobs = async (namespace: string) =>
-          (await admin.run(
-            `auth can-i create jobs -n ${namespace} --as=system:serviceaccount:moved:my-${NAME}`,
-          ))
-            .code === 0;
-        await eventually("the operator may create Jobs", () => mayRunJobs(COPIES));
-        assert(!await mayRunJobs("moved"));
-      },
-    );
+    await t.step("the documented commands render and apply the chart", async () => {
+      for (
+        const command of documentedCommands("install.md").filter((line) => line.includes("install.yaml"))
+      ) {
+        const file = `${kube.dir}/install.yaml`;
+        await shell(kube, command.replace("REGISTRY", "registry.example").replace("install.yaml", file));
+      }
+      await assertDocumentedSettings(kube);
+      await assertSecretWritesAreLimited(kube);
+    });
   });
 });
 
@@ -217,12 +197,12 @@ Deno.test("installing with Helm", async (t) => {
         await runDocumented("install.md", "helm install");
         await assertDocumentedSettings(kube);
         await runDocumented("upgrade.md", "helm upgrade");
-        await assertDocumentedSettings(kube, SYSTEM, "rebuilt");
+        await assertDocumentedSettings(kube, "rebuilt");
         await succeeds(release("uninstall"));
       },
     );
     await step("Helm takes over objects from install.yaml only with --take-ownership", async () => {
-      await succeeds(kube.kubectl("apply", "-f", MANIFEST));
+      await succeeds(kube.kubectlWith(INSTALL_YAML, "apply", "-f-"));
       assert((await release("install", CHART)).code !== 0);
       await succeeds(release("install", CHART, "--take-ownership", "--force-conflicts"));
     });

@@ -67,12 +67,8 @@ function secret(name: string, type: string, labels = {}) {
 }
 
 /** Asserts that the admission policy lets the operator write only its own connection Secrets. */
-export async function assertSecretWritesAreLimited(
-  kube: Kube,
-  namespace = SYSTEM,
-  account = NAME,
-): Promise<void> {
-  const operator = client(kube, await accountKubeconfig(kube, namespace, account));
+export async function assertSecretWritesAreLimited(kube: Kube): Promise<void> {
+  const operator = client(kube, await accountKubeconfig(kube, SYSTEM, NAME));
   const token = secret("token", "kubernetes.io/service-account-token", MARKER);
   await eventually(
     "the policy is active",

@@ -9,6 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, parseManifests, succeeds } from "../support/helm.ts";
+import { installManifest } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, type Kube, startKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
@@ -177,7 +178,8 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
 /** Starts a cluster and installs the operator. `classes` maps each class name to its cloud's URL. */
 async function startCluster(stack: AsyncDisposableStack, directory: string, classes: Record<string, string>) {
   const kube = stack.adopt(await startKube(), (kube) => kube.stop());
-  await kubectl(kube, "apply", "-k", `${directory}/deploy`);
+  await Deno.writeTextFile(`${directory}/install.yaml`, await installManifest());
+  await kubectl(kube, "apply", "-f", `${directory}/install.yaml`);
   await kubectl(kube, "wait", "--for=condition=Established", "crd", "--all", "--timeout=30s");
   const hosts = ["kubernetes.default.svc:443", "0.0.0.0:8080"];
   for (const [name, url] of Object.entries(classes)) {

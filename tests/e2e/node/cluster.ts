@@ -5,7 +5,7 @@
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
 import { client } from "../deploy/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
-import { CHART, helm, ROOT, succeeds } from "../support/helm.ts";
+import { CHART, helm, installManifest, ROOT, succeeds } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { Kube } from "../support/kube.ts";
 import { classReaches, until } from "../support/namespace.ts";
@@ -70,7 +70,8 @@ export async function addPostgres(kube: Kube, major: typeof POSTGRES_MAJORS[numb
 export async function uninstall(kube: Kube): Promise<void> {
   const admin = client(kube);
   await succeeds(helm(["uninstall", NAME, `--namespace=${SYSTEM}`, "--ignore-not-found"], kube));
-  await admin.ok(`delete -f ${ROOT}deploy/install.yaml --ignore-not-found --wait=false`);
+  const stdin = await installManifest();
+  await succeeds(kube.kubectlWith({ stdin }, "delete", "-f-", "--ignore-not-found", "--wait=false"));
   await admin.ok(`delete -f ${ROOT}examples/quickstart/app.yaml --ignore-not-found`);
   await admin.ok("delete secrets -A -l db.my.domain/uid");
   const isGone = async () => {

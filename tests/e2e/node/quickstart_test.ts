@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { readFile } from "../../../tools/release/packages.ts";
 import { client, documentedCommands, shell } from "../deploy/support.ts";
-import { helm, type Manifest, succeeds } from "../support/helm.ts";
+import { applyAll, helm, type Manifest, renderChart, ROOT, succeeds } from "../support/helm.ts";
 import { NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
@@ -140,14 +140,11 @@ Deno.test("the quickstart", async (t) => {
   });
 });
 
-Deno.test("after deploy/install.yaml, the quickstart's server runs under the restricted Pod Security Standard", async () => {
+Deno.test("after helm template, the quickstart's server runs under the restricted Pod Security Standard", async () => {
   await using kube = await connect();
   await uninstall(kube);
-  await shell(kube, "kubectl apply -f deploy/install.yaml");
-  const [, host] = /add `(\S+)` to \[`ALLOWED_HOSTS`/.exec(readFile("docs/quickstart.md"))!;
-  const deployment = `deployment/${NAME} -n ${SYSTEM}`;
-  const [, hosts] = /^ALLOWED_HOSTS=(.*)/m.exec(await client(kube).ok(`set env ${deployment} --list`))!;
-  await client(kube).ok(`set env ${deployment} ALLOWED_HOSTS=${hosts},${host}`);
+  const values = `--values=${ROOT}examples/quickstart/values.yaml`;
+  await applyAll(kube, await renderChart(values, "--set=renderNamespace=true"));
   await follow(kube, `rollout status deployment/${NAME}`, "app.yaml");
   // Helm refuses to install over these objects.
   await uninstall(kube);

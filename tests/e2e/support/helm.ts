@@ -1,6 +1,7 @@
 /** Runs Helm and reads rendered manifests. */
 import { assertEquals } from "@std/assert";
 import { parseAllDocuments } from "yaml";
+import { renderInstallManifest } from "../../../tools/release/install_manifest.ts";
 import { findBinary, type Kube } from "./kube.ts";
 import { type Output, run } from "./process.ts";
 
@@ -55,6 +56,11 @@ export function asList(items: readonly unknown[]): string {
 export async function renderChart(...flags: string[]): Promise<Manifest[]> {
   const release = ["externaldatabase-operator", CHART, "--namespace=externaldatabase-system"];
   return parseManifests(await succeeds(helm(["template", ...release, ...flags])));
+}
+
+/** Renders the `install.yaml` that a release would publish, with the chart's default image. */
+export async function installManifest(): Promise<string> {
+  return renderInstallManifest(await helmBinary());
 }
 
 /** Renders only the operator's namespace, ServiceAccount, roles and bindings. */

@@ -42,11 +42,7 @@ subjects:
 {{- define "edb.matchOperator" -}}
 matchConditions:
   - name: operator
-    {{- if .Values.admissionPolicies.relocatable }}
-    expression: request.userInfo.username.matches('^system:serviceaccount:.*{{ include "edb.serviceAccountName" . }}$')
-    {{- else }}
     expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "edb.serviceAccountName" . }}'
-    {{- end }}
 {{- end -}}
 
 {{- define "edb.image" -}}
