@@ -1,0 +1,4 @@
+import { dropPermissions, loadSuite } from "../support/suites.ts";
+
+await loadSuite("scenarios_1");
+dropPermissions();
